@@ -29,9 +29,11 @@ from mythos.evidence import Appended, Envelope, SigningKey
 from mythos.evidence.predicates import Derivation, TrainingCompute, TrainingRun
 from mythos.files import write_private
 from mythos.train import Config, TrainedModel, load_config, run_config, train_tiny
+from mythos.train.config import read_config
 from mythos.train.loop import Listener, Saved
 from mythos.train.pretrain import code_digest
-from mythos.train.run import spent_until
+from mythos.train.run import as_begun, spent_until
+from mythos.train.snapshot import save_snapshot
 from mythos.weights import identify, read_gguf
 
 PLAIN_ENGINE = Path(__file__).parents[1] / "engines" / "plain_engine.py"
@@ -128,6 +130,20 @@ def test_tiny_goes_on_where_it_was_killed(tmp_path: Path, monkeypatch: pytest.Mo
     made = train_tiny(tmp_path, lambda row: steps.append(row.step))
     assert steps == [2, 3]
     assert made.history.attempt == 2
+
+
+@pytest.mark.parametrize("limit", ["seconds = 40", 'seconds = 900\nclock = "cpu"'])
+def test_a_tiny_that_an_earlier_version_began_resumes_as_it_began(tmp_path: Path, limit: str) -> None:
+    earlier = read_config(
+        'name = "mythos-tiny"\n[model]\ndepth = 4\nvocab = 2048\nseq_len = 256\n'
+        f"[run]\nsteps = 300\nrows = 8\nsnapshot_every = 100\n{limit}\n"
+        "[rates]\nmatrices = 0.014\nmomentum = 0.9\ndecay = 0.8\n"
+    )
+    today = load_config("tiny")
+    assert as_begun(today, tmp_path) == today
+    save_snapshot(tmp_path / "snapshots", 100, {}, {"configuration": str(earlier.digest)})
+    assert as_begun(today, tmp_path) == earlier
+    assert as_begun(replace(today, seed=2), tmp_path) == replace(today, seed=2)
 
 
 def test_tiny_fits_its_promise() -> None:

@@ -124,6 +124,7 @@ def run(
     """
     from mythos.errors import InputError, TrainError
     from mythos.train import Listener, run_config
+    from mythos.train.run import as_begun
     from mythos.train.titan.config import TitanConfig, load_any_config
 
     if workers is not None and (minutes is not None or unfinished or start is not None):
@@ -141,6 +142,7 @@ def run(
 
         base = load_base(resolve(start, session.home.cache))
     folder = out or Path("runs") / settings.name
+    settings = as_begun(settings, folder)
     logger = None if no_log else RunLogger.of(session)
     if workers is not None:
         from mythos.train.cluster import run_on_ray

@@ -38,11 +38,11 @@ _SAMPLE: Final = 1024
 def initialise_from_bigrams(model: Mythos, feed: Rows) -> None:
     """Overwrite a new model's embedding and head. Draws from torch's global random numbers."""
     vocab, width = model.shape.vocab, model.shape.d_model
-    rows = torch.from_numpy(feed.rows(0, min(feed.rows_per_epoch, -(-MOST_TOKENS // feed.length))))
+    rows = counted_rows(feed)
     before, after = rows[:, :-1].flatten(), rows[:, 1:].flatten()
     frequency = torch.bincount(after, minlength=vocab) + 1.0
     rank = min(3 * width // 4, vocab // 2)
-    left, right = _factorise(before, after, frequency, rank)
+    left, right = factorise(before, after, frequency, rank)
 
     # After the factors, one constant dimension carries each token's frequency; noise in the remaining ones
     # tells tokens apart that have the same successors.
@@ -55,14 +55,17 @@ def initialise_from_bigrams(model: Mythos, feed: Rows) -> None:
     sample = torch.randperm(len(before))[:_SAMPLE]
     scale = _best_scale(embedding[before[sample], :rank] @ right.T, frequency.log(), after[sample])
     head = torch.cat((scale * right, prior, torch.zeros_like(noise)), 1)
-    rotation = cast(
-        "Tensor", torch.linalg.qr(torch.randn(width, width))[0]
-    )  # so that no dimension is special
+    rotation = random_rotation(width)
     model.model.embed_tokens.weight.copy_(EMBEDDING_SIZE * embedding @ rotation)
     model.lm_head.weight.copy_(head @ rotation)
 
 
-def _factorise(before: Tensor, after: Tensor, frequency: Tensor, rank: int) -> tuple[Tensor, Tensor]:
+def counted_rows(feed: Rows) -> Tensor:
+    """The first rows of a run: one epoch, or `MOST_TOKENS`."""
+    return torch.from_numpy(feed.rows(0, min(feed.rows_per_epoch, -(-MOST_TOKENS // feed.length))))
+
+
+def factorise(before: Tensor, after: Tensor, frequency: Tensor, rank: int) -> tuple[Tensor, Tensor]:
     """Two (V, R) factors of the smoothed mutual information of the pairs, most exact for frequent tokens."""
     vocab = len(frequency)
     pairs, counts = cast("tuple[Tensor, Tensor]", (before * vocab + after).unique(return_counts=True))
@@ -76,6 +79,11 @@ def _factorise(before: Tensor, after: Tensor, frequency: Tensor, rank: int) -> t
     left, singular, right = torch.svd_lowrank(matrix, q=rank + 10, niter=3)
     scale = singular[:rank].sqrt() / weight[:, None]
     return left[:, :rank] * scale, right[:, :rank] * scale
+
+
+def random_rotation(width: int) -> Tensor:
+    """An orthogonal matrix (D, D). Applied to the residual stream, it leaves no dimension special to Adam."""
+    return cast("Tensor", torch.linalg.qr(torch.randn(width, width))[0])
 
 
 def _best_scale(scores: Tensor, prior: Tensor, targets: Tensor) -> float:

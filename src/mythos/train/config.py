@@ -22,6 +22,8 @@ BUNDLED: Final = ("tiny", "race")
 LATER: Final = {"later": True}
 """Marks a key added after a release. At its default it is left out of the digest, so old runs resume."""
 
+Init = Literal["random", "bigrams", "induction"]
+
 
 @dataclass(frozen=True, slots=True)
 class ModelConfig:
@@ -29,7 +31,8 @@ class ModelConfig:
 
     Attributes:
         superwords: the share of the vocabulary whose tokens may span several words.
-        init: where the embedding and the head start: at `random`, or from the text's `bigrams`.
+        init: how the weights start: at `random`; as a model of the text's `bigrams`; or as that model with
+            `induction` heads, which copy from the context.
     """
 
     depth: int
@@ -37,7 +40,7 @@ class ModelConfig:
     seq_len: int
     family: Literal["mythos", "llama"] = "mythos"
     superwords: float = field(default=0.0, metadata=LATER)
-    init: Literal["random", "bigrams"] = field(default="random", metadata=LATER)
+    init: Init = field(default="random", metadata=LATER)
 
     @property
     def shape(self) -> Shape:
@@ -253,9 +256,21 @@ def _check(config: Config) -> None:
             ("seed", config.seed, 0, 2**31 - 1),
         )
     )
-    if config.model.init == "bigrams" and config.model.family != "mythos":
-        raise InputError('model.init = "bigrams" needs the family mythos', found=config.model.family)
+    _check_init(config.model)
     check_name(config.name)
+
+
+def _check_init(model: ModelConfig) -> None:
+    if model.init != "random" and model.family != "mythos":
+        raise InputError(f'model.init = "{model.init}" needs the family mythos', found=model.family)
+    shape = model.shape
+    if model.init == "induction" and (shape.layers < 2 or shape.d_model < 64 or shape.head_dim < 16):
+        raise InputError(
+            'the model is too small for model.init = "induction"',
+            expected="at least 2 layers, a width of 64 and heads of 16",
+            found=f"{shape.layers}, {shape.d_model} and {shape.head_dim}",
+            advice='Use init = "bigrams".',
+        )
 
 
 def check_name(name: str) -> None:

@@ -318,9 +318,7 @@ class _Run:
                     f"the snapshot was made with another {name}",
                     expected=str(snapshot.facts.get(name)),
                     found=digest,
-                    advice=f"Use the {name} that the run started with, or start again in another --out. "
-                    "Bundled configurations and text (tiny) can change with the version of "
-                    "Mythos.",
+                    advice=f"Use the {name} that the run started with, or start again in another --out.",
                 )
         load_state(self.task.model, self.task.optimizers, snapshot.state, sharded=self._sharded)
         torch.set_rng_state(snapshot.state["random"])

@@ -21,6 +21,7 @@ from mythos.train.bigrams import initialise_from_bigrams
 from mythos.train.config import Config, DataConfig, RunConfig
 from mythos.train.documents import Corpus, Document, Feed, Rows, Tokens
 from mythos.train.evaluate import HeldOut, held_out
+from mythos.train.induction import initialise_with_induction
 from mythos.train.loop import Listener, Task, Trained, run_task
 from mythos.train.optim import build_optimizers
 from mythos.train.parallel import World, join_world, share, whole_weights
@@ -127,6 +128,8 @@ def initial_model(config: Config, rows: Rows, start: Base | None) -> Mythos:
         _load_initial_weights(model, start)
     elif config.model.init == "bigrams":
         initialise_from_bigrams(model, rows)
+    elif config.model.init == "induction":
+        initialise_with_induction(model, rows)
     return model
 
 

@@ -19,7 +19,7 @@ from functools import lru_cache
 from multiprocessing import get_context
 from pathlib import Path
 from threading import Event, Lock
-from typing import Any, Literal
+from typing import Any
 
 import torch
 
@@ -28,7 +28,7 @@ from mythos.errors import InputError, TrainError
 from mythos.files import append_line
 from mythos.model import Tokenizer
 from mythos.model.shape import Family
-from mythos.train.config import Config, ModelConfig, Rates, RunConfig
+from mythos.train.config import Config, Init, ModelConfig, Rates, RunConfig
 from mythos.train.documents import Corpus, read_corpus
 from mythos.train.loop import Listener, Row
 from mythos.train.pretrain import train
@@ -44,7 +44,7 @@ class Candidate:
     family: Family
     rates: Rates
     superwords: float = 0.0
-    init: Literal["random", "bigrams"] = "random"
+    init: Init = "random"
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ from mythos.train.documents import Corpus, read_corpus
 from mythos.train.loop import Listener, Row, Saved, Trained
 from mythos.train.plot import curves_svg, draw
 from mythos.train.pretrain import code_digest, train
+from mythos.train.snapshot import configurations
 from mythos.train.tokenised import ABOUT, Tokenised
 from mythos.units import Digest, Flop
 from mythos.weights import identify
@@ -191,6 +192,16 @@ def _unfinished(config: Config, steps: int, out: Path) -> TrainError:
     )
 
 
+def as_begun(config: Config, out: Path) -> Config:
+    """The configuration that resumes the run in `out`: `config`, or the `tiny` of an earlier version."""
+    if config != load_config("tiny"):
+        return config
+    longer = replace(config, model=replace(config.model, init="random"), run=replace(config.run, steps=300))
+    timed = replace(longer, run=replace(longer.run, seconds=40.0, clock="wall"))
+    known = configurations(out / "snapshots")
+    return next((earlier for earlier in (longer, timed) if str(earlier.digest) in known), config)
+
+
 def train_tiny(out: Path, progress: Callable[[Row], None], *, key: SigningKey | None = None) -> TrainedModel:
     """Train the bundled million-parameter model (about a minute on two cores), resuming if interrupted.
 
@@ -200,7 +211,8 @@ def train_tiny(out: Path, progress: Callable[[Row], None], *, key: SigningKey | 
         key: signs the ledger's snapshots.
     """
     resume = (out / "run.0.ledger").exists()
-    trained = run_config(load_config("tiny"), out, resume=resume, key=key, listener=Listener(step=progress))
+    config = as_begun(load_config("tiny"), out)
+    trained = run_config(config, out, resume=resume, key=key, listener=Listener(step=progress))
     return cast("TrainedModel", trained)  # a single process is rank 0
 
 

@@ -16,7 +16,7 @@ import json
 import os
 import shutil
 from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -112,6 +112,15 @@ def latest_snapshot(folder: Path, warn: Callable[[str], None]) -> Snapshot | Non
             advice="Start again in a new folder; the ledger of this one still holds what was computed.",
         )
     return None
+
+
+def configurations(folder: Path) -> set[str]:
+    """The digests of the configurations that the snapshots in `folder` name, without reading their state."""
+    found: set[str] = set()
+    for path in folder.glob("step-*/facts.json"):
+        with suppress(OSError, ValueError, KeyError, TypeError):  # `latest_snapshot` reports damage
+            found.add(json.loads(path.read_bytes())["configuration"])
+    return found
 
 
 def _read(path: Path) -> Snapshot:
