@@ -512,3 +512,23 @@ def test_a_copy_of_a_metered_model_is_not_metered(tmp_path: Path) -> None:
         for other in (copy.deepcopy(model), saved):
             assert other(X).equal(torch.nn.functional.linear(X, model.weight, model.bias))
     assert meter.total.forward == PASS, "nobody meters the copies"
+
+
+@pytest.mark.parametrize("whole", [True, False], ids=["model", "block"])
+def test_passes_that_are_not_counted_run_compiled(whole: bool) -> None:
+    compiled_runs: list[int] = []
+
+    def backend(graph, _inputs):
+        return lambda *inputs: (compiled_runs.append(1), graph(*inputs))[1]
+
+    torch.compiler.reset()
+    block = nn.Sequential(nn.Linear(4, 4, bias=False), nn.Tanh())
+    compiled = torch.compile(block, backend=backend)
+    model = compiled if whole else nn.Sequential(compiled)
+    with ComputeMeter(model) as meter:
+        for _ in range(12):
+            with meter.step():
+                model(torch.ones(2, 4)).sum().backward()
+    assert len(compiled_runs) == 10, "all but the first pass and one audit"
+    assert meter.model_flop == 12 * 3 * 2 * 2 * 4 * 4
+    assert not meter.total.mismatches

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from types import FrameType
 from typing import Any, Final
@@ -111,6 +112,7 @@ class Counter(TorchDispatchMode):
         self._formulas = {**flop_registry, **formulas()}
         self._operators: dict[Any, _Operator] = {}
         self._reads = _Reads(self)
+        self._eager = ExitStack()
 
     def start(self, tally: Tally, *, backward: bool = False, reads: bool = True) -> None:
         """Start counting into `tally`. With `reads`, also detect value reads (spans must nest)."""
@@ -119,12 +121,16 @@ class Counter(TorchDispatchMode):
             self.__enter__()
             self.on = True
         if reads:
+            # Without this, torch marks a compiled function that it meets under a mode as never to compile.
+            with suppress(RuntimeError):  # raised inside a compiled function
+                self._eager.enter_context(torch.compiler.set_stance("force_eager"))
             self._reads.__enter__()
 
     def stop(self, *, reads: bool = True) -> None:
         """Stop counting. If another mode was entered since, stay on the stack and discard further counts."""
         if reads:
             self._reads.__exit__(None, None, None)
+            self._eager.close()
         if _get_current_dispatch_mode() is self:
             self.__exit__(None, None, None)
             self.on = False

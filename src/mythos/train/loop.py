@@ -5,7 +5,7 @@ Several:           torchrun --nproc-per-node 8 -m mythos train CONFIG.toml --out
 
 A step depends on the weights, the optimisers' state and the step's number, and on nothing else. So a run that
 is killed anywhere and resumed ends with the same weights, bit for bit, on the same kind of processor with the
-same number of threads.
+same number of threads. With `compile` they agree to rounding, because a pass that is counted runs eagerly.
 """
 # torch's own annotations are partial
 # pyright: reportUnknownMemberType=false
@@ -351,8 +351,8 @@ class _Run:
                 set_weight_decay(task.optimizers, progress + half)
                 loss = self._step_once(meter, rate)
                 self.step += 1
-                if run.compile and len(self.curve) == self.first_step:
-                    counted = clock() - self.spent  # compiling does not count towards the schedule
+                if run.compile and len(self.curve) - self.first_step < 2:  # counted, then compiled
+                    counted = clock() - self.spent  # neither counts towards the schedule
                 self.seconds, self.spent = time.monotonic() - began, clock() - counted
                 ends = self._progress() >= 1
                 stops = bool(self.world.broadcast(time.monotonic() >= until))

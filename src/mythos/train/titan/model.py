@@ -12,7 +12,6 @@ import torch
 from torch import Tensor, nn
 from torch.distributed.checkpoint.state_dict import StateDictOptions, set_model_state_dict
 from torch.nn import functional
-from torch.utils._python_dispatch import is_in_torch_dispatch_mode
 from torchtitan.models.qwen3 import Qwen3Model, Qwen3ModelArgs
 
 from mythos.model import Mythos, Shape
@@ -46,9 +45,8 @@ class TitanMythos(Qwen3Model):
         """Logits (B, T, V) for the token after each of `tokens` (B, T)."""
         x = self.tok_embeddings(tokens)
         x = functional.rms_norm(x, (x.shape[-1],), None, EPSILON)
-        # Compiled blocks refuse to run under the meter's counter, and evaluation would compile them again.
-        eager = is_in_torch_dispatch_mode() or not self.training
-        with torch.compiler.set_stance("force_eager") if eager else nullcontext():
+        # Evaluation would compile the blocks again.
+        with nullcontext() if self.training else torch.compiler.set_stance("force_eager"):
             for layer in self.layers.values():
                 x = layer(x, self.rope_cache, attention_masks, positions)
         return self.output(self.norm(x))
