@@ -216,7 +216,8 @@ def test_only_the_table_selects_torchtitan(tmp_path: Path) -> None:
     ("old", "new", "message"),
     [
         ("log_freq", "pipeline_parallel_degree", "has other fields"),
-        ("log_freq = 2", "tensor_parallel_degree = 3", "tensor_parallel_degree is out of range"),
+        ("log_freq = 2", "tensor_parallel_degree = 0", "tensor_parallel_degree is out of range"),
+        ("log_freq = 2", "tensor_parallel_degree = 3", "model.kv_heads cannot be divided evenly"),
         ("rows = 8", 'rows = 8\nparallel = "fsdp"', "run.parallel does not apply"),
         ("rows = 8", "rows = 8\nseconds = 60", "run.seconds does not apply"),
         ("rows = 8", 'rows = 8\nclock = "cpu"', "run.clock does not apply"),

@@ -84,7 +84,7 @@ class TitanConfig(Config):
             (
                 ("model.rope_base", shape.rope_base, 2, 1e12),
                 ("torchtitan.data_parallel_replicate_degree", engine.data_parallel_replicate_degree, 1, 1e6),
-                ("torchtitan.tensor_parallel_degree", engine.tensor_parallel_degree, 1, shape.kv_heads),
+                ("torchtitan.tensor_parallel_degree", engine.tensor_parallel_degree, 1, 1e6),
                 ("torchtitan.log_freq", engine.log_freq, 1, 1e9),
                 ("torchtitan.timeout_seconds", engine.timeout_seconds, 1, 1e6),
             )
