@@ -9,8 +9,10 @@ Uses only the standard library, since every command imports it. For asyncio, see
 from __future__ import annotations
 
 import http.client
+import logging
 import socket
 import threading
+import time
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -23,6 +25,7 @@ from mythos.errors import InputError, NetworkError
 MAX_ANSWER: Final = 1 << 25
 """The largest response that is read, in bytes: twice the largest page of 256 log entries."""
 _NO_HEADERS: Final[Mapping[str, str]] = MappingProxyType({})
+_LOG: Final = logging.getLogger("mythos.peer")
 
 
 class _UnixConnection(http.client.HTTPConnection):
@@ -124,8 +127,7 @@ class Peer:
         link.timeout = timeout
         if link.sock is not None:
             link.sock.settimeout(timeout)
-        link.request(method, self._prefix + path, body=body or None, headers=dict(headers))
-        response = link.getresponse()
+        response = self._send(link, method, path, body, headers)
         body = response.read(MAX_ANSWER + 1)
         if len(body) > MAX_ANSWER:
             link.close()
@@ -143,14 +145,33 @@ class Peer:
         Raises:
             NetworkError: there was no response, or it was interrupted.
         """
-        link, prefix = connection(self.address, self._timeout)
+        link, _ = connection(self.address, self._timeout)
         try:
-            link.request(method, prefix + path, body=body or None, headers=dict(headers))
-            yield link.getresponse()
+            yield self._send(link, method, path, body, headers)
         except (OSError, http.client.HTTPException) as error:
             raise _unanswered(self.address, error) from error
         finally:
             link.close()
+
+    def _send(
+        self,
+        link: http.client.HTTPConnection,
+        method: str,
+        path: str,
+        body: bytes,
+        headers: Mapping[str, str],
+    ) -> http.client.HTTPResponse:
+        """Send a request and log its outcome, without what may be secret: prefix, query, headers and body."""
+        began, outcome = time.monotonic(), "no answer"
+        try:
+            link.request(method, self._prefix + path, body=body or None, headers=dict(headers))
+            response = link.getresponse()
+            outcome = str(response.status)
+            return response
+        finally:
+            party = self.address if isinstance(link, _UnixConnection) else f"{link.host}:{link.port}"
+            took = 1000 * (time.monotonic() - began)
+            _LOG.debug("%s %s %s: %s after %.0f ms", method, party, path.partition("?")[0], outcome, took)
 
     def another(self) -> Self:
         """Return a second connection to the same party, for long polls."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import importlib
 import io
+import logging
 import sys
 from difflib import get_close_matches
 from typing import Final
@@ -87,6 +88,8 @@ _EXTRA_OF: Final = {
 }
 """The extra that a command mostly needs; advised where several bring a missing module."""
 
+_REQUESTS: Final = logging.getLogger("mythos.peer")
+
 
 class LazyGroup(click.Group):
     """Imports a command's file only when that command is called, so that `mythos --help` stays quick."""
@@ -138,8 +141,9 @@ class LazyGroup(click.Group):
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )  # fmt: skip
 @click.version_option(__version__, prog_name="mythos")
+@click.option("--debug", is_flag=True, help="Show requests to other parties, and the traceback of a defect.")
 @click.pass_context
-def cli(context: click.Context) -> None:
+def cli(context: click.Context, debug: bool = False) -> None:
     r"""Put your model to work in another country without losing it.
 
     \b
@@ -147,6 +151,11 @@ def cli(context: click.Context) -> None:
     mythos doctor                    what this machine lacks, before anything is downloaded
     mythos verify dossier.json       check a proof offline, with the policy you hold
     """
+    if debug:
+        handler = logging.StreamHandler()
+        handler.setFormatter(logging.Formatter("%(asctime)s %(message)s"))
+        _REQUESTS.addHandler(handler)
+        _REQUESTS.setLevel(logging.DEBUG)
     if context.invoked_subcommand is None:
         from mythos.cli.next_steps import next_steps
 
@@ -186,7 +195,7 @@ def main() -> None:
         click.echo(
             f"mythos: a defect of mythos: {type(error).__name__} at {place}. Please report it.", err=True
         )
-        if sys.flags.dev_mode:
+        if sys.flags.dev_mode or _REQUESTS.isEnabledFor(logging.DEBUG):
             import traceback
 
             traceback.print_tb(error.__traceback__)
