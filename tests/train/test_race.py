@@ -200,10 +200,10 @@ def test_a_race_stops_and_goes_on(quick: Config, tmp_path: Path, monkeypatch: py
 @pytest.mark.parametrize(
     ("gain", "shares", "bound"),
     [
-        (1.7, [0.5, 0.7], "="),
-        (1.2, [0.5, 0.7, 1.0], "="),
-        (2.5, [0.5, 0.35], "="),
-        (9.0, [0.5, 0.35, 0.25], ">"),
+        (1.7, [0.35, 0.5, 0.7], "="),
+        (1.2, [0.35, 0.5, 0.7, 1.0], "="),
+        (3.0, [0.35, 0.25], "="),
+        (9.0, [0.35, 0.25], ">"),
     ],
 )
 def test_a_duel_runs_only_what_its_ratio_needs(gain, shares, bound) -> None:

@@ -144,6 +144,9 @@ def test_a_tiny_that_an_earlier_version_began_resumes_as_it_began(tmp_path: Path
     save_snapshot(tmp_path / "snapshots", 100, {}, {"configuration": str(earlier.digest)})
     assert as_begun(today, tmp_path) == earlier
     assert as_begun(replace(today, seed=2), tmp_path) == replace(today, seed=2)
+    own_text = replace(earlier, data=replace(earlier.data, documents="mine.jsonl"))
+    save_snapshot(tmp_path / "own" / "snapshots", 100, {}, {"configuration": str(own_text.digest)})
+    assert as_begun(replace(today, data=own_text.data), tmp_path / "own") == own_text
 
 
 def test_tiny_fits_its_promise() -> None:

@@ -101,7 +101,7 @@ RECIPE: Final = Candidate(
 """Mythos in the duel, at every budget."""
 
 LADDER: Final = (0.25, 0.35, 0.5, 0.7, 1.0)
-"""The shares of the budget at which Mythos may run in the duel. It starts at 0.5."""
+"""The shares of the budget at which Mythos may run in the duel. It starts at 0.35."""
 
 
 def tune(
@@ -246,7 +246,7 @@ def duel(bench: Bench, *, flop: float, seeds: int) -> dict[str, Any]:
 def _enclose(bench: Bench, target: Result, flop: float) -> list[Result]:
     """Runs of Mythos along the ladder, towards the target's loss, until one passes it or the ladder ends."""
     results: list[Result] = []
-    rung = LADDER.index(0.5)
+    rung = LADDER.index(0.35)
     while 0 <= rung < len(LADDER) and len({result.mean <= target.mean for result in results}) < 2:
         results += bench.measure(RECIPE, [(RECIPE.rates, flop * LADDER[rung], target.seed)])
         rung += -1 if results[-1].mean <= target.mean else 1

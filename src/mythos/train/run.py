@@ -194,7 +194,7 @@ def _unfinished(config: Config, steps: int, out: Path) -> TrainError:
 
 def as_begun(config: Config, out: Path) -> Config:
     """The configuration that resumes the run in `out`: `config`, or the `tiny` of an earlier version."""
-    if config != load_config("tiny"):
+    if config != replace(load_config("tiny"), data=config.data):
         return config
     longer = replace(config, model=replace(config.model, init="random"), run=replace(config.run, steps=300))
     timed = replace(longer, run=replace(longer.run, seconds=40.0, clock="wall"))
