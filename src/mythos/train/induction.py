@@ -97,7 +97,7 @@ def initialise_with_induction(model: Mythos, feed: Rows) -> None:
     heads[2, :, layout.code] = code
     sample = rows[torch.randperm(len(rows))[: -(-_SAMPLE // feed.length)], : _SAMPLE + 1]
     scales = _best_scales(model.model(sample[:, :-1]).flatten(0, 1) @ heads.mT, sample[:, 1:].flatten())
-    model.lm_head.weight.copy_(torch.tensordot(scales, heads, 1))
+    model.lm_head.weight.copy_((scales[:, None, None] * heads).sum(0))
     _rotate(model, random_rotation(shape.d_model))
 
 
@@ -130,7 +130,7 @@ def _attend_to_successor(attention: Attention, shape: Shape, layout: _Layout) ->
     keys, values = (_cleared(matrix, shape, len(codes)) for matrix in (attention.k_proj, attention.v_proj))
     queries[:, matched, layout.code[: len(matched)]] = _MATCH / _CODE
     keys[:, matched, layout.previous] = _MATCH / _PREVIOUS
-    outputs = attention.o_proj.weight.unflatten(1, (shape.kv_heads, group, size))
+    outputs = attention.o_proj.weight.view(shape.d_model, shape.kv_heads, group, size)
     for head, code in enumerate(codes):
         values[head, range(len(code)), code] = _VALUE
         outputs[code, head, :, range(len(code))] = _COPY / _CODE / _VALUE / group
