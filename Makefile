@@ -5,6 +5,7 @@
 # make check    format, lint, types (which need the extras), import contracts, docs
 # make growth   lines added and removed in each package since BASE (the last commit by default); shown, not judged
 # make lock     resolve the locks anew; make docs: regenerate docs/reference
+# make surface  write what the next release offers to tests/released/next.json
 
 SHELL := /bin/bash
 PYTHON ?= python3
@@ -21,7 +22,7 @@ PYTEST ?= --numprocesses 2 --dist loadfile --no-loadscope-reorder
 # Tests start many processes, and each would compile the package anew where no bytecode is kept.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: up test test-all check growth lock docs clean
+.PHONY: up test test-all check growth lock docs surface clean
 
 up: $(CORE)
 	@$(BIN)/mythos up $(UP)
@@ -45,6 +46,9 @@ growth:
 
 docs: $(TEST)
 	@$(BIN)/python docs/generate.py
+
+surface: $(ALL)
+	@$(BIN)/python tests/released/surface.py > tests/released/next.json
 
 $(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.version_info >= (3, 11) or sys.exit("mythos needs Python 3.11 or newer; found " + sys.version.split()[0] + ". Run: make PYTHON=python3.12 up")'

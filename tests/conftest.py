@@ -7,6 +7,7 @@ missing hardware and a missing browser, database server or other program are all
 import atexit
 import fcntl
 import gc
+import json
 import os
 import shutil
 import sys
@@ -14,8 +15,10 @@ import tempfile
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
+from click.testing import CliRunner, Result
 from hypothesis import HealthCheck, settings
 
 from mythos.extras import extra_for
@@ -111,6 +114,29 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rest", action="store_true", help="leave out the tests that passed in the last run")
+    parser.addoption("--record-documents", metavar="FILE", help="note the keys of every --json document")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def released_documents(pytestconfig: pytest.Config) -> Generator[None]:
+    """Fail the test in which a command prints a document that lacks a released key."""
+    from tests.released import documents
+
+    invoke = CliRunner.invoke
+
+    def checked(self: CliRunner, cli: Any, args: Any = None, *more: Any, **options: Any) -> Result:
+        result = invoke(self, cli, args, *more, **options)
+        arguments = [str(argument) for argument in args or ()]
+        found = "--json" in arguments and documents.printed(cli, arguments, result.stdout)
+        if found and (record := pytestconfig.getoption("--record-documents")):
+            with open(record, "a", encoding="utf-8") as file:
+                file.write(json.dumps(found) + "\n")
+        elif found:
+            assert not documents.lost(*found), f"`{found[0]} --json` lost {documents.lost(*found)}"
+        return result
+
+    with patch.object(CliRunner, "invoke", checked):
+        yield
 
 
 @pytest.hookimpl(trylast=True)

@@ -35,6 +35,6 @@ to seal, grant and verify a model.
 
 from mythos import _moved
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 _moved.install()

@@ -20,8 +20,6 @@ from mythos import __version__
 from mythos.errors import NetworkError
 from mythos.peer import where
 
-__all__ = ["AsyncPeer", "Response"]
-
 _CONNECT: Final = 30.0
 _IDLE: Final = 2.0  # servers close idle connections after 5 s, and a POST on one that is closing would fail
 _BUFFER: Final = 64 << 10

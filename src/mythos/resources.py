@@ -6,8 +6,6 @@ import math
 import os
 from pathlib import Path
 
-__all__ = ["cores", "memory_limits", "read_setting"]
-
 
 def cores(root: Path = Path("/")) -> int:
     """The default number of computing threads: the least of the CPU affinity, quota and `OMP_NUM_THREADS`.

@@ -1,7 +1,7 @@
-"""What a release offers to others, as one JSON document: commands, HTTP routes, exported names, kinds of statement.
+"""What a release offers to others, as one JSON document.
 
-    python tests/released/surface.py > tests/golden/released/0.1.0/surface.json
-    PYTHONPATH=OTHER/src python tests/released/surface.py           the same of another checkout
+It holds commands, HTTP routes, exported names, kinds of statement, error codes, metrics and extras. `make surface`
+writes it to `next.json`, which a test holds equal to the code; a release copies that file to `tests/golden/released`.
 
 `broken` compares two such documents: what is gone, or means something else. Additions are none of its business.
 """
@@ -12,7 +12,9 @@ import importlib
 import inspect
 import json
 import pkgutil
-from collections.abc import Callable, Iterator
+import re
+import tomllib
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 from unittest.mock import MagicMock, patch
@@ -20,6 +22,9 @@ from unittest.mock import MagicMock, patch
 import click
 
 Surface = dict[str, Any]
+ROOT = Path(__file__).parents[2]
+LISTS = ("codes", "metrics", "extras")
+"""The parts of a surface that are lists of names."""
 _ALIKE = (
     {"integer", "integer range", "float range", "float"},
     {"text", "path", "file", "directory", "choice"},
@@ -34,6 +39,19 @@ def surface() -> Surface:
         "routes": routes(),
         "names": {module: names(module) for module in modules()},
         "statements": statements(),
+        **lists(),
+    }
+
+
+def lists() -> dict[str, list[str]]:
+    """Error codes, metrics and extras. `docs/generate.py` holds `codes.txt` equal to the source."""
+    codes = (ROOT / "docs" / "codes.txt").read_text(encoding="utf-8").splitlines()[1:]
+    hub = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "src/mythos/hub").rglob("*.py"))
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    return {
+        "codes": sorted(line.partition(" | ")[0] for line in codes),
+        "metrics": sorted(set(re.findall(r'"(mythos_[a-z_]+)"', hub))),
+        "extras": sorted(project["optional-dependencies"]),
     }
 
 
@@ -83,8 +101,10 @@ def routes() -> dict[str, list[str]]:
     """The routes of every server. Its app is made of mocks: only the table of routes is looked at."""
     from starlette.routing import Route
 
-    from mythos.console import pages
+    from mythos.console import console, pages
     from mythos.hub.app import create_app
+    from mythos.hub.audit import AuditRoute
+    from mythos.hub.scim.endpoint import ScimEndpoint
     from mythos.hub.signals import Signals
     from mythos.services.directives import directives_app
     from mythos.services.log import log_app
@@ -111,6 +131,9 @@ def routes() -> dict[str, list[str]]:
     with patch.object(Route, "__init__", noted):
         return {
             "hub": of(create_app, Signals.routes, pages),
+            "console": of(console(b"")),
+            "scim": of(ScimEndpoint.routes),
+            "audit": of(AuditRoute),
             "log": of(log_app),
             "witness": of(witness_app),
             "release": of(release_app),
@@ -130,10 +153,11 @@ def _exported(module: str) -> bool:
     return bool(spec and spec.origin and "\n__all__" in Path(spec.origin).read_text(encoding="utf-8"))
 
 
-def names(module: str) -> dict[str, Any]:
-    """What a module exports: the parameters of what can be called, as [name, kind, optional], or null."""
+def names(module: str, wanted: Iterable[str] | None = None) -> dict[str, Any]:
+    """What a module exports, or has of `wanted`: parameters as [name, kind, optional], or null for a value."""
     loaded = importlib.import_module(module)
-    return {name: _signature(getattr(loaded, name)) for name in sorted(loaded.__all__)}
+    found = loaded.__all__ if wanted is None else [name for name in wanted if hasattr(loaded, name)]
+    return {name: _signature(getattr(loaded, name)) for name in sorted(found)}
 
 
 def _signature(value: Any) -> list[list[Any]] | None:
@@ -170,6 +194,8 @@ def broken(released: Surface, now: Surface) -> Iterator[str]:
     for act, kind in released["statements"].items():
         if now["statements"].get(act) != kind:
             yield f"{kind}: this statement is not known any more"
+    for part in LISTS:
+        yield from (f"{part}: {name} is gone" for name in released.get(part, ()) if name not in now[part])
 
 
 def broken_command(released: dict[str, Any], now: dict[str, Any]) -> Iterator[str]:
@@ -246,7 +272,9 @@ def broken_call(released: list[list[Any]], now: list[list[Any]]) -> Iterator[str
 
 
 def written(value: Any, depth: int = 0) -> str:
-    """JSON with one line for each option, table of routes and exported name."""
+    """JSON with one line for each option, route, code and exported name."""
+    if isinstance(value, list) and depth < 3:
+        return "[\n" + ",\n".join(f"{' ' * depth} {json.dumps(item)}" for item in value) + f"\n{' ' * depth}]"
     if depth == 3 or not isinstance(value, dict):
         return json.dumps(value, sort_keys=True, ensure_ascii=False)
     inner = [

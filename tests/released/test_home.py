@@ -1,6 +1,7 @@
-"""A home that 0.1.0 made verifies, opens, serves, answers and goes on with its training, today and in years."""
+"""A home that a release made verifies, opens, serves, answers and goes on with its training, today and in years."""
 
 import json
+import os
 import subprocess
 import sys
 import tarfile
@@ -149,3 +150,17 @@ def test_it_serves_and_answers(place: Path, when: str) -> None:
     held = ("--policy", "home/trust.policy")
     assert mythos("verify", document["receipt"], "--answer", answer, *held)["verified"]
     assert mythos("verify", document["dossier"], *held)["size"] > ENTRIES
+
+
+@pytest.mark.slow
+def test_a_home_of_0_2_0_and_its_backup_are_whole_and_serve(shared: Path) -> None:
+    """Dossier, receipts, keys, usage, a directive and revocations, by the script that came with the home."""
+    pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
+    released = shared / "released"
+    done = subprocess.run(
+        ["bash", released / "check-c85058f.sh", released / "home-c85058f.tgz"],
+        env=os.environ | {"PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"},
+        capture_output=True,
+        text=True,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr

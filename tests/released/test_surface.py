@@ -1,4 +1,4 @@
-"""What 0.1.0 offered is still there and means the same. A failure names the command, route or name that broke."""
+"""What a release offered is still there and means the same. A failure names the command, route or name that broke."""
 
 import copy
 import functools
@@ -10,9 +10,10 @@ import pytest
 
 from . import surface
 
-RELEASED: Final[dict[str, Any]] = json.loads(
-    (Path(__file__).parents[1] / "golden" / "released" / "0.1.0" / "surface.json").read_bytes()
-)
+RELEASES: Final[dict[str, Any]] = {
+    path.parent.name: json.loads(path.read_bytes())
+    for path in sorted((Path(__file__).parents[1] / "golden" / "released").glob("*/surface.json"))
+}
 MEANT: Final = {
     "--port: most is 65535, was not so": "a larger one could not be bound",
     "--slots: least is 1, was not so": "without a slot, no request was ever answered",
@@ -24,43 +25,63 @@ def _left(problems: Any) -> list[str]:
     return [problem for problem in problems if problem not in MEANT]
 
 
+def _each(part: str) -> list[tuple[str, str]]:
+    return [(release, name) for release, released in RELEASES.items() for name in released[part]]
+
+
 @functools.cache
 def _commands() -> dict[str, Any]:
     return dict(surface.commands())
 
 
-@pytest.mark.parametrize("command", RELEASED["commands"])
-def test_a_command_takes_what_it_took(command):
+@pytest.mark.parametrize(("release", "command"), _each("commands"))
+def test_a_command_takes_what_it_took(release, command):
     assert command in _commands(), "the command is gone"
-    assert not _left(surface.broken_command(RELEASED["commands"][command], _commands()[command]))
+    assert not _left(surface.broken_command(RELEASES[release]["commands"][command], _commands()[command]))
 
 
-@pytest.mark.parametrize("server", RELEASED["routes"])
-def test_a_server_has_its_routes(server):
-    pytest.importorskip("joserfc", reason="extra missing: pip install 'mythos-hub[oidc]'")
-    gone = set(RELEASED["routes"][server]) - set(surface.routes()[server])
+@pytest.mark.parametrize(("release", "server"), _each("routes"))
+def test_a_server_has_its_routes(release, server):
+    gone = set(RELEASES[release]["routes"][server]) - set(surface.routes()[server])
     assert not gone
 
 
-@pytest.mark.parametrize("module", RELEASED["names"])
-def test_a_module_exports_what_it_did(module):
+@pytest.mark.parametrize(("release", "module"), _each("names"))
+def test_a_module_exports_what_it_did(release, module):
+    released = RELEASES[release]["names"][module]
     try:
-        now = surface.names(module)
+        now = surface.names(module, released)
     except ModuleNotFoundError as error:
         if str(error.name).startswith("mythos"):
             raise
         pytest.skip(f"extra missing: {error.name}")
-    assert not _left(surface.broken_names(module, RELEASED["names"][module], now))
+    assert not _left(surface.broken_names(module, released, now))
 
 
-def test_statements_of_every_kind_are_still_known():
-    assert RELEASED["statements"].items() <= surface.statements().items()
+@pytest.mark.parametrize("release", RELEASES)
+def test_statements_of_every_kind_are_still_known(release):
+    assert RELEASES[release]["statements"].items() <= surface.statements().items()
+
+
+@pytest.mark.parametrize("part", surface.LISTS)
+def test_codes_metrics_and_extras_stay(part):
+    released = {name for release in RELEASES.values() for name in release.get(part, ())}
+    assert released
+    assert not released - set(surface.lists()[part])
+
+
+def test_the_next_release_stands_in_a_file():
+    stated = json.loads(Path(__file__).with_name("next.json").read_bytes())
+    now = json.loads(surface.written(surface.surface()))
+    for part, found in now.items():
+        assert found == stated[part], f"the {part} changed: run `make surface`, and read the diff"
 
 
 A: Final = {"commands": {"m a": {"--x -x": {"type": "integer", "default": 1}, "<p>": {"type": "path"}}}}
 A["routes"] = {"hub": ["GET /a", "POST /b"]}
 A["names"] = {"m": {"f": [["a", "positional_or_keyword", False], ["b", "keyword_only", True]], "C": None}}
 A["statements"] = {"seal": "https://mythos.example/seal/v1"}
+A["codes"] = ["revoked"]
 
 
 def _changed(change: str) -> list[str]:
@@ -94,6 +115,7 @@ def _changed(change: str) -> list[str]:
         ("f[1][2] = False", "the argument b must be given now"),
         ("f.append(['c', 'keyword_only', False])", "the new argument c must be given"),
         ("s['statements'].clear()", "seal/v1: this statement is not known any more"),
+        ("s['codes'].clear()", "codes: revoked is gone"),
     ],
 )
 def test_what_breaks_a_caller_is_found(change, said):

@@ -16,8 +16,6 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-__all__ = ["DescriptorStore", "leaving", "left"]
-
 _FIRST_FD: Final = 3
 _SOCKET: Final = "NOTIFY_SOCKET"
 # LISTEN_PID must be the service's own PID, so this shim sets it in the child and then calls exec.

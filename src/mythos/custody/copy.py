@@ -31,8 +31,6 @@ from mythos.extras import install_command
 from mythos.files import sync_folder, write_atomic
 from mythos.units import Bytes, Digest
 
-__all__ = ["Copied", "Source", "copy", "open_source"]
-
 Progress = Callable[[int, int], None]
 
 

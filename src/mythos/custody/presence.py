@@ -17,8 +17,6 @@ from typing import ClassVar, Final
 from mythos.evidence.predicates import Predicate
 from mythos.units import Digest, Instant
 
-__all__ = ["Presence", "Present", "boot_id"]
-
 _BOOT_ID: Final = Path("/proc/sys/kernel/random/boot_id")
 
 

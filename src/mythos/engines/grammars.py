@@ -13,8 +13,6 @@ from typing import Any, Final, cast
 
 from llguidance import LLMatcher
 
-__all__ = ["compile_error", "converts_exactly", "schema_grammar"]
-
 _ANNOTATIONS: Final = frozenset(
     "$comment $id $schema default deprecated description discriminator examples format readOnly title".split()
 )

@@ -14,8 +14,6 @@ from typing import Final
 from mythos.engines.machine import free_memory
 from mythos.resources import memory_limits, read_setting
 
-__all__ = ["TUNABLES", "worth_copying"]
-
 TUNABLES: Final = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 """For the engine's environment: glibc 2.35 and newer then use transparent huge pages in `malloc`."""
 

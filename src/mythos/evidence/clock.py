@@ -16,8 +16,6 @@ from typing import Final
 from mythos.errors import ClockError
 from mythos.units import Instant
 
-__all__ = ["LEAP", "SteadyClock", "span"]
-
 LEAP: Final = 300.0
 """The largest jump forward that is accepted, in seconds, as when the clock is synchronised.
 

@@ -25,8 +25,6 @@ from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
 from mythos.files import lock, private_folder, write_atomic
 
-__all__ = ["Replica", "acts_of"]
-
 
 class Replica:
     """The copy of `log` in `folder`, which nobody else may write.

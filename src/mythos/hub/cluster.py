@@ -20,8 +20,6 @@ from mythos.errors import EngineError, InputError, NetworkError
 from mythos.hub.cluster_node import NAMESPACE, EngineReplica, Node, Registry, Status
 from mythos.hub.keeper import Serving
 
-__all__ = ["Cluster", "connected"]
-
 ray: Any = importlib.import_module("ray")
 serve: Any = importlib.import_module("ray.serve")
 

@@ -27,8 +27,6 @@ from mythos.hub.release import Release, Site
 from mythos.hub.server import publishing
 from mythos.hub.store import Store, open_store
 
-__all__ = ["NAMESPACE", "EngineReplica", "Node", "Registry", "Status"]
-
 ray: Any = importlib.import_module("ray")
 
 NAMESPACE: Final = "mythos"

@@ -9,8 +9,6 @@ from typing import Final
 import httptools
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
 
-__all__ = ["Connection"]
-
 _HEADERS: Final = 10.0
 """Seconds from a connection, or from the first byte of a later request, until its headers are there."""
 

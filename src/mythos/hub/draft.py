@@ -12,8 +12,6 @@ from mythos.hub.chat_replies import Call, Choice, Event, Usage, Writer, committe
 from mythos.hub.chat_requests import Problem, Request
 from mythos.hub.tools import CallReader
 
-__all__ = ["BYTES_A_TOKEN", "Draft"]
-
 BYTES_A_TOKEN: Final = 4
 """For estimates, where no engine has counted."""
 

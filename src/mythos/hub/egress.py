@@ -17,8 +17,6 @@ from mythos.hub.answer import send_problem
 from mythos.hub.observation import STATUS
 from mythos.hub.usage import UsageRecord
 
-__all__ = ["TENANT", "Counted"]
-
 TENANT: Final = "mythos.tenant"
 """Where a request's scope says who calls, once that is known."""
 

@@ -31,8 +31,6 @@ from mythos.hub.turns import Turns
 from mythos.resources import cores
 from mythos.units import Digest, Instant
 
-__all__ = ["Embedder", "Embedding", "PublicModel", "read_embeddings"]
-
 _COMMAND: Final = (sys.executable, "-I", "-m", "mythos.engines.public")
 _YEAR: Final = 365 * 86_400.0
 _INPUTS: Final = 2048

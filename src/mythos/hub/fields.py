@@ -7,8 +7,6 @@ import math
 from dataclasses import dataclass
 from typing import Any, Final, cast
 
-__all__ = ["Json", "Problem", "WrongError", "boolean", "integer", "number", "object_of", "read_json", "text"]
-
 _SCHEMA_BYTES: Final = 64 << 10
 _SCHEMA_DEPTH: Final = 24
 _EXACT: Final = 1 << 53

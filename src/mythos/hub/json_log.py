@@ -11,8 +11,6 @@ from typing import Any, Final, TextIO
 from mythos.hub.observation import Exchange, Observer
 from mythos.units import Instant
 
-__all__ = ["json_logging"]
-
 _LOG: Final = logging.getLogger("mythos.hub.requests")
 _PROBES: Final = frozenset({"/healthz", "/readyz", "/metrics"})
 

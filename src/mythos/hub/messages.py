@@ -34,8 +34,6 @@ from mythos.hub.fields import (
 )
 from mythos.hub.tools import Tools, call_part, function_of, result_part, turn
 
-__all__ = ["Messages", "error_of", "read_messages"]
-
 _KINDS: Final = {
     400: "invalid_request_error",
     401: "authentication_error",

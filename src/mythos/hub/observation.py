@@ -17,8 +17,6 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from mythos.hub.chat_replies import Usage
 
-__all__ = ["ANSWER", "KEY", "STATUS", "AnswerStats", "Exchange", "Observed", "Observer"]
-
 # Entries of the ASGI scope. Inner layers fill them in, so that no wrapper runs for every token.
 ANSWER: Final = "mythos.answer"
 KEY: Final = "mythos.key"

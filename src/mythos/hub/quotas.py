@@ -16,8 +16,6 @@ from typing import Final
 
 from mythos.hub.fields import Problem
 
-__all__ = ["NO_QUOTA", "OverError", "Quota", "Quotas"]
-
 
 @dataclass(frozen=True, slots=True)
 class Quota:

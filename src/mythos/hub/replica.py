@@ -20,8 +20,6 @@ from typing import Final, Self
 from mythos.files import private_folder
 from mythos.hub.store import Store
 
-__all__ = ["Replica"]
-
 _USAGE: Final = """
     INSERT INTO {to}.usage SELECT * FROM {of}.usage
     WHERE hour >= (SELECT coalesce(max(hour), 0) FROM {to}.usage)

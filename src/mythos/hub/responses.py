@@ -22,8 +22,6 @@ from mythos.hub.fields import (
 )
 from mythos.hub.tools import call_part, read_tools, result_part, turn
 
-__all__ = ["Responses", "read_response"]
-
 _STATEFUL_FIELDS: Final = ("previous_response_id", "conversation", "background", "prompt")
 _ROLES: Final = {"system": "system", "developer": "system", "user": "user", "assistant": "assistant"}
 

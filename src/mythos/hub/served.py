@@ -27,8 +27,6 @@ from mythos.hub.chat_requests import Problem
 from mythos.hub.receipts import Vault
 from mythos.units import Digest, Instant
 
-__all__ = ["Record", "Watch"]
-
 _LOG: Final = logging.getLogger("mythos.hub")
 _HOUR: Final = 3_600_000_000
 _HOURS: Final = 24

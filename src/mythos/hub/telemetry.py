@@ -26,8 +26,6 @@ from mythos.errors import InputError
 from mythos.hub.observation import AnswerStats, Exchange, Observer
 from mythos.peer import where
 
-__all__ = ["exporting"]
-
 _OPERATIONS: Final = {"text": "text_completion", "embeddings": "embeddings", "ask": "ask"}
 _BOUNDS: Final = tuple(0.01 * 2**n for n in range(14))
 _TIMEOUT: Final = 4

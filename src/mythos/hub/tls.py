@@ -9,8 +9,6 @@ from typing import Final
 
 from mythos.errors import InputError
 
-__all__ = ["reloading_context"]
-
 _LOG: Final = logging.getLogger("mythos.hub")
 
 

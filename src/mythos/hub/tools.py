@@ -18,18 +18,6 @@ from typing import Any, Final, Literal, cast
 
 from mythos.hub.fields import Json, WrongError, boolean, list_of, object_of, schema, text
 
-__all__ = [
-    "CallReader",
-    "Event",
-    "Tools",
-    "call_part",
-    "called",
-    "read_tools",
-    "result_part",
-    "take_native",
-    "turn",
-]
-
 OPEN: Final = "<tool_call>"
 CLOSE: Final = "</tool_call>"
 _MOST: Final = 128

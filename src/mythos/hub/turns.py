@@ -12,8 +12,6 @@ from collections import Counter, deque
 from collections.abc import AsyncGenerator
 from dataclasses import dataclass, field
 
-__all__ = ["FullError", "LateError", "Turns"]
-
 
 class FullError(Exception):
     """Too many requests of one tenant wait already."""

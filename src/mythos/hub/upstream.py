@@ -22,8 +22,6 @@ from mythos.hub.upstream_protocol import StreamDecoder, refusal, request_body
 from mythos.peer import where
 from mythos.units import Digest, Instant
 
-__all__ = ["Upstream"]
-
 _LOG: Final = logging.getLogger("mythos.hub")
 _YEAR: Final = 366 * 86_400.0
 _CONNECT: Final = 30.0

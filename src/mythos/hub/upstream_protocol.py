@@ -14,8 +14,6 @@ from mythos.errors import NetworkError
 from mythos.hub.fields import Json, WrongError, integer, text
 from mythos.hub.tools import Event
 
-__all__ = ["StreamDecoder", "refusal", "request_body"]
-
 _TRANSLATED: Final = {"tenant", "grammar", "logit_bias", "json_schema", "json_object", "repeat_penalty"}
 _SALT_KEY: Final = secrets.token_bytes(32)
 _LINE: Final = 1 << 20

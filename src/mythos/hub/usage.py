@@ -23,8 +23,6 @@ from mythos.hub.chat_requests import Problem
 from mythos.hub.store import Store
 from mythos.units import Digest, Instant
 
-__all__ = ["UsageRecord", "Used"]
-
 _HOUR: Final = 3600
 _DAY: Final = 24
 _WRITE: Final = 1.0

@@ -18,8 +18,6 @@ from mythos.evidence.statement import Envelope
 from mythos.hub.store import Store, UsageRow
 from mythos.units import Instant
 
-__all__ = ["Amounts", "TenantUsage", "sign", "summarise", "verify"]
-
 _HOUR: Final = 3_600_000_000
 _SETTLE: Final = 60
 """Seconds after the end of a month in which a running hub may still write its last counts."""

@@ -18,8 +18,6 @@ from mythos.engines import Ended
 from mythos.errors import MythosError, NetworkError
 from mythos.units import Digest
 
-__all__ = ["be_present", "until_revoked"]
-
 _LISTENING = 50.0
 _ANSWER = 60.0
 _PAUSES = (0.2, 1.0, 2.0, 5.0)

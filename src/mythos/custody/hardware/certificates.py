@@ -24,8 +24,6 @@ from cryptography.hazmat.primitives.serialization import load_der_public_key
 from mythos.errors import AttestationError
 from mythos.units import Digest, Instant
 
-__all__ = ["Certificate", "blocks", "chain", "p384", "refuse_revoked", "signed_by", "verified"]
-
 _CONSTRAINTS: Final = "2.5.29.19"
 _LONGEST: Final = 8
 _SALT: Final = 48

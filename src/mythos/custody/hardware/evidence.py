@@ -26,23 +26,6 @@ from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import Json, canonical, parse_canonical
 from mythos.units import Digest, Instant
 
-__all__ = [
-    "LIMIT",
-    "SHOW",
-    "Evidence",
-    "Examined",
-    "Gpu",
-    "Makers",
-    "Proven",
-    "Prover",
-    "examined",
-    "judge",
-    "read",
-    "release_about",
-    "renewal_about",
-    "report_data",
-]
-
 LIMIT: Final = 1 << 20
 """The size limit for evidence, large enough for eight GPUs and Intel's collateral."""
 

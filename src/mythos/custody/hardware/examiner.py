@@ -22,8 +22,6 @@ from mythos.evidence.predicates import Platform
 from mythos.evidence.statement import Json
 from mythos.units import Instant
 
-__all__ = ["Examiner"]
-
 FRESH: Final = 300.0
 """Seconds for which a nonce can be answered."""
 _TIME: Final = 8

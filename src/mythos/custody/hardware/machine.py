@@ -33,8 +33,6 @@ from mythos.evidence.statement import Json
 from mythos.extras import install_command
 from mythos.units import Digest, Instant
 
-__all__ = ["COLLATERAL", "Machine", "pile"]
-
 COLLATERAL: Final = "collateral.json"
 _PROVIDERS: Final = {"sev_guest": "sev-snp", "tdx_guest": "tdx"}
 _TABLE: Final = struct.Struct("<16sII")

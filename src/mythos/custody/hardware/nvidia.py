@@ -16,8 +16,6 @@ from mythos.custody.hardware.certificates import chain, p384
 from mythos.errors import AttestationError
 from mythos.units import Digest, Instant
 
-__all__ = ["NOT_EVALUATED", "ROOTS", "Graphics", "verify"]
-
 ROOTS: Final = frozenset(
     {Digest.parse("sha256:102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48")}
 )

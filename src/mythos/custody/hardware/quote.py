@@ -7,8 +7,6 @@ from dataclasses import dataclass
 
 from mythos.errors import AttestationError
 
-__all__ = ["Quote", "named", "open_to_its_host"]
-
 
 @dataclass(frozen=True, slots=True)
 class Quote:

@@ -17,8 +17,6 @@ from mythos.custody.hardware.quote import Quote, named, open_to_its_host
 from mythos.errors import AttestationError
 from mythos.units import Digest, Instant
 
-__all__ = ["ROOTS", "address", "signed", "verify"]
-
 ROOTS: Final[Mapping[Digest, str]] = MappingProxyType(
     {
         Digest.parse(f"sha256:{text}"): kind

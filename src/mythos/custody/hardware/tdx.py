@@ -20,8 +20,6 @@ from mythos.errors import AttestationError, MachineError
 from mythos.extras import install_command
 from mythos.units import Digest, Instant
 
-__all__ = ["ROOT", "certificates", "verify"]
-
 ROOT: Final = Digest.parse("sha256:44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3")
 """Intel's root certificate."""
 
