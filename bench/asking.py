@@ -35,16 +35,16 @@ from tests.synthesis.group import records
 
 from mythos.errors import MythosError
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.cell import Cells
-from mythos.synthesis.checks import Checks
-from mythos.synthesis.computed import compute, parsed
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.endpoint import endpoint
-from mythos.synthesis.steps import run, written
+from mythos.synthesis.output.steps import run, written
+from mythos.synthesis.readers.endpoint import endpoint
+from mythos.synthesis.sql.checks import Checks
+from mythos.synthesis.sql.computed import compute, parsed
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Step, Table, View
-from mythos.synthesis.view import view_for
 
 MONTHS = "january february march april may june july august september october november december".split()
 CLOSE = 0.002

@@ -22,10 +22,10 @@ from mythos.access.people import UNKNOWN, Entities, Person
 from mythos.access.record import Record
 from mythos.evidence.note import SigningKey
 from mythos.evidence.statement import Envelope, Statement
-from mythos.hub.people import DecisionLog
-from mythos.hub.receipts import Receipts, Vault
-from mythos.hub.store import BatchRow, open_store
-from mythos.hub.usage import UsageRecord
+from mythos.hub.policy.people import DecisionLog
+from mythos.hub.storage.receipts import Receipts, Vault
+from mythos.hub.storage.store import BatchRow, open_store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
 MOST = 3_000

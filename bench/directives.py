@@ -21,14 +21,14 @@ import tempfile
 import time
 from pathlib import Path
 
+from mythos._base.files import private_folder
 from mythos.drills.evening import MODEL, Evening, services
 from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import Directive, DirectiveAcknowledgement
 from mythos.evidence.statement import Envelope, Subject
-from mythos.files import private_folder
-from mythos.hub.admission import Admission, Asking, Cut, Refused, allow
-from mythos.hub.directives import Enforcement
-from mythos.hub.people import Orders, People
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.policy.people import Orders, People
+from mythos.hub.serving.admission import Admission, Asking, Cut, Refused, allow
 from mythos.units import Digest, Instant
 
 PERSONS = b"".join(

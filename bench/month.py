@@ -27,7 +27,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
 from mythos.drills.disk import fill, small_disk
 from mythos.errors import LogError, MachineError, NetworkError
 from mythos.evidence.client import LogClient

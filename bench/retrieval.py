@@ -12,8 +12,8 @@ import sys
 import time
 from pathlib import Path
 
-from mythos.synthesis.search import Index
 from mythos.synthesis.terms import Passage
+from mythos.synthesis.text.search import Index
 from mythos.units import Digest
 
 Set = tuple[list[Passage], list[tuple[str, str]]]

@@ -13,7 +13,7 @@ from starlette.applications import Starlette
 
 from mythos.access.identity.directory import Tenant, open_directory
 from mythos.access.identity.scim import PERSON_TEXT, USER
-from mythos.hub.roster import Roster
+from mythos.hub.policy.people_sync import Roster
 from mythos.hub.scim.endpoint import ScimEndpoint
 from mythos.units import Instant
 

@@ -22,9 +22,9 @@ from pathlib import Path
 
 import numpy as np
 
-from mythos.hub.served import use_of
-from mythos.hub.store import Store
-from mythos.hub.usage import UsageRecord
+from mythos.hub.storage.served import use_of
+from mythos.hub.storage.store import Store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
 TENANTS, YEAR, MOST = 1_000, 2025, 5.0

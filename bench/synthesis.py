@@ -27,8 +27,8 @@ from tests.synthesis.group.questions import questions
 from tests.synthesis.group.score import Verdict, score
 from tests.synthesis.group.words import HALVES
 
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 
 OUTCOMES = ("right", "wrong", "refused rightly", "refused wrongly")
 

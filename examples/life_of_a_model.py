@@ -15,6 +15,8 @@ import time
 from pathlib import Path
 
 from mythos import cli
+from mythos._base.files import private_folder
+from mythos._base.strict_yaml import loads
 from mythos.custody import (
     Approver,
     EngineRelease,
@@ -48,13 +50,11 @@ from mythos.evidence.statement import canonical
 from mythos.evidence.tiles import Projection
 from mythos.evidence.verify import verify
 from mythos.evidence.witness import Witness
-from mythos.files import private_folder
 from mythos.regimes import Leg, determine_route, shipped
 from mythos.regimes.report import act as determination_act
 from mythos.regimes.report import document
 from mythos.services import serve
 from mythos.services.log import News, log_app
-from mythos.strict_yaml import loads
 from mythos.units import Digest, Instant
 from mythos.weights import identify, read_header, resolve
 

@@ -21,7 +21,7 @@ import pytest
 from click.testing import CliRunner, Result
 from hypothesis import HealthCheck, settings
 
-from mythos.extras import extra_for
+from mythos._base.extras import extra_for
 
 ROOT = Path(__file__).parents[1]
 SHARED = ROOT.parent / "shared"
@@ -41,7 +41,7 @@ TEST_ONLY = {
     "omne_attest": "attestation",
     "openpyxl": "synthesis",
 }
-"""Modules that only the tests of an extra need; the others are in `mythos.extras.EXTRAS`."""
+"""Modules that only the tests of an extra need; the others are in `mythos._base.extras.EXTRAS`."""
 
 ALL = os.environ.get("MYTHOS_TEST_ALL") == "1"
 """Whether this is `make test-all`."""

@@ -21,7 +21,8 @@ from random import SystemRandom
 import uvicorn
 from tests.waiting import wait_until
 
-from mythos.cli.shared import Home
+from mythos._base.files import write_private
+from mythos.cli._shared import Home
 from mythos.custody.keys import HPKE_SUITE, HpkePrivateKey
 from mythos.errors import LogError, NetworkError
 from mythos.evidence.client import Appended, LogClient
@@ -36,7 +37,6 @@ from mythos.evidence.publish import Publisher
 from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
 from mythos.evidence.witness import Witness
-from mythos.files import write_private
 from mythos.services.log import News, log_app
 from mythos.services.witness import witness_app
 from mythos.units import Digest, Instant

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from mythos.databases import copy_database, is_database, migrate
+from mythos._base.databases import copy_database, is_database, migrate
 from mythos.errors import FormatError
 from mythos.evidence.note import SigningKey
 from mythos.evidence.store import Store

@@ -6,11 +6,11 @@ import tomllib
 
 import pytest
 
-from mythos import extras
+from mythos._base import extras
 
 WITHOUT_EXTRAS = """
 import sys
-from mythos.extras import EXTRAS
+from mythos._base.extras import EXTRAS
 sys.modules.update({module: None for modules in EXTRAS.values() for module in modules})
 from mythos.cli import main
 main()

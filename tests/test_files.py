@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos import files
+from mythos._base import files
 from mythos.errors import FormatError, HomeError
 
 

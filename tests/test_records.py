@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from mythos._base.records import Reader, exactly
 from mythos.errors import InputError
-from mythos.records import Reader, exactly
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from mythos.resources import cores
+from mythos._base.resources import cores
 
 V1 = {"proc/self/cgroup": "3:cpuset:/x\n2:cpu,cpuacct:/a", "sys/fs/cgroup/cpu/a/cpu.cfs_period_us": "100000"}
 V2 = {"proc/self/cgroup": "0::/a/b"}

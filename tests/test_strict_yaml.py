@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.errors import FormatError
 
 

@@ -19,7 +19,8 @@ from typing import Any, cast
 
 from mythos.engines import Ended, Engine
 from mythos.evidence.note import SigningKey
-from mythos.hub import Limits, Parts, Serving, Settings, keeper, listen, open_store, serve
+from mythos.hub import Limits, Parts, Serving, Settings, listen, open_store, serve
+from mythos.hub.backends import lifecycle as keeper
 from mythos.hub.server import new_loop
 from mythos.units import Digest, Instant
 
@@ -74,7 +75,7 @@ async def main(folder: Path, slots: int, message: dict[str, Any], command: list[
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     opener = cast("Any", Opener(command, message))
     if "upstream" in message:  # as `mythos serve --upstream`
-        from mythos.hub.upstream import Upstream
+        from mythos.hub.backends.upstream import Upstream
 
         opener = Upstream(message["upstream"])
     running = asyncio.create_task(serve(settings, sock, lambda _: opener, ready, stop))

@@ -1,4 +1,4 @@
-"""Keeps modules that moved since 0.1.0 importable under their old names."""
+"""Keeps released modules that moved importable under their old names."""
 
 from __future__ import annotations
 
@@ -13,17 +13,31 @@ from typing import Final
 MOVED: Final = {
     "mythos.cli.drill_directives": "mythos.drills.directives",
     "mythos.cli.drills": "mythos.drills",
+    "mythos.hub.admission": "mythos.hub.serving.admission",
+    "mythos.hub.answer": "mythos.hub.serving.answer",
+    "mythos.hub.app": "mythos.hub.http.app",
+    "mythos.hub.chat_replies": "mythos.hub.protocol.openai_replies",
+    "mythos.hub.chat_requests": "mythos.hub.protocol.openai_requests",
     "mythos.hub.desk": "mythos.hub.asking.pool",
     "mythos.hub.desk_process": "mythos.hub.asking.process",
-    "mythos.hub.enforcement": "mythos.hub.directives",
-    "mythos.hub.enforcement_people": "mythos.hub.people",
+    "mythos.hub.directives": "mythos.hub.policy.directives",
+    "mythos.hub.enforcement": "mythos.hub.policy.directives",
+    "mythos.hub.enforcement_people": "mythos.hub.policy.people",
     "mythos.hub.enforcement_state": "mythos.access.hub_state",
     "mythos.hub.enforcement_wire": "mythos.access.sync",
+    "mythos.hub.keeper": "mythos.hub.backends.lifecycle",
+    "mythos.hub.metrics": "mythos.hub.monitoring.metrics",
+    "mythos.hub.people": "mythos.hub.policy.people",
     "mythos.hub.questions": "mythos.hub.asking.requests",
+    "mythos.hub.receipts": "mythos.hub.storage.receipts",
+    "mythos.hub.release": "mythos.hub.backends.sealed",
     "mythos.hub.sandbox": "mythos.hub.adaptation",
-    "mythos.hub.shapes": "mythos.hub.chat_requests",
+    "mythos.hub.shapes": "mythos.hub.protocol.openai_requests",
+    "mythos.hub.signals": "mythos.hub.policy.signals",
+    "mythos.hub.store": "mythos.hub.storage.store",
     "mythos.hub.walls": "mythos.engines.landlock",
-    "mythos.hub.written": "mythos.hub.chat_replies",
+    "mythos.hub.written": "mythos.hub.protocol.openai_replies",
+    "mythos.strict_yaml": "mythos._base.strict_yaml",
 }
 
 

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from tests.estate import settled
 
 from mythos.cli import access, directive
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
 from mythos.errors import AccessError, InputError, MythosError, NoTrustError
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey

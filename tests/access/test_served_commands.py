@@ -12,15 +12,15 @@ from tests.estate import KEYS, ROOT, settled, signed
 
 from mythos.access.countries import COUNTRIES
 from mythos.cli import access
-from mythos.cli.access_served import _notice_lines
-from mythos.cli.serve_served import watching
-from mythos.cli.served_site import Place, Span
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
+from mythos.cli.access.served import _notice_lines
+from mythos.cli.access.site import Place, Span
+from mythos.cli.serve.site import watching
 from mythos.errors import AccessError, ClockError, InputError, MythosError, NotTrustedError
 from mythos.evidence.estate import DATA_CENTRE, next_root
 from mythos.evidence.predicates import ScreeningDisposition, Served
 from mythos.evidence.statement import Envelope
-from mythos.hub.store import Store
+from mythos.hub.storage.store import Store
 from mythos.units import Digest, Instant
 
 # `act_once` leaves its connection to the garbage collector.

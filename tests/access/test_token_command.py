@@ -15,7 +15,7 @@ from tests.hub.test_signals import listen
 
 from mythos.cli import access
 from mythos.errors import AccessError, MythosError
-from mythos.hub.people import People
+from mythos.hub.policy.people import People
 from mythos.units import Digest, Instant
 
 from .tokens import ISSUER, JWKS, KEYS, NONCE, US, token
@@ -158,6 +158,6 @@ def test_the_persons_file_is_rewritten_under_a_lock(tmp_path: Path, monkeypatch:
         os.close(other)
         attempts.append(path.name)
 
-    monkeypatch.setattr("mythos.cli.access_token._save_person", save)
+    monkeypatch.setattr("mythos.cli.access.tokens._save_person", save)
     accept(tmp_path, fresh())
     assert attempts == ["persons.jsonl"]

@@ -12,8 +12,8 @@ import pytest
 from click.testing import CliRunner, Result
 
 from mythos.cli import cli
+from mythos.cli._shared import Home, state_folder
 from mythos.cli.log import _lost_keys
-from mythos.cli.shared import Home, state_folder
 from mythos.errors import MythosError
 from mythos.evidence.log import Log
 from mythos.evidence.note import SigningKey

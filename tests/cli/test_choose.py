@@ -8,9 +8,9 @@ import pytest
 from rich.console import Console
 from tests.weights.hub import Hub, running
 
-from mythos.cli import choose
-from mythos.cli.life import Life
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
+from mythos.cli.up import choose
+from mythos.cli.up.journal import Life
 from mythos.errors import ProcessError
 from mythos.weights import SMOLLM2
 

@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from mythos._base.files import write_private
 from mythos.cli import cli
+from mythos.cli._shared import Home
 from mythos.cli.clock import check_clock
-from mythos.cli.shared import Home
 from mythos.errors import ClockError
 from mythos.evidence.log import Log
 from mythos.evidence.note import Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
-from mythos.files import write_private
 
 DAY = 86_400
 

@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner
 
 from mythos.cli import COMMANDS, cli
+from mythos.cli._shared import plain
 from mythos.cli.doctor import examine_law
-from mythos.cli.shared import plain
 from mythos.engines import machine
 from mythos.evidence.statement import canonical
 from mythos.regimes import shipped

@@ -7,7 +7,7 @@ PROGRAM = """
 import sys
 from mythos.cli import cli, main
 from mythos.errors import NetworkError
-from mythos.peer import Peer
+from mythos._base.http import Peer
 
 def ask():
     with Peer(sys.argv[1]) as log:

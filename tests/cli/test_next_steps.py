@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from mythos._base.files import lock
 from mythos.cli import cli
-from mythos.cli.next_steps import next_steps
-from mythos.cli.shared import Home, check_party
+from mythos.cli._next_steps import next_steps
+from mythos.cli._shared import Home, check_party
 from mythos.errors import InputError
-from mythos.files import lock
 
 
 def test_the_next_steps_follow_the_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from tests.waiting import wait_until
 
-from mythos.cli import processes
-from mythos.cli.processes import Supervisor, answers, run
 from mythos.errors import InputError, ProcessError
+from mythos.home import supervisor as processes
+from mythos.home.supervisor import Supervisor, answers, run
 
 
 def test_a_command_gives_its_document(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_the_next_process_of_a_service_gets_what_a_killed_one_left(
     path = str(tmp_path / "s.sock")
     script = f"""
 import os, socket, time
-from mythos.cli.descriptors import leaving, left
+from mythos.home.descriptors import leaving, left
 found = left("line")
 if found is None:
     found, other = (end.detach() for end in socket.socketpair())

@@ -12,8 +12,8 @@ from rich.console import Console
 from tests.estate import free_port
 
 from mythos.cli import cli, up
-from mythos.cli.life import Life
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
+from mythos.cli.up.journal import Life
 from mythos.errors import ProcessError, WeightsError
 from mythos.units import Instant
 
@@ -80,7 +80,7 @@ def test_the_compute_of_a_model_of_ones_own_is_what_the_log_knows(
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr("mythos.extras.is_installed", lambda _: True)
+    monkeypatch.setattr("mythos._base.extras.is_installed", lambda _: True)
     path = tmp_path / "model"
     path.mkdir()
     for name in ("config.json", "tokenizer.json", "model.safetensors.index.json"):

@@ -9,8 +9,8 @@ import signal
 import sys
 from pathlib import Path
 
+from mythos._base.files import write_atomic
 from mythos.compute import Counts, Head, Ledger, Work
-from mythos.files import write_atomic
 from mythos.units import Digest
 
 

@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from mythos.cli import compute, session
+from mythos.cli import _session as session
+from mythos.cli import compute
 from mythos.compute import Counts, Ledger, Work
 from mythos.errors import InputError, MythosError
 from mythos.evidence import Appended, Envelope, SigningKey

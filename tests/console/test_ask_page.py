@@ -24,11 +24,11 @@ from mythos.console.answers import HEADERS
 from mythos.console.examples import examples
 from mythos.errors import InputError
 from mythos.evidence.verify import verify
-from mythos.hub.admission import Asking, Decision
 from mythos.hub.asking.pool import Data
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.form import sql_of
-from mythos.synthesis.view import view_for
+from mythos.hub.serving.admission import Asking, Decision
+from mythos.synthesis.readers.form import sql_of
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.units import Instant
 
 DAY = date(2026, 4, 15)

@@ -5,11 +5,11 @@ from typing import Any
 
 from mythos.console.operation_page import Operation, operation_page
 from mythos.console.page import Visitor
-from mythos.hub.chat_requests import Problem
-from mythos.hub.metrics import Percentiles
-from mythos.hub.quotas import Quota
-from mythos.hub.store import Caller, KeyRow
-from mythos.hub.usage import Used
+from mythos.hub.monitoring.metrics import Percentiles
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.quotas import Quota
+from mythos.hub.storage.store import Caller, KeyRow
+from mythos.hub.storage.usage import Used
 from mythos.units import Instant
 
 NOW = Instant.parse("2026-12-21T12:00:00Z")

@@ -20,9 +20,9 @@ from click.testing import CliRunner
 from tests.estate import free_port
 
 from mythos.cli import cli
-from mythos.cli.processes import Supervisor
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
 from mythos.evidence.client import LogClient
+from mythos.home.supervisor import Supervisor
 
 LOG = "--log http://developer.example:7000"
 PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "parties-on-their-own-machines.md"

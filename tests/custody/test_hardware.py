@@ -388,7 +388,7 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
     import asyncio
 
     from mythos.custody.grant import check
-    from mythos.hub import release as hub
+    from mythos.hub.backends import sealed as hub
 
     guest = Guest(made("genoa"), GPUS())
     room = Room(tmp_path, guest, guest.processor.platform(gpus=2), names=(*NAMES, "approver-d"))

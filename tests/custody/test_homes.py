@@ -11,8 +11,8 @@ import pytest
 from tests.searching import contents
 from tests.waiting import EVER, wait_until
 
+from mythos._base.files import write_atomic
 from mythos.errors import InputError, NotTrustedError
-from mythos.files import write_atomic
 
 from .homes import LOG, Homes, homes, steps
 
@@ -231,7 +231,7 @@ def test_three_hubs_in_three_countries_lose_a_grant_an_approver_and_the_log(
     clock = tmp_path / "clock"
     clock.write_text("0")
     command = [sys.executable, "-P", str(Path(__file__).with_name("simulated_time.py")), str(clock)]
-    monkeypatch.setattr("mythos.cli.processes.command_line", lambda argv: [*command, *argv])
+    monkeypatch.setattr("mythos.home.supervisor.command_line", lambda argv: [*command, *argv])
     ports = {"JP": "8642", "GB": "8643", "DE": "8644"}
     with homes() as estate:
         (estate.sent / "model.gguf").write_bytes(sent["model.gguf"])

@@ -13,8 +13,8 @@ from tests.estate import free_port
 from tests.waiting import wait_until
 
 from mythos.cli import cli
-from mythos.cli.processes import Supervisor
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
+from mythos.home.supervisor import Supervisor
 
 from .homes import engines_of
 

@@ -15,8 +15,8 @@ from tests.engines.folders import END, TOOL_CALL, WHITESPACE, make_folder, seale
 from tests.waiting import EVER, wait_until
 from transformers import AutoModelForCausalLM, AutoTokenizer
 
-from mythos.cli.question import receipt
 from mythos.cli.up import PRESETS
+from mythos.cli.up.client import receipt
 from mythos.engines import vllm_loader
 from mythos.engines.generation import Delta, LoadOptions
 from mythos.engines.hf.engine import TransformersEngine

@@ -8,11 +8,11 @@ import pytest
 from tests.waiting import EVER
 
 from mythos import errors
+from mythos._base.http import connection
 from mythos.errors import InputError, LogError, NetworkError, NotTrustedError, QuotaError
 from mythos.evidence.client import LogClient, refusal
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
-from mythos.peer import connection
 
 
 @pytest.mark.parametrize(
@@ -136,7 +136,7 @@ def test_places_of_other_entries_than_were_sent_are_not_taken():
 
 
 def test_an_answer_without_end_is_not_read_to_its_end(monkeypatch):
-    monkeypatch.setattr("mythos.peer.MAX_ANSWER", 1000)
+    monkeypatch.setattr("mythos._base.http.MAX_ANSWER", 1000)
     with (
         LogClient(f"http://127.0.0.1:{_server(_http(200, 'x' * 1001))}", timeout=EVER) as client,
         pytest.raises(NetworkError, match=r"response from .* is too large"),

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 from tests.waiting import wait_until
 
+from mythos._base.http import Reply
 from mythos.errors import LogCorruptError, LogError, NetworkError
 from mythos.evidence import predicates as acts
 from mythos.evidence.log import Log
@@ -19,7 +20,6 @@ from mythos.evidence.publish import Publisher
 from mythos.evidence.tiles import Disk, Projection
 from mythos.evidence.verify import check_path
 from mythos.evidence.witness import AddCheckpoint, Witness
-from mythos.peer import Reply
 
 from . import samples
 

@@ -16,11 +16,11 @@ from tests.waiting import EVER, until
 
 from mythos.engines import Ended, Engine
 from mythos.errors import EngineError
-from mythos.hub.admission import Admission, Decider, allow
-from mythos.hub.answer import Limits, Parts
-from mythos.hub.keeper import Serving
+from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.server import Settings, listen, serve
-from mythos.hub.store import Store, open_store
+from mythos.hub.serving.admission import Admission, Decider, allow
+from mythos.hub.serving.answer import Limits, Parts
+from mythos.hub.storage.store import Store, open_store
 from mythos.model.encoder import export_encoder
 from mythos.units import Instant
 from mythos.weights.fetch import SMOLLM2

@@ -21,8 +21,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from tests.estate import KEYS, POLICY_TEXT
 from tests.waiting import EVER, wait_until
 
-from mythos.cli.shared import Home
-from mythos.files import write_private
+from mythos._base.files import write_private
+from mythos.cli._shared import Home
 from mythos.hub import open_store
 from mythos.units import Instant
 

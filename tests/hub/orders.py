@@ -25,9 +25,9 @@ from mythos.evidence.predicates import (
     ModelIdentity,
 )
 from mythos.evidence.statement import Statement, Subject
-from mythos.hub.admission import Admission, Asking, Cut, Decision, Live, Refused
-from mythos.hub.directives import Enforcement
-from mythos.hub.people import Orders, People
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.policy.people import Orders, People
+from mythos.hub.serving.admission import Admission, Asking, Cut, Decision, Live, Refused
 from mythos.services.directives import Board
 from mythos.units import Digest, Instant
 

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 from tests.waiting import without_waiting
 
-from mythos.hub.admission import Admission, Asking, Cut, Decision, Refused, allow
-from mythos.hub.chat_requests import Problem
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.serving.admission import Admission, Asking, Cut, Decision, Refused, allow
 from mythos.units import Digest, Instant
 
 NOW = Instant(0)

@@ -13,17 +13,17 @@ from tests.waiting import until, without_waiting
 
 from mythos.engines import Frame
 from mythos.errors import EngineError
-from mythos.hub.admission import Admission, allow
-from mythos.hub.answer import Answer, Limits, Parts
-from mythos.hub.chat_replies import Call, Choice, Completions, Usage
-from mythos.hub.chat_requests import Request, read_request
-from mythos.hub.draft import Draft
-from mythos.hub.keeper import Serving
-from mythos.hub.messages import Messages
-from mythos.hub.metrics import Metrics
-from mythos.hub.quotas import Quota
-from mythos.hub.receipts import Receipts, Vault
-from mythos.hub.store import Caller, Store
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.monitoring.metrics import Metrics
+from mythos.hub.protocol.anthropic import Messages
+from mythos.hub.protocol.openai_replies import Call, Choice, Completions, Usage
+from mythos.hub.protocol.openai_requests import Request, read_request
+from mythos.hub.serving.accumulator import Draft
+from mythos.hub.serving.admission import Admission, allow
+from mythos.hub.serving.answer import Answer, Limits, Parts
+from mythos.hub.storage.quotas import Quota
+from mythos.hub.storage.receipts import Receipts, Vault
+from mythos.hub.storage.store import Caller, Store
 from mythos.units import Digest, Instant
 
 DONE: Frame = {"kind": "done", "finish": "stop", "promptTokens": 1, "completionTokens": 2}

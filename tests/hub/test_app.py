@@ -18,7 +18,7 @@ from tests.waiting import stopped, until
 
 from mythos.errors import HubError
 from mythos.evidence.verify import verify
-from mythos.hub.app import create_app
+from mythos.hub.http.app import create_app
 
 CAPITAL = "What is the capital of Japan?"
 LONG = "one two three four " * 200
@@ -282,7 +282,7 @@ async def read_events(hub: Any, body: Any, act: Callable[[str, int], Any]) -> tu
 def test_a_stream_is_ended_from_outside_at_once(
     runner: asyncio.Runner, hub: Any, world: Any, content: str, after: int
 ) -> None:
-    from mythos.hub.admission import Decision
+    from mythos.hub.serving.admission import Decision
 
     refusal = Decision("refuse", "refused", "us-bis-2026-06-12", "15 CFR 744.23").problem()
 
@@ -320,7 +320,7 @@ def test_a_stream_is_ended_from_outside_at_once(
 def test_a_decision_refuses_before_and_after_routing_and_when_it_changes(
     runner: asyncio.Runner, start_hub: Callable[..., Any]
 ) -> None:
-    from mythos.hub.admission import Asking, Decision, allow
+    from mythos.hub.serving.admission import Asking, Decision, allow
     from mythos.units import Instant
 
     unknown = Decision("refuse", "needs_fact", "d-1", "cite", ("citizenships",))

@@ -25,14 +25,14 @@ from mythos.engines import Frame
 from mythos.errors import InputError
 from mythos.evidence.statement import canonical
 from mythos.evidence.verify import verify
-from mythos.hub.admission import Admission, Refused
 from mythos.hub.asking.pool import Data, Desk, sweep
-from mythos.hub.directives import Enforcement
-from mythos.hub.people import Orders
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.policy.people import Orders
+from mythos.hub.serving.admission import Admission, Refused
 from mythos.synthesis.ask import answer
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.endpoint import endpoint
-from mythos.synthesis.view import view_for
+from mythos.synthesis.readers.endpoint import endpoint
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.units import Digest, Instant
 
 from .orders import KEYS, POLICY, Wire, order, people

@@ -12,9 +12,9 @@ from tests.hub.operated import host_home, opening, operated
 from tests.hub.test_release import estate  # noqa: F401 (a fixture)
 from tests.waiting import wait_until
 
+from mythos._base.extras import is_installed
 from mythos.errors import MythosError
 from mythos.evidence.predicates import Revocation
-from mythos.extras import is_installed
 from mythos.units import Instant
 
 

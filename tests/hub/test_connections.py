@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from uvicorn.server import ServerState
 
-from mythos.hub.connections import Connection
+from mythos.hub.http.connections import Connection
 
 HEAD = b"POST / HTTP/1.1\r\nHost: hub\r\n"
 UPGRADE = b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n"

@@ -13,7 +13,7 @@ from tests.hub.encoders import WIDTH, write_encoder
 from tests.waiting import until
 
 from mythos.errors import InputError
-from mythos.hub.keeper import Serving
+from mythos.hub.backends.lifecycle import Serving
 from mythos.model.encoder import export_encoder
 
 

@@ -10,8 +10,8 @@ from tests.waiting import without_waiting
 
 from mythos.engines import Ended
 from mythos.errors import GrantError, LeaseError, NetworkError
-from mythos.hub.chat_requests import Problem
-from mythos.hub.keeper import Keeper, Serving
+from mythos.hub.backends.lifecycle import Keeper, Serving
+from mythos.hub.protocol.fields import Problem
 from mythos.units import Digest, Instant
 
 NOTHING = cast("Any", None)

@@ -7,7 +7,7 @@ from mythos.errors import InputError
 from mythos.evidence import Envelope, Subject
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.predicates import Audit
-from mythos.hub.key_use import KeyUse
+from mythos.hub.storage.key_use import KeyUse
 from mythos.units import Digest
 
 

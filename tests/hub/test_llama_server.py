@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from tests.waiting import until
 
-from mythos.hub.keeper import Serving
+from mythos.hub.backends.lifecycle import Serving
 
 pytestmark = pytest.mark.slow
 

@@ -8,9 +8,9 @@ import pytest
 from tests.hub.operated import host_home, mock_server, operated
 
 from mythos.errors import InputError
-from mythos.hub.json_log import json_logging
-from mythos.hub.metrics import Metrics, Percentiles
-from mythos.hub.observation import AnswerStats, Exchange
+from mythos.hub.monitoring.json_log import json_logging
+from mythos.hub.monitoring.metrics import Metrics, Percentiles
+from mythos.hub.monitoring.observation import AnswerStats, Exchange
 
 TRACE = "0af7651916cd43dd8448eb211c80319c"
 
@@ -81,7 +81,7 @@ def test_logs_metrics_and_traces_describe_requests_without_their_content(world, 
     "url", ["me:secret@127.0.0.1", "http://me:secret@127.0.0.1", "http://127.0.0.1?key=secret"]
 )
 def test_credentials_in_the_collectors_url_are_refused_and_not_quoted(url):
-    from mythos.hub.telemetry import exporting
+    from mythos.hub.monitoring.telemetry import exporting
 
     with pytest.raises(InputError, match="OTEL_EXPORTER_OTLP_HEADERS") as refused, exporting(url):
         pass
@@ -90,7 +90,7 @@ def test_credentials_in_the_collectors_url_are_refused_and_not_quoted(url):
 
 @pytest.mark.slow
 def test_the_collectors_url_may_be_that_of_its_traces():
-    from mythos.hub.telemetry import exporting
+    from mythos.hub.monitoring.telemetry import exporting
 
     with mock_server() as collector, exporting(f"{collector.url}/v1/traces") as observe:
         observe(Exchange("POST", "/r", 200, 0, 1, answer=AnswerStats("r", "chat", "m", True)))

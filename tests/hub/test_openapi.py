@@ -12,8 +12,8 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from tests.waiting import until
 
-from mythos.hub.app import create_app
-from mythos.hub.keeper import Serving
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.http.app import create_app
 
 schemathesis = pytest.importorskip("schemathesis", reason="schemathesis missing: the API is not searched")
 DOCUMENT = json.loads(files("mythos.hub").joinpath("openapi.json").read_bytes())

@@ -14,9 +14,9 @@ from mythos.access.follow import DirectiveSet
 from mythos.access.people import UNKNOWN, Entities, Person
 from mythos.access.record import Record, minute_root, split_minutes
 from mythos.evidence.predicates import DecisionRoot
-from mythos.hub import receipts
-from mythos.hub.pace import Pace
-from mythos.hub.people import DecisionLog
+from mythos.hub.policy.people import DecisionLog
+from mythos.hub.storage import receipts
+from mythos.hub.storage.pace import Pace
 from mythos.units import Instant
 
 DAY = 86_400

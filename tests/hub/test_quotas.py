@@ -10,8 +10,8 @@ import pytest
 from click.testing import CliRunner
 
 from mythos.cli import cli
-from mythos.hub.quotas import OverError, Quota, Quotas
-from mythos.hub.store import Store
+from mythos.hub.storage.quotas import OverError, Quota, Quotas
+from mythos.hub.storage.store import Store
 from mythos.units import Instant
 
 

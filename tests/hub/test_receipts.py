@@ -15,8 +15,8 @@ from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import Wiped
 from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.verify import verify
-from mythos.hub.receipts import EVERY, Commitment, Erased, Pending, Receipts, Vault, clocks
-from mythos.hub.store import Store
+from mythos.hub.storage.receipts import EVERY, Commitment, Erased, Pending, Receipts, Vault, clocks
+from mythos.hub.storage.store import Store
 from mythos.units import Digest, Instant
 
 WEIGHTS = Digest.of(b"weights")

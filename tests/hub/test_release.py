@@ -35,10 +35,10 @@ from mythos.evidence.predicates import (
     Revocation,
 )  # fmt: skip
 from mythos.evidence.statement import Envelope, Subject
-from mythos.hub.keeper import Serving
-from mythos.hub.release import TAKE, TAKEN, Release, Site
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.backends.sealed import TAKE, TAKEN, Release, Site
 from mythos.hub.server import Settings, listen, serve
-from mythos.hub.store import open_store
+from mythos.hub.storage.store import open_store
 from mythos.services.release import release_app
 from mythos.units import Digest, Instant
 from mythos.weights import identify

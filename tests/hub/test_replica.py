@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from mythos.hub.replica import _OUT, Replica
-from mythos.hub.store import Store
+from mythos.hub.storage.replica import _OUT, Replica
+from mythos.hub.storage.store import Store
 from mythos.units import Instant
 
 NOW = Instant(1_000_000)

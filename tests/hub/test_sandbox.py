@@ -29,9 +29,8 @@ from tests.searching import contents, descriptors
 from tests.waiting import wait_until
 
 from mythos.cli import cli, sandbox
-from mythos.cli.parties import hpke_key
-from mythos.cli.processes import Supervisor
-from mythos.cli.shared import Home
+from mythos.cli._parties import hpke_key
+from mythos.cli._shared import Home
 from mythos.cli.up import ORGANISATIONS, PARTY_KEYS, PRESETS
 from mythos.custody.inside import Kept
 from mythos.custody.keys import Keyring, combine
@@ -41,6 +40,7 @@ from mythos.custody.sealed import read_manifest
 from mythos.errors import DataError, DigestError, EngineError, MythosError, ProcessError
 from mythos.evidence.client import LogClient
 from mythos.evidence.statement import Envelope
+from mythos.home.supervisor import Supervisor
 from mythos.hub import adaptation as front
 from mythos.train import load_config, run_config
 from mythos.train.adapter import merge_adapter

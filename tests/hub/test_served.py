@@ -15,10 +15,10 @@ from mythos.access.served import Tally, count
 from mythos.errors import AccessError, HubError
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.evidence.statement import Envelope, Subject
-from mythos.hub.receipts import Vault
-from mythos.hub.served import Record, Watch
-from mythos.hub.store import Store
-from mythos.hub.usage import UsageRecord
+from mythos.hub.storage.receipts import Vault
+from mythos.hub.storage.served import Record, Watch
+from mythos.hub.storage.store import Store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
 WEIGHTS = Digest.of(b"weights")

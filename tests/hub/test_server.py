@@ -10,7 +10,7 @@ from tests.waiting import EVER, stopped, until
 
 from mythos.errors import EngineError, HubError
 from mythos.hub.server import Settings, listen, serve
-from mythos.hub.store import open_store
+from mythos.hub.storage.store import open_store
 
 
 def test_a_taken_port_is_said_before_anything_is_opened() -> None:
@@ -142,7 +142,7 @@ def test_a_client_that_never_finishes_its_headers_is_left(
     start_hub: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def allow(seconds: float) -> None:
-        monkeypatch.setattr("mythos.hub.connections._HEADERS", seconds)
+        monkeypatch.setattr("mythos.hub.http.connections._HEADERS", seconds)
 
     async def scenario() -> None:
         async with start_hub() as hub:

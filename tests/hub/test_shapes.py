@@ -6,10 +6,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mythos.engines.frames import encode
-from mythos.hub.chat_replies import Choice, Completions, Usage
-from mythos.hub.chat_requests import Problem, Request, read_request
-from mythos.hub.messages import read_messages
-from mythos.hub.responses import read_response
+from mythos.hub.protocol.anthropic import read_messages
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.openai_replies import Choice, Completions, Usage
+from mythos.hub.protocol.openai_requests import Request, read_request
+from mythos.hub.protocol.openai_responses import read_response
 
 KNOWN = [
     "model", "messages", "prompt", "stream", "stream_options", "stop", "seed", "max_tokens", "n", "best_of",

@@ -19,9 +19,9 @@ from tests.hub.orders import NOW, order, people, site, world
 
 from mythos.access.identity.signals import STREAM_UPDATED, Transmitter
 from mythos.errors import AccessError
-from mythos.hub import signals
-from mythos.hub.people import People
-from mythos.hub.signals import Signals, read_transmitter
+from mythos.hub.policy import signals
+from mythos.hub.policy.people import People
+from mythos.hub.policy.signals import Signals, read_transmitter
 from mythos.units import Instant
 
 KEY = ECKey.generate_key("P-256", {"kid": "k", "use": "sig"})

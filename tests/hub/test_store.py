@@ -7,7 +7,7 @@ import pytest
 
 from mythos.errors import FormatError, HubError
 from mythos.evidence.note import Checkpoint, SigningKey, cosign
-from mythos.hub.store import Store, open_store
+from mythos.hub.storage.store import Store, open_store
 from mythos.units import Instant
 
 NOW = Instant(1_000_000)

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from llguidance import LLMatcher, LLTokenizer
 
-from mythos.hub.fields import WrongError
-from mythos.hub.tools import CallReader, called, read_tools
+from mythos.hub.protocol.fields import WrongError
+from mythos.hub.protocol.tools import CallReader, called, read_tools
 
 WEATHER = {
     "name": "get_weather",

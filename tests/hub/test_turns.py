@@ -6,7 +6,7 @@ import contextlib
 import pytest
 from tests.waiting import without_waiting
 
-from mythos.hub.turns import FullError, Turns
+from mythos.hub.serving.fair_queue import FullError, Turns
 
 
 def order(slots: int, asked: list[tuple[str, str]]) -> list[tuple[str, str]]:

@@ -11,16 +11,16 @@ from hypothesis import given, seed
 from hypothesis import strategies as st
 from tests.hub.operated import HELLO, USAGE, delta, events, host_home, mock_server, opening, operated
 
+from mythos._base.files import write_private
 from mythos.cli import cli
 from mythos.errors import InputError, NetworkError
-from mythos.files import write_private
 from mythos.hub import open_store
-from mythos.hub.chat_requests import read_request
-from mythos.hub.messages import read_messages
-from mythos.hub.quotas import Quota
-from mythos.hub.responses import read_response
-from mythos.hub.upstream import Upstream
-from mythos.hub.upstream_protocol import StreamDecoder, request_body
+from mythos.hub.backends.upstream import Upstream
+from mythos.hub.backends.upstream_protocol import StreamDecoder, request_body
+from mythos.hub.protocol.anthropic import read_messages
+from mythos.hub.protocol.openai_requests import read_request
+from mythos.hub.protocol.openai_responses import read_response
+from mythos.hub.storage.quotas import Quota
 from mythos.units import Instant
 
 

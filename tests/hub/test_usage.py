@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mythos.evidence.predicates import Usage
-from mythos.hub.egress import TENANT, Counted
-from mythos.hub.store import Store
-from mythos.hub.usage import UsageRecord
+from mythos.hub.http.egress import TENANT, Counted
+from mythos.hub.storage.store import Store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
 HOUR = 3600

@@ -7,13 +7,13 @@ import pytest
 from click.testing import CliRunner
 from tests.estate import KEYS
 
+from mythos._base.files import write_private
 from mythos.cli import cli
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
 from mythos.errors import EvidenceError, InputError, MythosError
 from mythos.evidence.statement import Envelope
-from mythos.files import write_private
 from mythos.hub import open_store
-from mythos.hub.usage_statement import Amounts, sign, verify
+from mythos.hub.storage.usage_statement import Amounts, sign, verify
 from mythos.units import Digest, Instant
 
 START = Instant.parse("2025-12-01T00:00:00Z")

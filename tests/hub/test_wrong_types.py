@@ -5,10 +5,11 @@ from functools import partial
 
 import pytest
 
-from mythos.hub.chat_requests import Problem, Request, read_request
-from mythos.hub.embeddings import read_embeddings
-from mythos.hub.messages import read_messages
-from mythos.hub.responses import read_response
+from mythos.hub.protocol.anthropic import read_messages
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.openai_requests import Request, read_request
+from mythos.hub.protocol.openai_responses import read_response
+from mythos.hub.serving.embeddings import read_embeddings
 
 FUNCTION = {"name": "f", "arguments": "{}", "parameters": {"$ref": "#/$defs/a", "$defs": {"a": {}}}}
 TOOL = {"type": "function", "function": FUNCTION}

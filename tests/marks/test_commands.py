@@ -14,8 +14,8 @@ from tests.watch.models import write_model
 
 from mythos.access.lineage import Lineage
 from mythos.cli import cli, up
-from mythos.cli.life import Life, sealed_folder
-from mythos.cli.shared import Home
+from mythos.cli._shared import Home
+from mythos.cli.up.journal import Life, sealed_folder
 from mythos.custody import read_manifest
 from mythos.errors import FormatError, InputError
 from mythos.evidence.statement import Envelope

@@ -11,6 +11,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
+from mythos._base.files import private_folder, write_private
 from mythos.cli import cli
 from mythos.errors import InputError, MythosError
 from mythos.evidence import client
@@ -18,7 +19,6 @@ from mythos.evidence.client import Appended
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Determination
 from mythos.evidence.statement import Envelope
-from mythos.files import private_folder, write_private
 from mythos.units import Digest
 
 MINE = Path(__file__).parent / "mine"

@@ -102,10 +102,10 @@ def routes() -> dict[str, list[str]]:
     from starlette.routing import Route
 
     from mythos.console import console, pages
-    from mythos.hub.app import create_app
-    from mythos.hub.audit import AuditRoute
+    from mythos.hub.http.app import create_app
+    from mythos.hub.http.audit import AuditRoute
+    from mythos.hub.policy.signals import Signals
     from mythos.hub.scim.endpoint import ScimEndpoint
-    from mythos.hub.signals import Signals
     from mythos.services.directives import directives_app
     from mythos.services.log import log_app
     from mythos.services.release import release_app

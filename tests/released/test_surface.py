@@ -143,7 +143,7 @@ def test_additions_break_nobody(change):
 
 
 def test_the_hubs_writer_of_one_text_writes_what_it_wrote():
-    from mythos.hub.chat_replies import Shape
+    from mythos.hub.protocol.openai_replies import Shape
 
     chat, text = Shape("chat", "r-1", "m", 5), Shape("text", "r-1", "m", 5)
     assert chat.piece("a", None, first=True)["choices"][0]["delta"] == {"role": "assistant", "content": "a"}

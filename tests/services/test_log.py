@@ -12,6 +12,7 @@ import pytest
 from starlette.applications import Starlette
 from tests.estate import KEYS, LOG, WHEN, WITNESSES, served
 
+from mythos._base.http import Peer
 from mythos.errors import (
     InconsistentError,
     InputError,
@@ -28,7 +29,6 @@ from mythos.evidence.merkle import joint_root, leaf_hash, unpack, verify_consist
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.proof import Proof
 from mythos.evidence.statement import Envelope, Subject
-from mythos.peer import Peer
 from mythos.services import serve
 from mythos.units import Digest
 

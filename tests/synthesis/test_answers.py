@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
-from mythos.synthesis.answers import Answer, quotient, rendered
 from mythos.synthesis.numerals import numerals
+from mythos.synthesis.output.answers import Answer, quotient, rendered
 from mythos.synthesis.rules.lexicon import Place
 from mythos.synthesis.rules.plan import Plan, Schema
 from mythos.synthesis.rules.writing import Writer, exactly, skeleton, touches

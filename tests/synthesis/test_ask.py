@@ -21,10 +21,10 @@ from tests.synthesis.group.records import Company, Person
 from tests.synthesis.group.score import malformed, score
 
 from mythos.synthesis.ask import Asker, answer
-from mythos.synthesis.catalog import parse_catalog, read_catalog
-from mythos.synthesis.documents import text_of
+from mythos.synthesis.tables.catalog import parse_catalog, read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.text.documents import text_of
 
 SEED = 21
 TOTAL = "What was the total order amount in FY2024?"

@@ -10,9 +10,9 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 pytest.importorskip("tantivy", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
 from mythos.synthesis.ask import answer
-from mythos.synthesis.catalog import read_catalog
 from mythos.synthesis.numerals import numerals
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.units import Digest
 
 ASKED = "What is the total amount of orders in Kanto?"

@@ -18,12 +18,12 @@ import openpyxl
 from tests.synthesis.conftest import CATALOG, ORDERS
 
 from mythos.errors import DataError
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import parse_catalog, read_catalog
-from mythos.synthesis.digests import Digests
-from mythos.synthesis.sources import Raw
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog, read_catalog
+from mythos.synthesis.tables.digests import Digests
+from mythos.synthesis.tables.sources import Raw
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Capture, Catalog, Column, Format, Table, View
-from mythos.synthesis.view import view_for
 from mythos.units import Digest
 
 TODAY = date(2026, 4, 15)
@@ -176,7 +176,7 @@ def test_a_file_that_changes_before_it_is_read_is_refused(
     write(1)
     view = _one(Table("t", file.name, kind, (Column("a", "integer"),)), tmp_path)
     with monkeypatch.context() as patch:
-        patch.setattr("mythos.synthesis.capture.Digests", Late)
+        patch.setattr("mythos.synthesis.tables.capture.Digests", Late)
         with pytest.raises(DataError, match=rf"t\.{kind} changed while it was read. Ask again."):
             capture(view, cache)
     assert not list(cache.glob("*.duckdb"))
@@ -189,7 +189,9 @@ def test_a_file_of_the_same_size_and_time_is_another_file(
 ) -> None:
     file = company / "orders.csv"
     os.utime(file, (1, 1))
-    monkeypatch.setattr("mythos.synthesis.digests._SETTLED_NS", 0)  # nothing is too young to be remembered
+    monkeypatch.setattr(
+        "mythos.synthesis.tables.digests._SETTLED_NS", 0
+    )  # nothing is too young to be remembered
     assert rows(company, "boss", tmp_path / "c")[0]["amount"] == 1_300_000
     assert str(file) in (tmp_path / "c" / "digests.json").read_text()
     file.write_bytes(ORDERS.replace("1300", "1400").encode("cp932"))

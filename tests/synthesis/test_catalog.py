@@ -7,8 +7,8 @@ import pytest
 from tests.synthesis.conftest import CATALOG
 
 from mythos.errors import DataError, FormatError, InputError
-from mythos.synthesis.catalog import parse_catalog, read_catalog
-from mythos.synthesis.view import rows_of, view_for
+from mythos.synthesis.tables.catalog import parse_catalog, read_catalog
+from mythos.synthesis.tables.view import rows_of, view_for
 
 TODAY = date(2026, 4, 15)
 

@@ -11,12 +11,12 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 from tests.synthesis.conftest import CATALOG
 
 from mythos.errors import DataError
-from mythos.synthesis import cell
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.cell import Cells
+from mythos.synthesis.sql import sandbox as cell
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Table
-from mythos.synthesis.view import view_for
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ import pytest
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
 from mythos.synthesis.ask import answer
-from mythos.synthesis.charts import MAX_BARS, chart, svg
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.output.charts import MAX_BARS, chart, svg
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.view import view_for
 
 SALES = """店,売上日,金額（円）
 <b>東京</b>,2024-04-10,9007199254740993

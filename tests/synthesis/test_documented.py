@@ -7,8 +7,8 @@ import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 
 ASKED = [
     ("What was the total order amount in FY2024?", ["5,160 JPY"]),

@@ -16,9 +16,9 @@ pytest.importorskip("selectolax", reason="extra missing: pip install 'mythos-hub
 import docx
 
 from mythos.errors import DataError
-from mythos.synthesis import documents
-from mythos.synthesis.documents import passages, sentences, text_of
 from mythos.synthesis.terms import Document
+from mythos.synthesis.text import documents
+from mythos.synthesis.text.documents import passages, sentences, text_of
 
 
 def read(tmp_path: Path, name: str, data: bytes) -> str:

@@ -11,9 +11,9 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 
 from mythos.errors import DataError
 from mythos.synthesis.ask import answer
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.draft import draft, dump, load_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.infer_catalog import draft, dump, load_catalog
+from mythos.synthesis.tables.view import view_for
 
 TODAY = date(2026, 4, 15)
 SALES = '売上一覧表\n店舗コード,日付,金額（千円）,数量\nS1,2024/4/1,"1,200",３\nS2,R6.5.2,300,1\n'

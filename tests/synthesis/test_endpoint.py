@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 pytest.importorskip("sqlglot", reason="extra missing: pip install 'mythos-hub[synthesis]'")
-from mythos.synthesis.endpoint import endpoint
+from mythos.synthesis.readers.endpoint import endpoint
 
 
 def test_an_option_that_is_refused_by_name_is_dropped() -> None:

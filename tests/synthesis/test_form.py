@@ -8,9 +8,9 @@ import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.periods import periods
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.periods import periods
+from mythos.synthesis.tables.view import view_for
 
 ROWS = """date,region,product,amount_jpy
 2025-01-10,Tokyo,Tea,1200

@@ -16,13 +16,13 @@ import openpyxl
 
 from mythos.errors import DataError
 from mythos.synthesis.ask import answer
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.draft import draft, dump, load_catalog
-from mythos.synthesis.opened import opened
-from mythos.synthesis.periods import of_name
+from mythos.synthesis.output.opened import opened
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.infer_catalog import draft, dump, load_catalog
+from mythos.synthesis.tables.periods import of_name
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Capture, Table
-from mythos.synthesis.view import view_for
 
 TODAY = date(2026, 4, 15)
 
@@ -475,7 +475,7 @@ def test_a_draft_is_kept_until_a_file_changes(folder: Folder, monkeypatch: pytes
     folder.write("empty.csv", "")
     first = load_catalog(folder.path / "data", today=TODAY, cache=cache)
     with monkeypatch.context() as patch:
-        patch.setattr("mythos.synthesis.draft.judge", None)
+        patch.setattr("mythos.synthesis.tables.infer_catalog.judge", None)
         assert load_catalog(folder.path / "data", today=TODAY, cache=cache) == first
     folder.write("t.csv", "name,amount\na,1.5\n")
     assert load_catalog(folder.path / "data", today=TODAY, cache=cache).tables[0].columns[1].type == "decimal"

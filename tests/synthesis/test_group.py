@@ -12,10 +12,10 @@ import pytest
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 import duckdb
 
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import read_catalog
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Capture
-from mythos.synthesis.view import view_for
 
 from .group import oracle, periods, said, schema, words
 from .group.documents import SUFFIXES

@@ -13,18 +13,18 @@ from tests.synthesis import shop
 
 from mythos.errors import DataError
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.columns import adds_up
-from mythos.synthesis.constants import check_constants
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.form import sql_of
 from mythos.synthesis.gate import check, parse
-from mythos.synthesis.pages import html, markdown
-from mythos.synthesis.report import Asked, Report
-from mythos.synthesis.request import messages
-from mythos.synthesis.reviewed import Shelf
+from mythos.synthesis.readers.form import sql_of
+from mythos.synthesis.readers.prompt import messages
+from mythos.synthesis.readers.reviewed import Shelf
+from mythos.synthesis.reports.pages import html, markdown
+from mythos.synthesis.reports.report import Asked, Report
+from mythos.synthesis.sql.constants import check_constants
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.columns import adds_up
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Column, Document, Reviewed, Step, View, Words
-from mythos.synthesis.view import view_for
 
 Ask = Callable[..., dict[str, Any]]
 JOINED = "FROM orders o JOIN products p ON o.product_id = p.product_id"

@@ -17,15 +17,15 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from mythos.errors import DataError
-from mythos.synthesis import digests
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.sources import Below, bounded_bytes, guessed, table_rows
+from mythos.synthesis.tables import digests
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.sources import Below, bounded_bytes, guessed, table_rows
+from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.tables.workbook import workbook as workbook_of
 from mythos.synthesis.terms import Column, Table
 from mythos.synthesis.values import read_number
-from mythos.synthesis.view import view_for
-from mythos.synthesis.workbook import workbook as workbook_of
 
 TODAY = date(2026, 4, 15)
 TWO = Table("t", "t.xlsx", "xlsx", (Column("a"), Column("b", "integer")))

@@ -12,11 +12,11 @@ from tests.synthesis import shop
 
 from mythos.errors import NetworkError
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
 from mythos.synthesis.numerals import numerals
 from mythos.synthesis.rules import Reader
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import View
-from mythos.synthesis.view import view_for
 
 
 @pytest.fixture(scope="module")

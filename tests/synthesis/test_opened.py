@@ -15,12 +15,12 @@ from tests.synthesis.group.questions import questions
 from tests.synthesis.group.records import Company
 from tests.synthesis.group.schema import TODAY
 
-from mythos.synthesis import opened as module
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.documents import text_of
-from mythos.synthesis.opened import opened
-from mythos.synthesis.view import view_for
+from mythos.synthesis.output import opened as module
+from mythos.synthesis.output.opened import opened
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.text.documents import text_of
 from mythos.units import Digest
 
 SEED = 17

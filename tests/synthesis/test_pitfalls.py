@@ -9,8 +9,8 @@ import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.view import view_for
 
 Ask = Callable[..., dict[str, Any]]
 FILES = {

@@ -22,11 +22,11 @@ import duckdb
 import psycopg
 
 from mythos.errors import DataError
-from mythos.synthesis import sources
-from mythos.synthesis.capture import capture
-from mythos.synthesis.sources import read_postgresql
+from mythos.synthesis.tables import sources
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.sources import read_postgresql
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Capture, Catalog, Column, Person, Table
-from mythos.synthesis.view import view_for
 
 _DEBIAN = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"))
 INITDB = shutil.which("initdb") or (str(_DEBIAN[-1]) if _DEBIAN else None)

@@ -8,11 +8,11 @@ import pytest
 pytest.importorskip("tantivy", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 pytest.importorskip("sudachipy", reason="extra missing: pip install 'mythos-hub[ja]'")
 
-from mythos.synthesis.documents import passages
 from mythos.synthesis.rules.matching import asked, bears, borne
 from mythos.synthesis.rules.quotes import Borne, best_sentence
 from mythos.synthesis.rules.sought import amounts, answers, beyond
-from mythos.synthesis.search import Index
+from mythos.synthesis.text.documents import passages
+from mythos.synthesis.text.search import Index
 
 TEXTS = {
     "鳥取工場からのお知らせ": "# 鳥取工場からのお知らせ\n\n第4ラインは2026年5月2日から6日まで停止する。正門は閉鎖する。",

@@ -16,11 +16,11 @@ from tests.synthesis import shop
 
 from mythos.errors import InputError
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.draft import load_catalog
-from mythos.synthesis.pages import html, markdown
-from mythos.synthesis.report import MAX_QUESTIONS, Heading, Report, blocks, planned, questions, report
-from mythos.synthesis.view import view_for
+from mythos.synthesis.reports.pages import html, markdown
+from mythos.synthesis.reports.report import MAX_QUESTIONS, Heading, Report, blocks, planned, questions, report
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.view import view_for
 
 HOSTILE = [
     "<script>alert(1)</script>",
@@ -225,7 +225,7 @@ def test_nothing_from_data_is_markup_in_markdown(made: Report) -> None:
     ],
 )
 def test_a_line_of_data_cannot_begin_anything(text: str) -> None:
-    from mythos.synthesis.pages import _Markdown
+    from mythos.synthesis.reports.pages import _Markdown
 
     parsed = MarkdownIt("commonmark").enable("table").parse(f"before\n\n{_Markdown().text(text)}\n\nafter")
     assert [t.type for t in parsed[3:6]] == ["paragraph_open", "inline", "paragraph_close"]

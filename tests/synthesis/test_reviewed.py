@@ -13,8 +13,8 @@ from tests.synthesis import shop
 
 from mythos.errors import DataError
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.view import view_for
 
 ASKED = "How much did customers in Kanto order in 2024?"
 SQL = (

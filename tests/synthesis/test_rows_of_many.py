@@ -10,8 +10,8 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 pytest.importorskip("sqlglot", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.view import view_for
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 
 CATALOG = """
 today: 2025-10-15

@@ -9,13 +9,13 @@ import pytest
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from tests.synthesis.conftest import CATALOG
 
-from mythos.synthesis.capture import capture
-from mythos.synthesis.catalog import parse_catalog
-from mythos.synthesis.cell import Cells
 from mythos.synthesis.rules.lexicon import Lexicon
 from mythos.synthesis.rules.names import own_phrases
 from mythos.synthesis.rules.reading import Reading, Scan
-from mythos.synthesis.view import view_for
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.view import view_for
 
 TODAY = date(2026, 4, 15)
 

@@ -10,11 +10,11 @@ import pytest
 pytest.importorskip("tantivy", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from tests.synthesis.conftest import CATALOG
 
-from mythos.synthesis.catalog import parse_catalog
 from mythos.synthesis.rules.quotes import Borne
-from mythos.synthesis.search import Index, build_index, words
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Passage, View
-from mythos.synthesis.view import view_for
+from mythos.synthesis.text.search import Index, build_index, words
 from mythos.units import Digest
 
 VECTORS = Path(__file__).parents[3] / "shared" / "vectors" / "data"

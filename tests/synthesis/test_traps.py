@@ -10,16 +10,16 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 pytest.importorskip("sqlglot", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from tests.synthesis import shop
 
-from mythos.synthesis.answers import Answer
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.catalog import read_catalog
+from mythos.synthesis.output.answers import Answer
 from mythos.synthesis.rules.lexicon import Place
 from mythos.synthesis.rules.period import months
 from mythos.synthesis.rules.plan import Plan
 from mythos.synthesis.rules.planner import Question
 from mythos.synthesis.rules.writing import Writer
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Result
-from mythos.synthesis.view import view_for
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ import pytest
 pytest.importorskip("sqlglot", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
 from mythos.errors import DataError
+from mythos.synthesis.sql.unread import left_out, require_read
 from mythos.synthesis.terms import Capture, Unread
-from mythos.synthesis.unread import left_out, require_read
 from mythos.units import Digest
 
 TAKEN = Capture(

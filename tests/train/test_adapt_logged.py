@@ -16,8 +16,8 @@ pytest.importorskip("gguf", reason="extra missing: pip install 'mythos-hub[train
 from tests.estate import settled
 
 from mythos.cli import adapt, compute, model, train
-from mythos.cli.parties import log_client
-from mythos.cli.shared import Home
+from mythos.cli._parties import log_client
+from mythos.cli._shared import Home
 from mythos.compute.lineage import Graph
 from mythos.evidence import Envelope
 from mythos.evidence.predicates import Derivation

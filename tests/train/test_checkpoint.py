@@ -14,7 +14,7 @@ import pytest
 
 pytest.importorskip("torch", reason="extra missing: pip install 'mythos-hub[torch]'")
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.compute.estimate import Architecture, estimate
 from mythos.train import Corpus
 from mythos.train.tokenised import Tokenised, tokenise

@@ -14,11 +14,11 @@ pytest.importorskip("torch", reason="extra missing: pip install 'mythos-hub[torc
 
 import torch
 
+from mythos._base.extras import is_installed
 from mythos.compute import read, total
 from mythos.errors import InputError
 from mythos.evidence import Statement
 from mythos.evidence.predicates import TrainingCompute, TrainingRun
-from mythos.extras import is_installed
 from mythos.model import Mythos
 from mythos.train import Row, read_corpus, run_config
 from mythos.train.titan.config import load_any_config

@@ -16,10 +16,10 @@ from mythos.cli import cli
 from mythos.custody.approver import Follower
 from mythos.evidence.predicates import Grant
 from mythos.evidence.statement import Envelope, Subject
-from mythos.hub.answer import Limits
-from mythos.hub.audit import find_auditor
+from mythos.hub.http.audit import find_auditor
 from mythos.hub.server import Settings, listen, serve
-from mythos.hub.store import Store, open_store
+from mythos.hub.serving.answer import Limits
+from mythos.hub.storage.store import Store, open_store
 from mythos.units import Instant
 from mythos.weights import identify
 

@@ -16,7 +16,7 @@ from mythos.engines.llama import Delta, Failure, LoadOptions
 from mythos.engines.seeded import SeededLlama
 from mythos.errors import EngineError
 from mythos.evidence.statement import canonical
-from mythos.hub.seeds import CONTRACT, seed_of
+from mythos.hub.backends.seeds import CONTRACT, seed_of
 from mythos.watch.acceptance import Exact
 from mythos.watch.answers import Checker
 from mythos.watch.audit import judge

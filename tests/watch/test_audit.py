@@ -15,8 +15,8 @@ from mythos.evidence import receipt
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import ReceiptBatch, Usage
 from mythos.evidence.statement import Subject, canonical
-from mythos.hub.audit import OPENED, Opened
-from mythos.hub.seeds import SeedKeys, epoch_of
+from mythos.hub.backends.seeds import SeedKeys, epoch_of
+from mythos.hub.http.audit import OPENED, Opened
 from mythos.units import Digest
 from mythos.watch.acceptance import Exact
 from mythos.watch.answers import Checked

@@ -13,8 +13,8 @@ from mythos.errors import FormatError, HubError, InputError
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import Audit, Incident, Unopened
 from mythos.evidence.statement import canonical
-from mythos.hub import app
-from mythos.hub.audit import DOMAIN, PATH, SIGNATURE, AuditRequest
+from mythos.hub.http import app
+from mythos.hub.http.audit import DOMAIN, PATH, SIGNATURE, AuditRequest
 from mythos.units import Instant
 
 

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos.cli.serve_embeddings import embedding_model
-from mythos.cli.shared import END_USES
+from mythos.cli._shared import END_USES
+from mythos.cli.serve.embeddings import embedding_model
 from mythos.console.page import WORDS
 from mythos.errors import FormatError, InputError, NetworkError
-from mythos.hub.chat_requests import read_request
+from mythos.hub.protocol.openai_requests import read_request
 from mythos.units import Digest
 from mythos.watch.drift.check import State
 from mythos.watch.drift.classifier import ELEVATED, SHIPPED, Classifier

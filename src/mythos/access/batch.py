@@ -19,10 +19,10 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import IO, Final
 
+from mythos._base.resources import cores
 from mythos.access.decide import Decision, Plan
 from mythos.access.people import json_object, person, text_lines
 from mythos.errors import AccessError, MachineError
-from mythos.resources import cores
 from mythos.units import Instant
 
 CHUNK_SIZE: Final = 1 << 20

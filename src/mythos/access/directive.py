@@ -1,7 +1,7 @@
 """Parse a directive: a signed order that refuses or allows people the use of models.
 
-Parsing is strict (`mythos.strict_yaml`): scalars stay text, duplicate and unknown keys are rejected, and
-times need a zone. The signature covers the exact bytes, so `Directive.document` keeps them. The format is
+Parsing is strict (`mythos._base.strict_yaml`): scalars stay text, duplicate and unknown keys are rejected,
+and times need a zone. The signature covers the exact bytes, so `Directive.document` keeps them. The format is
 described in docs/reference/directive-format.md.
 """
 
@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Literal, NewType, NoReturn, get_args
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.records import Reader, exactly, misread, parsed
 from mythos.access.countries import country, country_list
 from mythos.errors import AccessError
-from mythos.records import Reader, exactly, misread, parsed
 from mythos.units import Digest, Instant
 
 ANY_MODEL: Final = "*"

@@ -22,6 +22,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, Literal, cast
 
+from mythos._base.files import write_atomic
 from mythos.access.directive import Directive
 from mythos.access.directives import Directives
 from mythos.errors import AccessError, EvidenceError, FormatError, InputError, MythosError
@@ -31,7 +32,6 @@ from mythos.evidence.policy import Trust
 from mythos.evidence.predicates import Directive as DirectivePredicate
 from mythos.evidence.predicates import DirectiveAcknowledgement
 from mythos.evidence.statement import Envelope, canonical, parse_canonical
-from mythos.files import write_atomic
 from mythos.units import Digest, Instant
 
 GENESIS: Final = Digest.of(b"mythos directive chain v1\n")

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.files import write_atomic
 from mythos.access.follow import DirectiveSet, Link
 from mythos.access.lineage import Lineage
 from mythos.access.sync import News
@@ -21,7 +22,6 @@ from mythos.evidence.note import VerifyKey, decode64, encode64
 from mythos.evidence.policy import Policy, Trust, admit
 from mythos.evidence.predicates import Derivation, ModelIdentity
 from mythos.evidence.statement import Envelope, canonical, parse_canonical
-from mythos.files import write_atomic
 
 __all__ = ["FOLLOWED", "Followed"]
 

@@ -20,7 +20,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple, cast
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.access.owners import PRESUMED, Owners
 from mythos.access.site import Site
 from mythos.evidence.predicates import ServedCountry

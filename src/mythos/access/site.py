@@ -19,9 +19,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.records import Reader, exactly, misread
 from mythos.errors import AccessError, FormatError, InputError
-from mythos.records import Reader, exactly, misread
 from mythos.regimes.scalar import number
 
 _HERE: Final = Path(__file__).parent

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from mythos.async_peer import AsyncPeer as Line
+from mythos._base.http_async import AsyncPeer as Line
 from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
 from mythos.evidence.statement import canonical, fields, pae, parse_canonical, text

@@ -15,9 +15,10 @@ from typing import Final
 
 import click
 
-from mythos import __version__, extras
-from mythos.cli.late import keep_examples
-from mythos.cli.shared import say
+from mythos import __version__
+from mythos._base import extras
+from mythos.cli._late import keep_examples
+from mythos.cli._shared import say
 from mythos.errors import MythosError
 
 __all__ = ["cli", "main"]
@@ -157,7 +158,7 @@ def cli(context: click.Context, debug: bool = False) -> None:
         _REQUESTS.addHandler(handler)
         _REQUESTS.setLevel(logging.DEBUG)
     if context.invoked_subcommand is None:
-        from mythos.cli.next_steps import next_steps
+        from mythos.cli._next_steps import next_steps
 
         click.echo(next_steps())
 

@@ -16,7 +16,7 @@ from typing import Final, Self
 import click
 
 from mythos import __version__
-from mythos.cli.shared import Home, emit, home_option, json_option
+from mythos.cli._shared import Home, emit, home_option, json_option
 from mythos.errors import FormatError, InputError
 from mythos.units import Bytes, Instant
 
@@ -55,7 +55,7 @@ class Backup:
         Raises:
             FormatError: the backup was made by a newer release, or its manifest is damaged.
         """
-        from mythos.databases import newer
+        from mythos._base.databases import newer
 
         path = folder / _MANIFEST
         try:
@@ -93,7 +93,7 @@ def command(folder: Path, keep: int | None, home: Home, as_json: bool) -> None:
     mythos backup /mnt/backup/mythos --keep 30
     mythos restore /mnt/backup/mythos --home /srv/mythos
     """
-    from mythos.files import private_folder
+    from mythos._base.files import private_folder
 
     if not home.path.is_dir():
         raise InputError(f"there is no home {home.path}", advice="Name it with --home.")
@@ -160,7 +160,7 @@ def _files(home: Path) -> Iterator[Path]:
 
 def _copy_file(path: Path, relative: str, staging: Path, previous: Backup | None) -> BackupFile:
     """Copy one file, or hard-link it to the previous backup if it is unchanged."""
-    from mythos.databases import copy_database, is_database
+    from mythos._base.databases import copy_database, is_database
 
     stat, target = path.stat(), staging / relative
     if is_database(path):

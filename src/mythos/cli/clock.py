@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli.shared import Home, emit, home_option, json_option
+from mythos.cli._shared import Home, emit, home_option, json_option
 from mythos.errors import ClockError, InputError
 from mythos.units import Instant
 
@@ -111,9 +111,9 @@ def check_clock(home: Home, *, wait: float = WAIT) -> str:
 
 @contextmanager
 def _open_witness(path: Path) -> Generator[Witness]:
+    from mythos._base.files import read_private
     from mythos.evidence.note import SigningKey
     from mythos.evidence.witness import Witness
-    from mythos.files import read_private
 
     key = SigningKey.parse(read_private(path.parent / "keys" / f"{path.stem}.key").decode())
     with closing(Witness(path, key, {})) as witness:
@@ -134,8 +134,8 @@ def _mend(home: Home, now: Instant) -> dict[str, int]:
     Raises:
         MythosError: this home's log or one of its hubs is running.
     """
+    from mythos._base.files import lock
     from mythos.evidence.store import Store
-    from mythos.files import lock
     from mythos.hub import open_store
 
     seconds = now.micros // _MICROS

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.session import Session, acting
-from mythos.cli.shared import Home, emit, home_option, json_option, log_option, say
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import Home, emit, home_option, json_option, log_option, say
 from mythos.errors import InputError, MalformedError
 
 if TYPE_CHECKING:
@@ -351,7 +351,7 @@ def lineage(
     \b
     mythos compute lineage sha256:… --regime EU-GPAI-SR --svg lineage.svg
     """
-    from mythos import strict_yaml
+    from mythos._base import strict_yaml
     from mythos.compute import draw
     from mythos.compute.lineage import EVERYTHING, Graph, to_document, total
     from mythos.compute.modified import limits, modification
@@ -440,7 +440,7 @@ def _json(path: Path) -> Any:
 
 def _envelopes(file: Path | None, home: Home, log: str | None) -> list[Envelope]:
     """The acts of a dossier or of the log, in order."""
-    from mythos.cli.parties import acts_of
+    from mythos.cli._parties import acts_of
     from mythos.evidence import Envelope
     from mythos.evidence.note import decode64
 

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from mythos import extras
-from mythos.cli.shared import PARTIES, Home, emit, home_option, json_option, say
+from mythos._base import extras
+from mythos.cli._shared import PARTIES, Home, emit, home_option, json_option, say
 from mythos.errors import ClockError, HomeError, MythosError
 
 if TYPE_CHECKING:

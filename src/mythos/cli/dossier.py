@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from mythos.cli.shared import Home, emit, home_option, json_option, log_option, say
+from mythos.cli._shared import Home, emit, home_option, json_option, log_option, say
 
 if TYPE_CHECKING:
     from mythos.dossier.build import Capture, Dossier
@@ -177,7 +177,7 @@ def _capture_log(
     releases: Sequence[str],
 ) -> Capture:
     """Capture the log's entries about a model. If completeness cannot be proven, print why."""
-    from mythos.cli.parties import JUDGED, read_log, release_services
+    from mythos.cli._parties import JUDGED, read_log, release_services
     from mythos.dossier.build import Capture, find
     from mythos.dossier.take import take_with_warning
     from mythos.evidence.client import LogClient
@@ -209,8 +209,8 @@ def _documents(home: Home) -> list[bytes]:
 
 
 def _write_dossier(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]:
+    from mythos._base.files import write_atomic
     from mythos.dossier.page import render
-    from mythos.files import write_atomic
     from mythos.units import Digest
 
     digest = Digest.of(dossier.evidence)
@@ -230,8 +230,8 @@ def _write_dossier(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]
 
 
 def _write_view(passport: Passport, out: Path, kind: str, home: Home) -> dict[str, Any]:
+    from mythos._base.files import write_atomic
     from mythos.dossier import standards
-    from mythos.files import write_atomic
 
     views: dict[str, Any] = {}
     if kind == "cyclonedx":

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.adapt_options import threads_option
-from mythos.cli.session import Session, acting
+from mythos.cli._session import Session, acting
+from mythos.cli.adapt.options import threads_option
 from mythos.cli.train import RunLogger, limit_spinning
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.shared import (
+from mythos.cli._shared import (
     END_USES,
     Home,
     act_once,
@@ -182,12 +182,12 @@ def request(
     """
     from dataclasses import replace
 
-    from mythos.cli.parties import follower, log_client
+    from mythos._base.files import write_atomic
+    from mythos.cli._parties import follower, log_client
     from mythos.custody import read_manifest, read_request, request_digest
     from mythos.custody.approval import SOFTWARE_ONLY, check_new, check_request, request_bytes
     from mythos.custody.sealed import ANY_HUB
     from mythos.evidence.predicates import Determination, GrantRequest, Seal
-    from mythos.files import write_atomic
     from mythos.units import Digest, Instant
 
     client = log_client(home, log)
@@ -297,7 +297,7 @@ def approve(
     \b
     mythos grant approve request.json --as approver-a
     """
-    from mythos.cli.parties import follower, log_client, signing_key
+    from mythos.cli._parties import follower, log_client, signing_key
     from mythos.custody import read_request
     from mythos.custody.approval import check_new, check_request, describe
     from mythos.evidence import Envelope, Subject
@@ -401,13 +401,13 @@ def issue(
     mythos grant issue request.json
     mythos grant issue request.json --shares ./carry   # then: mythos release deposit carry/approver-b.share
     """
-    from mythos.cli.parties import follower, log_client, signing_key
+    from mythos._base.files import private_folder, write_atomic
+    from mythos.cli._parties import follower, log_client, signing_key
     from mythos.custody import Refused, owner, read_request, request_digest
     from mythos.custody.grant import approvals_of, check, check_approvals
     from mythos.custody.inside import Kept
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import Grant
-    from mythos.files import private_folder, write_atomic
     from mythos.units import Digest, Instant
 
     grant_request, key, folder = read_request(file.read_bytes()), signing_key(home, party), home.party(party)
@@ -462,7 +462,7 @@ def issue(
 @json_option
 def show(target: str, home: Home, log: str | None, as_json: bool) -> None:
     """Show a request file, or a grant and whether it is valid now."""
-    from mythos.cli.parties import follower, log_client
+    from mythos.cli._parties import follower, log_client
     from mythos.custody import Refused
     from mythos.custody.approval import describe
     from mythos.custody.grant import check
@@ -510,7 +510,7 @@ def take(grant: str, wait: float, home: Home, party: str, hub: str | None, as_js
     import time
 
     from mythos.hub import open_store
-    from mythos.hub.release import TAKE, TAKEN
+    from mythos.hub.backends.sealed import TAKE, TAKEN
     from mythos.units import Digest
 
     leaf = str(Digest.parse(grant))
@@ -550,7 +550,7 @@ def revoke(grant: str, reason: str, home: Home, party: str, log: str | None, as_
 
 def revoke_grant(home: Home, party: str, log: str | None, grant: str, reason: str) -> dict[str, Any]:
     """Sign and log a revocation; return its index and until when the weights can still be read."""
-    from mythos.cli.parties import follower, log_client, signing_key
+    from mythos.cli._parties import follower, log_client, signing_key
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import Grant, Revocation
     from mythos.units import Digest, Instant
@@ -607,7 +607,7 @@ def _hub(record: Record, name: str) -> HubIdentity:
 def _deposit(address: str, message: bytes) -> None:
     import json
 
-    from mythos.peer import Peer
+    from mythos._base.http import Peer
 
     with Peer(address) as peer:
         reply = peer.request("POST", "/v1/share", message)

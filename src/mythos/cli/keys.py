@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from mythos.cli.shared import PARTIES, Home, as_option, check_party, emit, home_option, json_option
+from mythos.cli._shared import PARTIES, Home, as_option, check_party, emit, home_option, json_option
 from mythos.errors import InputError
 
 
@@ -43,8 +43,8 @@ def new(
     mythos keys new --as owner --name log --key-name hub.example/log
     mythos keys new --as approver-a --hpke
     """
+    from mythos._base.files import read_private, write_atomic, write_private
     from mythos.evidence.note import SigningKey
-    from mythos.files import read_private, write_atomic, write_private
 
     check_party(home, party)
     file_name = name or party
@@ -63,8 +63,8 @@ def new(
 
 def _hpke(path: Path) -> dict[str, str]:
     """Return the HPKE public key that goes with a signing key, creating the pair if needed."""
+    from mythos._base.files import read_private, write_atomic, write_private
     from mythos.custody.keys import HPKE_SUITE, HpkePrivateKey
-    from mythos.files import read_private, write_atomic, write_private
 
     private = path.with_suffix(".hpke")
     if not private.exists():
@@ -89,9 +89,9 @@ def rotate(home: Home, party: str, name: str | None, as_json: bool) -> None:
     mythos keys rotate --as approver-b
     mythos trust rotate approver-b --out next.json
     """
-    from mythos.cli.parties import own_keys
+    from mythos._base.files import write_atomic, write_private
+    from mythos.cli._parties import own_keys
     from mythos.evidence.note import SigningKey
-    from mythos.files import write_atomic, write_private
 
     former, path = own_keys(home, party, name), home.key(party, name)
     archived = path.with_name(f"{path.stem}.former-{len(former):03}.key")
@@ -134,12 +134,12 @@ def card(home: Home, party: str, organisation: str, country: str | None, out: Pa
     """
     import json
 
+    from mythos._base.files import write_atomic
     from mythos.access.countries import country as checked
     from mythos.custody.keys import HPKE_SUITE
     from mythos.evidence.estate import Card, PublicKey
     from mythos.evidence.note import VerifyKey
     from mythos.evidence.predicates import HpkeKey
-    from mythos.files import write_atomic
 
     keys: list[PublicKey] = []
     witnesses: list[str] = []

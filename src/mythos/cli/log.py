@@ -8,8 +8,17 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.late import LateGroup
-from mythos.cli.shared import Home, as_option, emit, home_option, json_option, log_option, replica_option, say
+from mythos.cli._late import LateGroup
+from mythos.cli._shared import (
+    Home,
+    as_option,
+    emit,
+    home_option,
+    json_option,
+    log_option,
+    replica_option,
+    say,
+)
 from mythos.errors import EvidenceError, FormatError, InputError, NoTrustError
 
 if TYPE_CHECKING:
@@ -55,12 +64,12 @@ def serve(
     \b
     mythos log serve --witness unix:/run/mythos/witness.sock --witness https://witness.example/
     """
+    from mythos._base.files import read_private
     from mythos.evidence.log import Log, Quota
     from mythos.evidence.note import SigningKey
     from mythos.evidence.policy import Policy
     from mythos.evidence.publish import Publisher
     from mythos.evidence.tiles import Projection
-    from mythos.files import read_private
     from mythos.services import serve as run
     from mythos.services.log import News, log_app
 
@@ -87,11 +96,11 @@ def serve(
 
 def _own_witness(home: Home, party: str, log: Log) -> tuple[str, Ask]:
     """Run the owner's witness in this process. It counts towards the owner's organisation."""
-    from mythos.cli.trust_keys import own_witness
+    from mythos._base.http import Reply
+    from mythos.cli.trust.keys import own_witness
     from mythos.errors import NetworkError
     from mythos.evidence.clock import SteadyClock
     from mythos.evidence.witness import Witness
-    from mythos.peer import Reply
 
     key = own_witness(home, party)
     witness = Witness(home.party(party) / f"{key.name}.db", key, {log.key.name: [log.key.verify_key]})
@@ -109,8 +118,8 @@ def _own_witness(home: Home, party: str, log: Log) -> tuple[str, Ask]:
 
 def _lost_keys(home: Home, log: Log) -> list[str]:
     """Return the IDs of trusted keys for which this home has only a different key of the same name."""
+    from mythos._base.files import read_private
     from mythos.evidence.note import SigningKey
-    from mythos.files import read_private
 
     paths = home.path.glob("*/keys/*.key")
     own = [SigningKey.parse(read_private(path).decode()) for path in paths if path.name != "transcripts.key"]
@@ -218,9 +227,9 @@ def show(start: int, home: Home, log: str | None, as_json: bool) -> None:
 @json_option
 def proof(index: int, out: Path | None, home: Home, log: str | None, as_json: bool) -> None:
     """Write the offline proof of one entry (C2SP tlog-proof), once it is witnessed."""
+    from mythos._base.files import write_atomic
     from mythos.evidence.client import LogClient
     from mythos.evidence.proof import Proof
-    from mythos.files import write_atomic
 
     with LogClient(log or home.address("log")) as client:
         if index >= (size := client.status()["acknowledged"]):

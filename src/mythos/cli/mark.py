@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from mythos.cli._shared import Home, as_option, emit, home_option, json_option, say
 from mythos.cli.model import progress
-from mythos.cli.shared import Home, as_option, emit, home_option, json_option, say
 from mythos.errors import InputError, WeightsError
 
 if TYPE_CHECKING:

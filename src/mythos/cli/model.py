@@ -8,8 +8,8 @@ from typing import Any
 
 import click
 
-from mythos.cli.session import Session, acting
-from mythos.cli.shared import Home, emit, home_option, json_option, say
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import Home, emit, home_option, json_option, say
 
 _PATH = click.Path(path_type=Path, exists=True)
 

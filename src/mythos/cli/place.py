@@ -11,9 +11,9 @@ from typing import TypeVar
 
 import click
 
+from mythos._base.extras import require
+from mythos.cli._shared import emit, json_option
 from mythos.cli.regimes import load_pack, regimes_option
-from mythos.cli.shared import emit, json_option
-from mythos.extras import require
 
 _T = TypeVar("_T")
 
@@ -65,7 +65,7 @@ def command(
     mythos place plan.yaml --on 2027-03-01 --json
     """
     require("place", "mythos place")
-    from mythos.files import write_atomic
+    from mythos._base.files import write_atomic
     from mythos.place import picture, place, read_problem, report, with_what_ifs
     from mythos.regimes.scalar import day
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli.session import Session, acting
-from mythos.cli.shared import emit, json_option, say
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import emit, json_option, say
 
 if TYPE_CHECKING:
     from mythos.regimes import Leg, Pack
@@ -161,9 +161,9 @@ def _append(
     weights: str | None,
     name: str | None,
 ) -> dict[str, Any]:
+    from mythos._base.files import private_folder, write_private
     from mythos.errors import InputError
     from mythos.evidence.statement import Subject, canonical
-    from mythos.files import private_folder, write_private
     from mythos.regimes import Leg
     from mythos.regimes.report import act
     from mythos.units import Digest, Instant
@@ -280,7 +280,7 @@ def sweep(
     \b
     mythos regimes sweep facts.yaml --on 2026-11-23 --out sweep.svg
     """
-    from mythos.files import write_atomic
+    from mythos._base.files import write_atomic
     from mythos.regimes.picture import draw
     from mythos.regimes.sweep import own_compute
     from mythos.regimes.sweep import sweep as over

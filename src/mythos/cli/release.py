@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli.shared import (
+from mythos.cli._shared import (
     Home,
     as_option,
     emit,
@@ -72,7 +72,7 @@ def deposit(file: Path, home: Home, party: str, log: str | None, as_json: bool) 
 
 
 def _approver(home: Home, party: str, log: str | None, mirrors: Sequence[str] = ()) -> Approver:
-    from mythos.cli.parties import follower, hpke_key, key_pairs, log_client, signing_key
+    from mythos.cli._parties import follower, hpke_key, key_pairs, log_client, signing_key
     from mythos.custody import Approver
     from mythos.custody.hardware import Examiner
 

@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli.ask_shared import decision, model_options, place_option, reader
-from mythos.cli.shared import Home, emit, home_option, json_option, say
-from mythos.extras import install_command
+from mythos._base.extras import install_command
+from mythos.cli._shared import Home, emit, home_option, json_option, say
+from mythos.cli.ask.rights import decision, model_options, place_option, reader
 
 if TYPE_CHECKING:
-    from mythos.synthesis.endpoint import Complete
-    from mythos.synthesis.report import Heading
+    from mythos.synthesis.readers.endpoint import Complete
+    from mythos.synthesis.reports.report import Heading
     from mythos.synthesis.terms import View
 
 
 def _entries(file: str, view: View, complete: Complete | None) -> list[Heading | str]:
     """The questions of a file, or of a report that one sentence asks for."""
     from mythos.errors import InputError
-    from mythos.synthesis.report import planned, questions
-    from mythos.synthesis.sources import bounded_bytes
+    from mythos.synthesis.reports.report import planned, questions
+    from mythos.synthesis.tables.sources import bounded_bytes
 
     if Path(file).is_file():
         try:
@@ -83,13 +83,13 @@ def command(
     mythos report 質問.md --data company --as aoi --format md --out report.md
     mythos report "a quarterly review of sales for the board" --data company --as aoi --hub URL --out q.html
     """
+    from mythos._base.files import private_folder, write_private
     from mythos.errors import InputError
-    from mythos.files import private_folder, write_private
     from mythos.synthesis.ask import Asker
-    from mythos.synthesis.draft import load_catalog
-    from mythos.synthesis.pages import html, markdown
-    from mythos.synthesis.report import report
-    from mythos.synthesis.view import view_for
+    from mythos.synthesis.reports.pages import html, markdown
+    from mythos.synthesis.reports.report import report
+    from mythos.synthesis.tables.infer_catalog import load_catalog
+    from mythos.synthesis.tables.view import view_for
 
     today = date.today()  # noqa: DTZ011 (the asker's own day)
     cache = private_folder(home.cache / "ask")

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import click
 
+from mythos.cli._shared import Home, emit, home_option, json_option, replica_option, state_folder
 from mythos.cli.backup import Backup, backups, digest_of, make_folders
-from mythos.cli.shared import Home, emit, home_option, json_option, replica_option, state_folder
 from mythos.errors import FormatError, HomeError, InputError
 from mythos.units import Instant
 

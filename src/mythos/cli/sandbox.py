@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.adapt import known_graph, limit_lines, limits_as_json
-from mythos.cli.adapt_options import training_options
-from mythos.cli.data_shared import pack_of, pack_option, region_option, store_of
-from mythos.cli.session import Session, acting
-from mythos.cli.shared import (
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import (
     Home,
     hardware_folder,
     say,
 )
+from mythos.cli.adapt import known_graph, limit_lines, limits_as_json
+from mythos.cli.adapt.options import training_options
+from mythos.cli.data._options import pack_of, pack_option, region_option, store_of
 from mythos.cli.train import limit_spinning
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from mythos.data.training import Training
     from mythos.evidence.note import SigningKey
     from mythos.hub.adaptation import Done
-    from mythos.hub.release import Site
+    from mythos.hub.backends.sealed import Site
 
 _FOLDER = click.Path(path_type=Path, exists=True, file_okay=False)
 _OUT = click.Path(path_type=Path, file_okay=False)
@@ -100,7 +100,7 @@ def adapt(
     \b
     mythos sandbox adapt sealed/base --grant sha256:… --run sha256:… --region JP --minutes 10 --out adapted
     """
-    from mythos.cli.parties import follower
+    from mythos.cli._parties import follower
     from mythos.custody import Refused, read_manifest
     from mythos.custody.grant import check
     from mythos.custody.inside import place_of
@@ -203,7 +203,7 @@ def export(session: Session, sealed: Path, grant: str, out: Path, releases: Sequ
     mythos grant request --purpose export:hub-b --hub host --sealed adapted/sealed …
     mythos sandbox export adapted/sealed --grant sha256:… --out moved
     """
-    from mythos.cli.parties import follower
+    from mythos.cli._parties import follower
 
     view = follower(session.home, click.get_current_context().with_resource(session.client()), session.party)
     root = view.update().root
@@ -230,9 +230,9 @@ def _site(
     purpose: str,
     message: dict[str, Any],
 ) -> Site:
-    from mythos.cli.parties import release_services
+    from mythos.cli._parties import release_services
     from mythos.custody.hardware.machine import Machine
-    from mythos.hub.release import Site
+    from mythos.hub.backends.sealed import Site
     from mythos.units import Digest
 
     given = {name: value for name, _, value in (item.partition("=") for item in releases)}

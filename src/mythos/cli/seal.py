@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from mythos.cli._session import Session, acting
 from mythos.cli.model import progress
-from mythos.cli.session import Session, acting
 from mythos.errors import InputError
 from mythos.units import Bytes, Digest, Instant
 
@@ -110,8 +110,8 @@ def _seal_marked(
     session: Session, model: Path, name: str, stated: str | None, target: _Target
 ) -> tuple[SealManifest, Digest]:
     """Seal the hub's copy and log its derivation. Return the seal and the original's digest."""
+    from mythos.cli._parties import acts_of
     from mythos.cli.mark import make_copy, open_original, refuse_inside
-    from mythos.cli.parties import acts_of
     from mythos.custody.sealed import ANY_HUB
     from mythos.marks.registry import Copy, Registry, key_id
     from mythos.marks.statements import statements_about

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli.shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option, say
+from mythos.cli._shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option, say
 from mythos.errors import InputError, MythosError
 
 if TYPE_CHECKING:
-    from mythos.hub.store import Scope, Store
+    from mythos.hub.storage.store import Scope, Store
 
 _MOST_DAYS = 36_500
 
@@ -59,7 +59,7 @@ def new(
     mythos serve-key new --name acme --days 90 --requests 60 --tokens 100000 --at-once 4
     """
     from mythos.hub import open_store
-    from mythos.hub.quotas import Quota
+    from mythos.hub.storage.quotas import Quota
     from mythos.units import Instant
 
     if not name.strip() or not name.replace("\u3000", " ").isprintable():
@@ -126,7 +126,7 @@ def revoke(identifier: str, home: Home, party: str, hub: str | None, as_json: bo
 
 def _replicate(store: Store, folder: Path) -> None:
     """Tell the copy outside the home, where the hub keeps one: a restored hub must know what was revoked."""
-    from mythos.hub.replica import Replica
+    from mythos.hub.storage.replica import Replica
 
     outside = store.fact("replica")
     if outside is None:

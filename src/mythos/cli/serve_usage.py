@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli.serve_options import FILE
-from mythos.cli.shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option
+from mythos.cli._shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option
+from mythos.cli.serve.options import FILE
 from mythos.errors import InputError, MythosError
 
 if TYPE_CHECKING:
-    from mythos.hub.usage_statement import Amounts, TenantUsage
+    from mythos.hub.storage.usage_statement import Amounts, TenantUsage
 
 _MONTH = click.DateTime(["%Y-%m"])
 
@@ -58,9 +58,9 @@ def sign(
     \b
     mythos serve-usage sign --month 2026-11 --tenant acme --out acme.dsse
     """
-    from mythos.cli.parties import signing_key
-    from mythos.files import write_atomic
-    from mythos.hub import usage_statement
+    from mythos._base.files import write_atomic
+    from mythos.cli._parties import signing_key
+    from mythos.hub.storage import usage_statement
     from mythos.units import Instant
 
     usage = next((one for one in _read(home, party, hub, month) if one.tenant == tenant), None)
@@ -82,7 +82,7 @@ def sign(
 def verify(statement: Path, key: Path, as_json: bool) -> None:
     """Check a statement's signature offline and show its figures."""
     from mythos.evidence.note import VerifyKey
-    from mythos.hub import usage_statement
+    from mythos.hub.storage import usage_statement
 
     try:
         signer = VerifyKey.parse(_head(key).decode("utf-8-sig", "replace").strip())
@@ -101,9 +101,9 @@ def _head(path: Path) -> bytes:
 
 
 def _read(home: Home, party: str, hub: str | None, month: datetime) -> list[TenantUsage]:
-    from mythos.cli.served_site import Span
+    from mythos.cli.access.site import Span
     from mythos.hub import open_store
-    from mythos.hub.usage_statement import summarise
+    from mythos.hub.storage.usage_statement import summarise
 
     if not home.path.exists() or not (hub_folder(home, party, hub) / "hub.db").exists():
         raise InputError(f"no such hub has run in {home.path}", advice="Check --home, --as and --hub.")

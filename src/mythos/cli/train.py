@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, Self
 
 import click
 
-from mythos.cli.session import Session, acting
-from mythos.cli.shared import emit, json_option, say
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import emit, json_option, say
 
 if TYPE_CHECKING:
     from mythos.evidence.note import SigningKey

@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from mythos.cli.shared import emit, json_option
+from mythos.cli._shared import emit, json_option
 
 _UNITS: Final = Path(__file__).parent / "systemd"
 _PROGRAM: Final = "/usr/local/bin/mythos"
@@ -27,7 +27,7 @@ def command(folder: Path, as_json: bool) -> None:
     echo 'ARGUMENTS=witness serve --address http://127.0.0.1:7001' | sudo tee /etc/mythos/witness.conf
     sudo systemctl enable --now mythos@witness
     """
-    from mythos.files import write_atomic
+    from mythos._base.files import write_atomic
 
     script = Path(sys.executable).with_name("mythos")
     program = str(script) if script.exists() else f"{sys.executable} -m mythos"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from mythos.cli.shared import Home, emit, home_option, json_option, say
+from mythos.cli._shared import Home, emit, home_option, json_option, say
 
 
 @click.command()
@@ -82,8 +82,8 @@ def _is_unsealed(receipt: Path) -> bool:
 
 
 def _write_archive(path: Path, *, as_json: bool) -> None:
+    from mythos._base.files import write_atomic
     from mythos.evidence import verifier
-    from mythos.files import write_atomic
     from mythos.units import Digest
 
     data = verifier.build()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from mythos.cli.shared import Home, as_option, home_option, say
+from mythos.cli._shared import Home, as_option, home_option, say
 from mythos.errors import NoTrustError
 
 
@@ -33,11 +33,11 @@ def serve(home: Home, party: str, name: str | None, address: str | None, policy:
     mythos witness serve
     mythos witness serve --as host --name host-witness --address http://127.0.0.1:7001
     """
+    from mythos._base.files import read_private
     from mythos.evidence.clock import SteadyClock, span
     from mythos.evidence.note import SigningKey, VerifyKey
     from mythos.evidence.policy import Policy
     from mythos.evidence.witness import Witness
-    from mythos.files import read_private
     from mythos.services import serve as run
     from mythos.services.witness import witness_app
     from mythos.units import Instant

@@ -7,7 +7,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any, Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.compute.estimate import Architecture, estimate
 from mythos.compute.record import CONVENTION, History, missing_ranks
 from mythos.errors import InputError

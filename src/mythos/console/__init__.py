@@ -10,7 +10,7 @@
     /console/operation     what this hub does right now
 
 A visitor signs in with an API key, or with the link that `mythos up` prints, and gets a session cookie for
-that key (`mythos.hub.sessions`). Answers come through the hub's API under the key, with the usual access
+that key (`mythos.hub.http.sessions`). Answers come through the hub's API under the key, with the usual access
 decisions and receipts. Pages load files only from this hub, call only this hub, and never turn a string into
 HTML.
 

@@ -8,10 +8,10 @@ from urllib.parse import parse_qs, urlencode
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from mythos._base.http_body import read_body
 from mythos.console.page import COOKIE, Visitor
 from mythos.errors import QuotaError
-from mythos.http_body import read_body
-from mythos.hub.sessions import same_origin
+from mythos.hub.http.sessions import same_origin
 
 _FORM_LIMIT: Final = 1 << 20
 KINDS: Final = {

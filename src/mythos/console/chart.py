@@ -12,7 +12,7 @@ import json
 import sys
 from typing import Final
 
-from mythos.synthesis.charts import chart, svg
+from mythos.synthesis.output.charts import chart, svg
 
 _TIMEOUT: Final = 20.0
 

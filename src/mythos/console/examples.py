@@ -1,6 +1,7 @@
 """Example questions built from a catalogue's own column names.
 
-They use the exact form that needs no model (`mythos.synthesis.form`), so a user's first try gets an answer.
+They use the exact form that needs no model (`mythos.synthesis.readers.form`), so a user's first try gets an
+answer.
 """
 
 from __future__ import annotations
@@ -12,10 +13,10 @@ from pathlib import Path
 from typing import Final
 
 from mythos.console.page import Language, Words
-from mythos.synthesis.catalog import read_catalog
-from mythos.synthesis.columns import adds_up, bare
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.columns import adds_up, bare
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Column, Table
-from mythos.synthesis.view import view_for
 
 _MAX_EXAMPLES: Final = 5
 

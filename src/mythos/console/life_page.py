@@ -13,7 +13,7 @@ from mythos.dossier.routes import draw
 from mythos.dossier.values import show
 from mythos.dossier.verdicts import verdicts
 from mythos.hub import Serving
-from mythos.hub.chat_requests import Problem
+from mythos.hub.protocol.fields import Problem
 
 STEPS: Final = {
     "model-identity": "owner",

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
 
+from mythos._base.files import read_private
 from mythos.console.case import DATA, order, relief
 from mythos.console.orders import Orders
-from mythos.files import read_private
 from mythos.units import Instant
 
 KEYS = "keys.json"

@@ -10,10 +10,10 @@ from mythos.console.page import Visitor, Words, again, banner, frame, mark, tabl
 from mythos.dossier.markup import Html, join, tag
 from mythos.dossier.values import show
 from mythos.hub import Serving
-from mythos.hub.chat_requests import Problem
-from mythos.hub.metrics import Percentiles
-from mythos.hub.store import KeyRow
-from mythos.hub.usage import Used
+from mythos.hub.monitoring.metrics import Percentiles
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.store import KeyRow
+from mythos.hub.storage.usage import Used
 from mythos.units import Bytes, Instant
 
 _YEAR = 365.25

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import Any, Final, cast
 from urllib.parse import quote
 
+from mythos._base.http import Peer
 from mythos.access.decide import Plan, explained
 from mythos.access.directive import Directive
 from mythos.access.follow import DirectiveSet
@@ -22,11 +23,10 @@ from mythos.access.lineage import Lineage
 from mythos.access.people import UNKNOWN, Person
 from mythos.access.preview import examine, preview
 from mythos.errors import NetworkError
-from mythos.hub.admission import Admission
-from mythos.hub.directives import Enforcement
-from mythos.hub.people import People
-from mythos.hub.receipts import Receipts
-from mythos.peer import Peer
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.policy.people import People
+from mythos.hub.serving.admission import Admission
+from mythos.hub.storage.receipts import Receipts
 from mythos.units import Instant
 
 MAX_LISTED: Final = 200

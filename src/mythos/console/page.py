@@ -10,7 +10,7 @@ from typing import Any, Final, Literal, cast
 
 from starlette.requests import Request
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.dossier.markup import Html, join, tag
 from mythos.dossier.values import show
 

@@ -33,11 +33,11 @@ from mythos.console.served_page import Report, served_page
 from mythos.dossier.markup import Html
 from mythos.errors import MythosError, NetworkError
 from mythos.hub import Parts, Serving
-from mythos.hub.callers import Callers
-from mythos.hub.chat_requests import Problem
-from mythos.hub.sessions import COOKIE as SESSION
-from mythos.hub.sessions import LASTS, same_origin
-from mythos.hub.store import Caller
+from mythos.hub.http.auth import Callers
+from mythos.hub.http.sessions import COOKIE as SESSION
+from mythos.hub.http.sessions import LASTS, same_origin
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.store import Caller
 from mythos.units import Digest, Instant
 
 _FOLDER: Final = Path(__file__).parent

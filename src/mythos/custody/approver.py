@@ -19,6 +19,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar
 
+from mythos._base.files import private_folder, write_private
 from mythos.custody.approval import Refused
 from mythos.custody.grant import Granted, check
 from mythos.custody.hardware import Examiner
@@ -47,7 +48,6 @@ from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import Grant, GrantRequest, Predicate, Release, Share
 from mythos.evidence.predicates import Refused as RefusedAct
 from mythos.evidence.statement import Envelope, Subject, canonical
-from mythos.files import private_folder, write_private
 from mythos.units import Digest, Instant
 
 

@@ -15,6 +15,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
+from mythos._base.extras import install_command
+from mythos._base.files import sync_folder, write_atomic
 from mythos.custody.sealed import (
     LIMIT,
     MANIFEST,
@@ -27,8 +29,6 @@ from mythos.custody.sealed import (
 )
 from mythos.errors import InputError, MachineError, NetworkError, SealError
 from mythos.evidence.merkle import root as merkle_root
-from mythos.extras import install_command
-from mythos.files import sync_folder, write_atomic
 from mythos.units import Bytes, Digest
 
 Progress = Callable[[int, int], None]

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import private_folder, read_private, write_private
 from mythos.custody.approval import request_digest
 from mythos.custody.approver import ShareDeposit
 from mythos.custody.grant import Quorum
@@ -26,7 +27,6 @@ from mythos.errors import FormatError, GrantError, InputError, MalformedError
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import Grant, GrantRequest, Share, TrustedKey
 from mythos.evidence.statement import Json, canonical, fields, parse_canonical
-from mythos.files import private_folder, read_private, write_private
 from mythos.units import Digest, Instant
 
 _OWN: Final = "owner"

@@ -20,6 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import memory_file, sync_folder
 from mythos.custody.encrypt import FileEncryption, encrypt_files, write_all
 from mythos.custody.memory import wipe
 from mythos.custody.reader import SealedReader
@@ -43,7 +44,6 @@ from mythos.custody.stream import (
 )
 from mythos.errors import InputError, MachineError, WeightsError
 from mythos.evidence.merkle import root as merkle_root
-from mythos.files import memory_file, sync_folder
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import Manifest, Resource, format_of
 from mythos.weights.manifest import manifest_of, ordered_files

@@ -14,7 +14,8 @@ from datetime import date
 from pathlib import Path
 from typing import Any, Final, cast
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.files import private_folder, write_atomic
 from mythos.data import ledger
 from mythos.data.pack import Pack
 from mythos.data.rights import Decision, Place, Purpose, Record, decide
@@ -22,7 +23,6 @@ from mythos.data.store import Store
 from mythos.errors import DataError, FormatError, MythosError
 from mythos.evidence.predicates import DatasetAdmitted
 from mythos.evidence.statement import canonical, parse_canonical
-from mythos.files import private_folder, write_atomic
 from mythos.units import Digest, Instant
 
 LINE: Final = 16 << 20

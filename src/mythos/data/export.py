@@ -16,7 +16,8 @@ from datetime import date
 from pathlib import Path
 from typing import Any, Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.files import private_folder, write_atomic
 from mythos.data import ledger
 from mythos.data.admit import Dataset
 from mythos.data.pack import Pack
@@ -26,7 +27,6 @@ from mythos.data.store import Store, permit
 from mythos.errors import DataError
 from mythos.evidence.predicates import DataExport
 from mythos.evidence.statement import canonical, parse_canonical
-from mythos.files import private_folder, write_atomic
 from mythos.units import Digest, Instant
 
 CONTEXT: Final = Path(__file__).with_name("croissant.yaml")

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, cast
 
-from mythos import files
+from mythos._base import files
 from mythos.errors import DataError, MalformedError
 from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest

@@ -25,10 +25,10 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import write_atomic
 from mythos.data.nfkc import nfkc
 from mythos.data.rights import OptOut, Record
 from mythos.errors import DataError, NetworkError
-from mythos.files import write_atomic
 from mythos.units import Digest
 
 BLOCKS: Final = {

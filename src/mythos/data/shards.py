@@ -21,10 +21,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.files import private_folder, write_atomic
 from mythos.data.arrow import Table, compute, pa, parquet
 from mythos.errors import DataError, MalformedError
 from mythos.evidence.statement import canonical, parse_canonical
-from mythos.files import private_folder, write_atomic
 from mythos.units import Digest
 
 SHARD: Final = 16 << 20

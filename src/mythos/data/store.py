@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import locked_folder, private_folder, sync_folder, write_atomic
 from mythos.data.rights import Decision, Record
 from mythos.errors import DataError
-from mythos.files import locked_folder, private_folder, sync_folder, write_atomic
 from mythos.units import Digest
 
 LARGEST: Final = 1 << 30

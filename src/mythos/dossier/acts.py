@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from importlib.resources import files
 from typing import Any, Final, cast
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.errors import EvidenceError
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.policy import Entry

@@ -16,7 +16,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, Final, cast
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.reach import Reach, State, reaches
 from mythos.dossier.values import dig

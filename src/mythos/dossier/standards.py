@@ -23,13 +23,13 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from mythos import __version__
+from mythos._base.files import private_folder, read_private, write_private
 from mythos.dossier.acts import Act, load
 from mythos.dossier.passport import Fact, Passport
 from mythos.dossier.values import show
 from mythos.errors import InputError
 from mythos.evidence.note import encode64
 from mythos.evidence.statement import PAYLOAD_TYPE, STATEMENT_TYPE, Json, canonical, pae
-from mythos.files import private_folder, read_private, write_private
 from mythos.units import Digest, exact
 
 OMS_PREDICATE: Final = "https://model_signing/signature/v1.0"

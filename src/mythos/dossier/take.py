@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from mythos._base.http import Peer
 from mythos.dossier.build import Capture, Chosen
 from mythos.errors import EvidenceError, LogError, NetworkError, QuorumError
 from mythos.evidence.client import LogClient
@@ -22,7 +23,6 @@ from mythos.evidence.index import Index, is_counted, judges, keys_about, keys_of
 from mythos.evidence.monitor import Monitor, act_of
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.policy import Policy, Trust, admit
-from mythos.peer import Peer
 from mythos.units import Digest
 
 WHOLE: Final = 10_000

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from mythos.cli.shared import Home, emit, home_option, json_option, say
+from mythos.cli._shared import Home, emit, home_option, json_option, say
 
 
 @click.command()

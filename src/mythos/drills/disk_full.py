@@ -5,13 +5,13 @@ from __future__ import annotations
 import signal
 from typing import Final
 
+from mythos._base.http import Peer
 from mythos.drills.disk import fill, small_disk
 from mythos.drills.estate import APPROVERS, OBSERVED, Estate, refused, settle
 from mythos.drills.report import Report
 from mythos.evidence import predicates
 from mythos.evidence.client import BUNDLE
 from mythos.evidence.merkle import pack
-from mythos.peer import Peer
 from mythos.units import Instant
 
 LEASE: Final = 3

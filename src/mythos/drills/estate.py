@@ -28,10 +28,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from mythos.cli.life import APPROVERS
-from mythos.cli.parties import signing_key
-from mythos.cli.processes import Supervisor
-from mythos.cli.shared import Home
+from mythos._base.files import private_folder, read_private
+from mythos._base.http import Peer, Reply
+from mythos.cli._parties import signing_key
+from mythos.cli._shared import Home
+from mythos.cli.up.journal import APPROVERS
 from mythos.custody import ReleaseRequest, RenewalRequest, sign_message
 from mythos.engines.client import Engine
 from mythos.engines.frames import Frame
@@ -40,9 +41,8 @@ from mythos.evidence.client import Appended, LogClient
 from mythos.evidence.note import Checkpoint, Note, SigningKey, encode64
 from mythos.evidence.predicates import Determination, Leg, Predicate, Usage
 from mythos.evidence.statement import Envelope, Subject
-from mythos.files import private_folder, read_private
+from mythos.home.supervisor import Supervisor
 from mythos.model.gguf import write_gguf
-from mythos.peer import Peer, Reply
 from mythos.units import Digest, Instant
 
 WITNESSES: Final = ("witness", "host-witness")

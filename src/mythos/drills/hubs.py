@@ -21,8 +21,8 @@ from collections.abc import AsyncGenerator
 from pathlib import Path
 from typing import Any, Final, cast
 
+from mythos._base.files import memory_file
 from mythos.engines.frames import Frame
-from mythos.files import memory_file
 
 # F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE
 _SEALED: Final = 0xF
@@ -161,13 +161,13 @@ def _hubs(config: dict[str, Any]) -> None:
 
 
 async def _serve(config: dict[str, Any], name: str) -> None:
-    from mythos.cli.processes import die_with_parent
+    from mythos._base.files import private_folder, read_private, write_private
     from mythos.evidence.note import SigningKey
     from mythos.evidence.policy import Policy
-    from mythos.files import private_folder, read_private, write_private
+    from mythos.home.supervisor import die_with_parent
     from mythos.hub import Admission, Receipts, Settings, listen, open_store, serve
-    from mythos.hub.directives import Enforcement
-    from mythos.hub.people import Orders, People
+    from mythos.hub.policy.directives import Enforcement
+    from mythos.hub.policy.people import Orders, People
     from mythos.units import Instant
 
     die_with_parent()

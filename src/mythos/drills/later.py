@@ -30,7 +30,7 @@ def main() -> None:
     seconds = sys.argv.pop(1)
     shift_clock(float(seconds))  # before importing modules that keep a reference to the clock
     from mythos.cli import main as run
-    from mythos.cli import processes
+    from mythos.home import supervisor as processes
 
     def command_line(argv: Any) -> list[str]:
         return [sys.executable, "-m", "mythos.drills.later", seconds, *argv]

@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from mythos.cli.shared import emit, json_option, say
+from mythos.cli._shared import emit, json_option, say
 from mythos.drills import DRILLS, drill
 
 

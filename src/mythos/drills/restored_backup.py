@@ -8,6 +8,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
+from mythos._base.http import Peer, Reply
 from mythos.drills.estate import WITNESSES, Estate, settle, until
 from mythos.drills.report import Report
 from mythos.errors import MythosError, ProcessError
@@ -16,7 +17,6 @@ from mythos.evidence.merkle import tile_path, unpack
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.tiles import Projection
 from mythos.evidence.witness import AddCheckpoint
-from mythos.peer import Peer, Reply
 
 LATER: Final = 8
 

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import memory_file
 from mythos.custody import (
     EngineRelease,
     Lease,
@@ -30,7 +31,6 @@ from mythos.engines.libraries import LLAMA_CPP, library_for
 from mythos.engines.opened import Opened, OpenedFolder
 from mythos.errors import CustodyError, LeaseError, WeightsError
 from mythos.evidence.note import decode64
-from mythos.files import memory_file
 from mythos.units import Digest, Instant
 from mythos.weights.adapter import ADAPTER, LINEAGE, Lineage
 

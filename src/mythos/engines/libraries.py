@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from types import ModuleType
 from typing import Final, cast
 
-from mythos import extras
+from mythos._base import extras
 from mythos.errors import WeightsError
 from mythos.weights.contents import INDEX, SINGLE
 

@@ -13,10 +13,10 @@ import os
 import sys
 from typing import Final
 
+from mythos._base.files import memory_file
 from mythos.engines.frames import Frame
 from mythos.engines.process import Opened, run
 from mythos.errors import LeaseError
-from mythos.files import memory_file
 from mythos.units import Digest
 
 _CHUNK: Final = 4 << 20

@@ -15,11 +15,11 @@ from typing import Any, Final, Literal, NoReturn, cast
 from urllib.parse import quote
 
 from mythos import errors
+from mythos._base.http import Peer, Reply
 from mythos.errors import InputError, LogError, MythosError
 from mythos.evidence.merkle import leaf_hash, pack, unpack
 from mythos.evidence.note import decode64
 from mythos.evidence.statement import canonical, check_size
-from mythos.peer import Peer, Reply
 
 State = Literal["acknowledged", "published", "witnessed"]
 

@@ -22,6 +22,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Final, Self
 
+from mythos._base.files import lock, private_folder
 from mythos.errors import (
     InputError,
     KeyReusedError,
@@ -40,7 +41,6 @@ from mythos.evidence.policy import Policy, Trust
 from mythos.evidence.statement import Envelope, check_size
 from mythos.evidence.store import Connection, Head, Keyed, Store, connect
 from mythos.evidence.tree import StoredTree
-from mythos.files import lock, private_folder
 
 GATHER: Final = 256
 """The most entries that are combined into one group commit."""

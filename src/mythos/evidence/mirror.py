@@ -14,11 +14,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, Self
 
+from mythos._base.http import Peer
 from mythos.errors import EvidenceError, InputError, LogError, MythosError, NetworkError
 from mythos.evidence.client import LogClient, State
 from mythos.evidence.merkle import SIZE, TILE, Proofs, root, tile_path, unpack
 from mythos.evidence.note import Checkpoint, Note
-from mythos.peer import Peer
 
 _TIMEOUT: Final = 10.0
 _HEIGHT: Final = 8

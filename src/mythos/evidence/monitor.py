@@ -28,6 +28,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import write_private
 from mythos.errors import InconsistentError, InputError, LogError, MythosError, NotTrustedError, QuorumError
 from mythos.evidence.client import LogClient
 from mythos.evidence.index import Index, Listed, payload_of, traffic_of, type_of
@@ -35,7 +36,6 @@ from mythos.evidence.merkle import Frontier, leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note, decode64, encode64
 from mythos.evidence.policy import Policy
 from mythos.evidence.statement import act_name
-from mythos.files import write_private
 
 PAGE: Final = 4_096
 """Entries that are held in memory at once."""

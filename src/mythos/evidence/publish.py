@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from mythos._base.http import Peer, Reply
 from mythos.errors import EvidenceError, LogCorruptError, MythosError, NetworkError
 from mythos.evidence.client import State
 from mythos.evidence.log import Log
@@ -23,7 +24,6 @@ from mythos.evidence.note import Checkpoint, Note, Signature, VerifyKey, decimal
 from mythos.evidence.policy import Policy
 from mythos.evidence.tiles import Projection
 from mythos.evidence.witness import AddCheckpoint
-from mythos.peer import Peer, Reply
 
 PATIENCE: Final = 10.0
 """Seconds a witness may take for one answer."""

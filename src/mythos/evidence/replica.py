@@ -17,13 +17,13 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
+from mythos._base.files import lock, private_folder, write_atomic
 from mythos.errors import EvidenceError, LogCorruptError, LogLockedError
 from mythos.evidence.log import Log
 from mythos.evidence.merkle import TILE, Frontier, leaf_hash, tile_path, unpack
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
-from mythos.files import lock, private_folder, write_atomic
 
 
 class Replica:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, Protocol
 
-from mythos.databases import migrate
+from mythos._base.databases import migrate
 from mythos.errors import FormatError, LogCorruptError, LogError, LogFullError
 from mythos.evidence.merkle import SIZE, TILE
 from mythos.evidence.note import Signature

@@ -17,7 +17,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from mythos.databases import migrate
+from mythos._base.databases import migrate
+from mythos._base.http import Reply
 from mythos.errors import (
     BadSignatureError,
     ClockError,
@@ -37,7 +38,6 @@ from mythos.evidence.note import (
     decode64,
     encode64,
 )
-from mythos.peer import Reply
 from mythos.units import Instant
 
 MAX_PROOF: Final = 63

@@ -7,16 +7,17 @@ when it dies states so and starts another.
     sock = listen("127.0.0.1", 8642)                      # a taken port costs no release
     await serve(Settings(folder, log, key), sock, make_opener, ready, stop)
 
-A request goes through `app` (who calls) and `shapes` (what is asked) into `answer`, which is its whole life:
-`admission` decides, makes it wait and can cut it at any moment; `receipts` promises before the first token
-and commits at the end; the engine answers. `keeper` keeps an engine open, `release` is how it gets opened,
-`store` is hub.db, `server` puts it all together. A question to data (`questions`) has the same life, with the
-`desk` in the engine's place.
+A request goes through `http.app` (`http.auth`: who calls) and `protocol` (what is asked) into
+`serving.answer`, which is its whole life: `serving.admission` decides by `policy`, makes it wait and can cut
+it at any moment; `storage.receipts` promises before the first token and commits at the end; one of the
+`backends` answers. `backends.lifecycle` keeps an engine open, `backends.sealed` is how it gets opened,
+`storage.store` is hub.db, `server` puts it all together. A question to data has the same life, with
+`asking.pool` in the engine's place.
 
 Three rules. A receipt's journal line is durable before the first token, so a kill leaves a signed `lost` and
 never an answer that was not given. Whatever ends an answer early goes through `Admission.cut`. Nothing that a
 person wrote or read stands in a log, a metric or, unencrypted, in a file; only the rows of the tenant's own
-tables, which the desk keeps for a person's next question, are as plain as those tables.
+tables, which `asking` keeps for a person's next question, are as plain as those tables.
 
 Names are loaded on first use: making an API key needs no HTTP server.
 """
@@ -27,29 +28,29 @@ import importlib
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from mythos.hub.admission import Admission, Asking, Decider, Decision, allow
-    from mythos.hub.answer import Limits, Parts
-    from mythos.hub.keeper import Keeper, Opener, Serving
-    from mythos.hub.receipts import Receipts
+    from mythos.hub.backends.lifecycle import Keeper, Opener, Serving
     from mythos.hub.server import Settings, listen, serve
-    from mythos.hub.store import Store, open_store
+    from mythos.hub.serving.admission import Admission, Asking, Decider, Decision, allow
+    from mythos.hub.serving.answer import Limits, Parts
+    from mythos.hub.storage.receipts import Receipts
+    from mythos.hub.storage.store import Store, open_store
 
 _HOME: Final = {
-    "Admission": "admission",
-    "Asking": "admission",
-    "Decider": "admission",
-    "Decision": "admission",
-    "Keeper": "keeper",
-    "Limits": "answer",
-    "Opener": "keeper",
-    "Parts": "answer",
-    "Receipts": "receipts",
-    "Serving": "keeper",
+    "Admission": "serving.admission",
+    "Asking": "serving.admission",
+    "Decider": "serving.admission",
+    "Decision": "serving.admission",
+    "Keeper": "backends.lifecycle",
+    "Limits": "serving.answer",
+    "Opener": "backends.lifecycle",
+    "Parts": "serving.answer",
+    "Receipts": "storage.receipts",
+    "Serving": "backends.lifecycle",
     "Settings": "server",
-    "Store": "store",
-    "allow": "admission",
+    "Store": "storage.store",
+    "allow": "serving.admission",
     "listen": "server",
-    "open_store": "store",
+    "open_store": "storage.store",
     "serve": "server",
 }
 

@@ -23,6 +23,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.files import append, append_line, private_folder, sync_folder
 from mythos.compute.ledger import read
 from mythos.custody import Follower, Record, check
 from mythos.custody.inside import KEYS_FILE, Kept
@@ -32,12 +33,11 @@ from mythos.errors import EngineError, GrantError, HubError, InputError, LeaseEr
 from mythos.evidence.note import SigningKey, decode64
 from mythos.evidence.predicates import ModelIdentity, Predicate, TrainingCompute
 from mythos.evidence.statement import Statement, Subject
-from mythos.files import append, append_line, private_folder, sync_folder
-from mythos.hub.keeper import Serving
-from mythos.hub.receipts import Receipts, Vault
-from mythos.hub.release import Release, Site
-from mythos.hub.server import publishing
-from mythos.hub.store import open_store
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.backends.sealed import Release, Site
+from mythos.hub.storage.publishing import publishing
+from mythos.hub.storage.receipts import Receipts, Vault
+from mythos.hub.storage.store import open_store
 from mythos.units import Digest, Instant
 
 __all__ = ["LEDGER", "Done", "Place", "work"]

@@ -17,44 +17,45 @@ import secrets
 import socket
 import sqlite3
 import ssl
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
+from collections.abc import AsyncGenerator, Callable, Generator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import uvicorn
 from starlette.middleware.cors import CORSMiddleware
 from starlette.routing import Route
 from starlette.types import ASGIApp
 
+from mythos._base.extras import is_installed
+from mythos._base.files import read_private, write_private
 from mythos.errors import HubError
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import SigningKey
-from mythos.extras import is_installed
-from mythos.files import read_private, write_private
-from mythos.hub.admission import Admission, Decider, allow
-from mythos.hub.answer import Limits, Parts
-from mythos.hub.app import create_app
 from mythos.hub.asking.pool import Data, Desk, sweep
-from mythos.hub.audit import Auditor, AuditRoute
-from mythos.hub.callers import Callers
-from mythos.hub.chat_requests import Problem
-from mythos.hub.connections import Connection
-from mythos.hub.directives import Enforcement
-from mythos.hub.egress import Counted
-from mythos.hub.embeddings import Embedder, PublicModel
-from mythos.hub.keeper import Keeper, Opener, Serving
-from mythos.hub.metrics import Metrics
-from mythos.hub.observation import Observed, Observer
-from mythos.hub.receipts import Receipts, Vault
-from mythos.hub.replica import Replica
-from mythos.hub.seeds import SeedKeys
-from mythos.hub.store import Store, open_store
-from mythos.hub.usage import UsageRecord
+from mythos.hub.backends.lifecycle import Keeper, Opener, Serving
+from mythos.hub.backends.seeds import SeedKeys
+from mythos.hub.http.app import create_app
+from mythos.hub.http.audit import Auditor, AuditRoute
+from mythos.hub.http.auth import Callers
+from mythos.hub.http.connections import Connection
+from mythos.hub.http.egress import Counted
+from mythos.hub.monitoring.metrics import Metrics
+from mythos.hub.monitoring.observation import Observed, Observer
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.serving.admission import Admission, Decider, allow
+from mythos.hub.serving.answer import Limits, Parts
+from mythos.hub.serving.embeddings import Embedder, PublicModel
+from mythos.hub.storage.publishing import background, publishing
+from mythos.hub.storage.receipts import Receipts, Vault
+from mythos.hub.storage.replica import Replica
+from mythos.hub.storage.store import Store, open_store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Instant
 
 if TYPE_CHECKING:
-    from mythos.hub.served import Watch
+    from mythos.hub.storage.served import Watch
 
 __all__ = ["Settings", "listen", "new_loop", "publishing", "serve"]
 
@@ -63,7 +64,6 @@ _ASK: Final = "ask"
 _DAY: Final = 86_400.0
 _SWEEP: Final = 3_600.0
 _COPY: Final = 1.0
-_LAST_WORDS: Final = 5.0
 _CONNECTIONS: Final = 4096
 _FILES: Final = 2 * _CONNECTIONS
 """Descriptors: a connection takes one, and whatever else the hub opens has room beside them."""
@@ -238,10 +238,10 @@ async def serve(
         stack.push_async_callback(usage.write)
         async with (
             publishing(receipts, stop),
-            _background(obeying, stop),
-            _background(counting, stop),
-            _background(watching, stop),
-            _background(embedding, stop),
+            background(obeying, stop),
+            background(counting, stop),
+            background(watching, stop),
+            background(embedding, stop),
             _answering(app, sock, stop, settings.tls),
         ):
             opening = asyncio.create_task(keeper.open())
@@ -254,7 +254,7 @@ async def serve(
             stopping.cancel()
             keeping, sweeping = keeper.run(opening.result()), _sweep(settings, store, keeper, replica)
             copying = _copy(replica) if replica else asyncio.sleep(0)
-            async with _background(keeping, stop), _background(sweeping, stop), _background(copying, stop):
+            async with background(keeping, stop), background(sweeping, stop), background(copying, stop):
                 ready(parts)
                 await stop.wait()
                 await admission.drain(_STOPPING, settings.drain)
@@ -318,33 +318,6 @@ async def _answering(
     finally:
         server.stop()
         await running
-
-
-@contextlib.asynccontextmanager
-async def publishing(receipts: Receipts, stop: asyncio.Event) -> AsyncGenerator[None]:
-    """The publishing task; at the end what is finished is published once more, if the log answers."""
-    try:
-        async with _background(receipts.run(), stop):
-            yield
-    finally:
-        with contextlib.suppress(Exception):
-            async with asyncio.timeout(_LAST_WORDS):
-                await receipts.publish()
-        receipts.close()
-
-
-@contextlib.asynccontextmanager
-async def _background(work: Coroutine[Any, Any, None], stop: asyncio.Event) -> AsyncGenerator[None]:
-    """Work beside the block; if it breaks, the hub stops and says why."""
-    task = asyncio.create_task(work)
-    task.add_done_callback(lambda done: None if done.cancelled() or not done.exception() else stop.set())
-    try:
-        yield
-    finally:
-        task.cancel()
-        [outcome] = await asyncio.gather(task, return_exceptions=True)
-        if isinstance(outcome, Exception):
-            raise outcome
 
 
 def _audited(settings: Settings, receipts: Receipts) -> tuple[SeedKeys | None, list[Route]]:

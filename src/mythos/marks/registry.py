@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import lock, private_folder, read_private, write_private
 from mythos.errors import FormatError, InputError, MalformedError
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import canonical, parse_canonical
-from mythos.files import lock, private_folder, read_private, write_private
 from mythos.marks.code import SCHEME, Code
 from mythos.units import Digest
 

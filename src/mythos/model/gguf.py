@@ -16,8 +16,8 @@ from typing import Any, Final, Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from mythos._base.files import sync_folder
 from mythos.errors import FormatError, InputError
-from mythos.files import sync_folder
 
 Precision = Literal["f32", "f16", "q8_0", "q4_0"]
 Value = bool | int | float | str | bytes | Sequence[str] | Sequence[int] | Sequence[float]

@@ -26,8 +26,8 @@ import tokenizers
 from numpy.typing import NDArray
 from tokenizers import decoders, models, pre_tokenizers, processors, trainers
 
+from mythos._base.files import write_atomic
 from mythos.errors import FormatError, InputError
-from mythos.files import write_atomic
 from mythos.units import Digest
 
 END: Final = "<|end|>"

@@ -12,11 +12,11 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Final
 
+from mythos._base.resources import cores
 from mythos.place.law import Law, Obstacle, check_routes
 from mythos.place.problem import Licence, Problem, Site
 from mythos.place.solver import Solution, solve
 from mythos.regimes import Pack
-from mythos.resources import cores
 
 _MAX_THREADS: Final = 16
 

@@ -8,13 +8,13 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final, Literal
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.records import Reader, exactly, misread
 from mythos.access.site import accelerators
 from mythos.errors import InputError
 from mythos.place.law import ROUTE_FACTS
 from mythos.place.problem import Licence, Position, Problem, Region, Server, Site
 from mythos.place.tables import Row, Table, country_code, hour_of, read_table
-from mythos.records import Reader, exactly, misread
 from mythos.regimes import Pack
 from mythos.regimes.facts import Facts, plain
 from mythos.regimes.scalar import number

@@ -13,9 +13,9 @@ from typing import Final
 from mythos.access.countries import COUNTRIES
 from mythos.errors import DataError, InputError
 from mythos.regimes.facts import plain
-from mythos.synthesis.sources import delimiter_of, encoding_of, text_rows
+from mythos.synthesis.tables.sources import delimiter_of, encoding_of, text_rows
+from mythos.synthesis.tables.workbook import workbook
 from mythos.synthesis.values import fold, read_number
-from mythos.synthesis.workbook import workbook
 
 MAX_BYTES: Final = 8 << 20
 MAX_ROWS: Final = 20_000

@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.errors import FormatError, RegimeError
 from mythos.regimes.facts import FactType
 from mythos.regimes.instrument import Instrument, parse

@@ -1,4 +1,4 @@
-"""How the files of rules are read into frozen dataclasses; see `mythos.records`.
+"""How the files of rules are read into frozen dataclasses; see `mythos._base.records`.
 
 A dataclass with a field `en` may be written as its English text, and one with `OPEN` may have fields that
 nobody reads.
@@ -9,8 +9,8 @@ from __future__ import annotations
 from datetime import date
 from typing import Any, Final
 
+from mythos._base.records import MisreadError, Reader, exactly, misread
 from mythos.errors import InputError, MythosError, RegimeError
-from mythos.records import MisreadError, Reader, exactly, misread
 from mythos.regimes.scalar import day
 
 

@@ -30,6 +30,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
+from mythos._base.http_body import read_body
 from mythos.access.hub_state import FOLLOWED
 from mythos.access.lease import MARGIN, Challenge, HubView
 from mythos.access.ledger import Documents, Ledger, status
@@ -49,7 +50,6 @@ from mythos.evidence.note import SigningKey, VerifyKey
 from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import DirectiveAcknowledgement
 from mythos.evidence.statement import MAX_ENTRY, Envelope
-from mythos.http_body import read_body
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 from mythos.units import Digest, Instant

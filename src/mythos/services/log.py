@@ -25,6 +25,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
+from mythos._base.http_body import read_body
 from mythos.errors import (
     EvidenceError,
     InputError,
@@ -43,7 +44,6 @@ from mythos.evidence.proof import Proof
 from mythos.evidence.publish import Publisher
 from mythos.evidence.statement import MAX_ENTRY, fields, integer, items, parse_canonical
 from mythos.evidence.tiles import Projection
-from mythos.http_body import read_body
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 

@@ -24,13 +24,13 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
+from mythos._base.http_body import read_body
 from mythos.custody.approver import Approver
 from mythos.custody.hardware import LIMIT
 from mythos.custody.presence import Present
 from mythos.errors import CustodyError, EvidenceError, LogError, MythosError, NetworkError, QuotaError
 from mythos.evidence.client import BUNDLE
 from mythos.evidence.statement import MAX_ENTRY
-from mythos.http_body import read_body
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 

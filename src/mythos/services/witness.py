@@ -12,10 +12,10 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
+from mythos._base.http import Reply
+from mythos._base.http_body import read_body
 from mythos.errors import ClockError, QuotaError
 from mythos.evidence.witness import MAX_BODY, Witness
-from mythos.http_body import read_body
-from mythos.peer import Reply
 
 
 def witness_app(witness: Witness, clock: Callable[[], float] = time.time) -> Starlette:

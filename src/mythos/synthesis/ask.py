@@ -17,24 +17,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Literal, Self
 
 from mythos.errors import DataError
-from mythos.synthesis.answers import Answer, refusal, rendered
-from mythos.synthesis.capture import capture
-from mythos.synthesis.cell import Cells
-from mythos.synthesis.checks import Checks
-from mythos.synthesis.computed import compute, parsed
-from mythos.synthesis.endpoint import Complete
-from mythos.synthesis.form import is_only, sql_of
-from mythos.synthesis.loop import Loop, Refused
-from mythos.synthesis.passages import Decide, Passages
-from mythos.synthesis.periods import Period, periods
-from mythos.synthesis.reviewed import Shelf
-from mythos.synthesis.rewrites import rewrite
-from mythos.synthesis.search import read_documents
-from mythos.synthesis.sources import Raw
-from mythos.synthesis.steps import is_empty, run, written
+from mythos.synthesis.output.answers import Answer, refusal, rendered
+from mythos.synthesis.output.steps import is_empty, run, written
+from mythos.synthesis.output.writing import short
+from mythos.synthesis.readers.endpoint import Complete
+from mythos.synthesis.readers.form import is_only, sql_of
+from mythos.synthesis.readers.model import Loop, Refused
+from mythos.synthesis.readers.reviewed import Shelf
+from mythos.synthesis.sql.checks import Checks
+from mythos.synthesis.sql.computed import compute, parsed
+from mythos.synthesis.sql.rewrites import rewrite
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.sql.unread import with_unread
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.periods import Period, periods
+from mythos.synthesis.tables.sources import Raw
 from mythos.synthesis.terms import Capture, Document, Language, Step, Unread, View, language_of
-from mythos.synthesis.unread import with_unread
-from mythos.synthesis.writing import short
+from mythos.synthesis.text.passages import Decide, Passages
+from mythos.synthesis.text.search import read_documents
 
 if TYPE_CHECKING:
     from mythos.synthesis.rules import CheckedReader
@@ -60,7 +60,7 @@ def answer(
         question: in English or Japanese.
         view: whose tables and documents.
         cache: a private folder for captures and indexes.
-        model: reads the question; `mythos.synthesis.endpoint` makes one of an address.
+        model: reads the question; `mythos.synthesis.readers.endpoint` makes one of an address.
         decide: whether a document may be used for `retrieve` or `quote`; none: the catalogue alone decides.
 
     Returns:

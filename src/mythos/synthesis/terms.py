@@ -349,3 +349,13 @@ class Hit:
 
     passage: Passage
     score: float
+
+
+@dataclass(frozen=True, slots=True)
+class Citation:
+    """A passage's words that are to be quoted; without a passage they are looked for in all documents."""
+
+    text: str
+    passage: int | None = None
+    condition: str = ""
+    """Quote only if the answer shows this value."""

@@ -25,8 +25,8 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any, Final
 
+from mythos._base.extras import install_command
 from mythos.errors import InputError
-from mythos.extras import install_command
 
 if TYPE_CHECKING:
     from mythos.train.config import Config, load_config

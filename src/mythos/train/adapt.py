@@ -26,6 +26,7 @@ from numpy.typing import NDArray
 from peft import LoraConfig, get_peft_model
 from torch import nn
 
+from mythos._base.files import write_atomic
 from mythos.compute.lineage import Graph
 from mythos.compute.modified import Limit
 from mythos.compute.record import History
@@ -33,7 +34,6 @@ from mythos.errors import InputError
 from mythos.evidence import SigningKey, Statement, Subject, canonical
 from mythos.evidence.predicates import Derivation, Evaluation, TrainingCompute, TrainingRun
 from mythos.evidence.predicates.weights import Parent, Result
-from mythos.files import write_atomic
 from mythos.model.convert import export_outlook
 from mythos.train.base import Base, CausalNet, quiet
 from mythos.train.config import DataConfig, Rates, RunConfig, check_name, check_schedule, refuse_out_of_bounds

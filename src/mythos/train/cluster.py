@@ -16,10 +16,10 @@ from typing import Any
 
 import torch
 
+from mythos._base.extras import install_command
 from mythos.compute import read
 from mythos.errors import InputError, TrainError
 from mythos.evidence import Statement
-from mythos.extras import install_command
 from mythos.train.config import Config
 from mythos.train.loop import Row, check_run_folder, combine_ledgers
 from mythos.train.parallel import World

@@ -12,10 +12,10 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, Final, Literal, cast
 
+from mythos._base.records import Reader, exactly, misread
 from mythos.errors import InputError
 from mythos.evidence import canonical
 from mythos.model import Shape
-from mythos.records import Reader, exactly, misread
 from mythos.units import Digest
 
 BUNDLED: Final = ("tiny", "race")

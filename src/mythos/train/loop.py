@@ -25,12 +25,12 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from mythos._base.files import write_atomic
 from mythos.compute.ledger import Ledger, read
 from mythos.compute.meter import ComputeMeter
 from mythos.compute.record import Head, History
 from mythos.errors import InputError, TrainError
 from mythos.evidence import SigningKey
-from mythos.files import write_atomic
 from mythos.train.config import Rates, RunConfig
 from mythos.train.documents import Rows
 from mythos.train.evaluate import HeldOut, Objective, bits_per_byte, text_loss

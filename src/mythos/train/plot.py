@@ -12,7 +12,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final
 
-from mythos.files import write_atomic
+from mythos._base.files import write_atomic
 
 WIDTH, HEIGHT, LEFT, BOTTOM, TOP, RIGHT = 760, 440, 70, 50, 40, 150
 COLOURS: Final = ("#4269d0", "#d1495b", "#3a7d44", "#8e5ea2", "#b8860b", "#17697e", "#777777")

@@ -23,9 +23,9 @@ from typing import Any
 
 import torch
 
+from mythos._base.files import append_line
 from mythos.compute import read
 from mythos.errors import InputError, TrainError
-from mythos.files import append_line
 from mythos.model import Tokenizer
 from mythos.model.shape import Family
 from mythos.train.config import Config, Init, ModelConfig, Rates, RunConfig

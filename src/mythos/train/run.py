@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
+from mythos._base.files import write_atomic
 from mythos.compute.declare import counted
 from mythos.compute.record import History
 from mythos.errors import InputError, TrainError
 from mythos.evidence import SigningKey, Statement, Subject
 from mythos.evidence.predicates import Derivation, Parent, TrainingCompute, TrainingRun
-from mythos.files import write_atomic
 from mythos.model import Mythos, Tokenizer, export_gguf, export_hf
 from mythos.train.config import Config, load_config
 from mythos.train.documents import Corpus, read_corpus

@@ -23,9 +23,9 @@ from typing import Any, Final
 
 import torch
 
+from mythos._base.files import lock, sync_folder, write_atomic
 from mythos.errors import InputError, TrainError
 from mythos.evidence import canonical
-from mythos.files import lock, sync_folder, write_atomic
 from mythos.units import Bytes, Digest
 
 KEPT: Final = 2

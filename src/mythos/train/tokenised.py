@@ -26,8 +26,8 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from mythos._base.files import write_atomic
 from mythos.errors import FormatError, InputError
-from mythos.files import write_atomic
 from mythos.model import Tokenizer
 from mythos.train.documents import Corpus, Document, Tokens, is_held_out, order_of, parse_line, read_corpus
 from mythos.units import Digest

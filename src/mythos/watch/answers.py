@@ -7,18 +7,19 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Final, Literal
 
+from mythos._base.http import MAX_ANSWER
 from mythos.engines.contract import Sampling
 from mythos.engines.generation import Finish
 from mythos.errors import MalformedError
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import items, parse_canonical, text
 from mythos.hub.asking.requests import ASK, read_question
-from mythos.hub.chat_requests import Problem, Request, read_request
-from mythos.hub.embeddings import read_embeddings
-from mythos.hub.messages import read_messages
-from mythos.hub.responses import read_response
-from mythos.hub.seeds import CONTRACT, seed_of, unsupported_field
-from mythos.peer import MAX_ANSWER
+from mythos.hub.backends.seeds import CONTRACT, seed_of, unsupported_field
+from mythos.hub.protocol.anthropic import read_messages
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.openai_requests import Request, read_request
+from mythos.hub.protocol.openai_responses import read_response
+from mythos.hub.serving.embeddings import read_embeddings
 from mythos.units import Digest
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled, score

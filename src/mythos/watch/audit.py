@@ -15,7 +15,7 @@ import numpy as np
 from mythos.evidence.predicates import Audit, Incident, ReceiptBatch, Unopened
 from mythos.evidence.predicates.codec import Count, Record
 from mythos.evidence.statement import Statement, Subject, canonical
-from mythos.hub.seeds import CONTRACT, epoch_of
+from mythos.hub.backends.seeds import CONTRACT, epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.acceptance import Rule
 from mythos.watch.answers import NOT_SEEDED, Checked, Checker, Verdict

@@ -9,10 +9,10 @@ import secrets
 from collections.abc import Generator
 from pathlib import Path
 
+from mythos._base.files import lock, private_folder, read_private, write_private
 from mythos.errors import FormatError, InputError, MachineError
 from mythos.evidence.statement import canonical, parse_canonical
-from mythos.files import lock, private_folder, read_private, write_private
-from mythos.hub.seeds import epoch_of
+from mythos.hub.backends.seeds import epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.audit import Report
 from mythos.watch.history import History

@@ -1,4 +1,4 @@
-"""The auditor's side of `mythos.hub.audit`. Every transcript is checked against the log."""
+"""The auditor's side of `mythos.hub.http.audit`. Every transcript is checked against the log."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from mythos._base.http import MAX_ANSWER, Peer, Reply
 from mythos.custody.keys import HpkePrivateKey
 from mythos.errors import CustodyError, EvidenceError, HubError, InputError, NetworkError, NotIncludedError
 from mythos.evidence.merkle import leaf_hash, verify_inclusion
@@ -14,8 +15,7 @@ from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import canonical, commit, parse_canonical
-from mythos.hub.audit import DOMAIN, OPENED, PATH, SIGNATURE, AuditRequest, Opened
-from mythos.peer import MAX_ANSWER, Peer, Reply
+from mythos.hub.http.audit import DOMAIN, OPENED, PATH, SIGNATURE, AuditRequest, Opened
 from mythos.units import Digest, Instant
 
 

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from importlib.resources import files
 from typing import Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
+from mythos._base.records import Reader
 from mythos.errors import RegimeError
 from mythos.evidence.predicates import Determination, Incident
 from mythos.evidence.predicates.codec import Record
-from mythos.records import Reader
 from mythos.regimes import Pack
 from mythos.units import Digest, Instant
 from mythos.watch.history import History, Logged

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from mythos.hub.seeds import epoch_of
+from mythos.hub.backends.seeds import epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.audit import Batch, Report
 from mythos.watch.history import History

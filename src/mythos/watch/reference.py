@@ -14,12 +14,12 @@ from typing import Any, cast
 
 import numpy as np
 
+from mythos._base.http import Peer
+from mythos._base.resources import cores
 from mythos.engines.generation import ControlWords, Delta, Failure, Finish, Reading
 from mythos.engines.llama import Llama
 from mythos.engines.native import Model, sampler_hook
 from mythos.errors import EngineError, InputError
-from mythos.peer import Peer
-from mythos.resources import cores
 from mythos.weights.gguf import control_words, read_gguf
 from mythos.weights.manifest import model_files
 

@@ -21,8 +21,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.files import private_folder, sync_folder
 from mythos.errors import DigestError, InputError, MachineError, NetworkError, WeightsError
-from mythos.files import private_folder, sync_folder
 from mythos.units import Bytes, Digest
 from mythos.weights.manifest import Progress, file_digest
 from mythos.weights.repository import fetch_repository

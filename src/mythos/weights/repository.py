@@ -18,8 +18,8 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final, Self
 
+from mythos._base.files import private_folder, sync_folder
 from mythos.errors import DigestError, InputError, MachineError, NetworkError
-from mythos.files import private_folder, sync_folder
 from mythos.units import Bytes, Digest
 from mythos.weights.manifest import Progress, check_names, file_digest, identify
 

@@ -18,13 +18,13 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.databases import migrate
+from mythos._base.files import private_folder
 from mythos.access.identity.claims import latest_of, person_id
 from mythos.access.identity.scim import attested, emails_of, person_of
 from mythos.access.identity.signals import email_subject
 from mythos.access.people import UNKNOWN, Person
-from mythos.databases import migrate
 from mythos.errors import AccessError, HubError
-from mythos.files import private_folder
 from mythos.units import Instant
 
 Document = dict[str, Any]

@@ -18,7 +18,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from mythos import strict_yaml
+from mythos._base import strict_yaml
 from mythos.errors import AccessError
 
 _SHARE: Final = re.compile(r"(?:0|1)(?:\.[0-9]{1,40})?", re.ASCII)

@@ -24,13 +24,13 @@ from typing import Any, Final
 
 from cryptography import x509
 
+from mythos._base.extras import install_command
 from mythos.custody.hardware import snp
 from mythos.custody.hardware.certificates import blocks, chain
 from mythos.custody.hardware.evidence import ON, Evidence, Gpu, Makers, encoded, gpu_nonce, report_data
 from mythos.errors import AttestationError, MachineError
 from mythos.evidence.note import encode64
 from mythos.evidence.statement import Json
-from mythos.extras import install_command
 from mythos.units import Digest, Instant
 
 COLLATERAL: Final = "collateral.json"

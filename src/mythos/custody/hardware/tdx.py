@@ -14,10 +14,10 @@ import struct
 from collections.abc import Mapping
 from typing import Any, Final, cast
 
+from mythos._base.extras import install_command
 from mythos.custody.hardware.certificates import chain, refuse_revoked
 from mythos.custody.hardware.quote import Quote, named, open_to_its_host
 from mythos.errors import AttestationError, MachineError
-from mythos.extras import install_command
 from mythos.units import Digest, Instant
 
 ROOT: Final = Digest.parse("sha256:44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3")

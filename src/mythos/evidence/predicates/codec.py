@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, ClassVar, Final, Self, cast, get_type_hints
 
+from mythos._base.records import Reader, exactly, misread
 from mythos.errors import InputError, MalformedError
 from mythos.evidence.statement import Json, Statement, Subject, canonical, predicate_type
-from mythos.records import Reader, exactly, misread
 from mythos.units import Digest, Flop, Instant
 
 

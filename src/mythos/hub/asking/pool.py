@@ -27,15 +27,16 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, Self, cast
 
+from mythos._base.files import private_folder
 from mythos.engines import Frame
 from mythos.errors import EngineError, InputError, MythosError
 from mythos.evidence.statement import canonical
-from mythos.files import private_folder
-from mythos.hub.admission import Admission, Refused
 from mythos.hub.asking.process import completion, end, for_databases, places, said, start, word
 from mythos.hub.asking.requests import written_out
-from mythos.hub.chat_requests import Asked, Problem
-from mythos.hub.keeper import Serving
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.openai_requests import Asked
+from mythos.hub.serving.admission import Admission, Refused
 from mythos.units import Digest
 
 __all__ = ["Data", "Desk", "sweep"]

@@ -19,7 +19,8 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 from mythos.errors import HubError
-from mythos.hub.chat_requests import Json, Problem, read_request
+from mythos.hub.protocol.fields import Json, Problem
+from mythos.hub.protocol.openai_requests import read_request
 
 __all__ = ["completion", "end", "for_databases", "places", "said", "start", "word"]
 

@@ -11,7 +11,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any, Final
 
-from mythos.hub.chat_requests import Asked, Json, Problem, Request, read_json
+from mythos.hub.protocol.fields import Json, Problem, read_json
+from mythos.hub.protocol.openai_requests import Asked, Request
 
 __all__ = ["ASK", "question_of", "read_question", "tool", "written_out"]
 

@@ -18,21 +18,21 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.files import private_folder
 from mythos.engines.landlock import alone, around, of_databases
 from mythos.errors import DataError, MythosError, NetworkError
-from mythos.files import private_folder
-from mythos.synthesis.answers import refusal
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.capture import fetch
-from mythos.synthesis.catalog import NAME, read_catalog
-from mythos.synthesis.endpoint import Complete
-from mythos.synthesis.opened import opened
-from mythos.synthesis.passages import Decide
-from mythos.synthesis.request import MAX_TOKENS
-from mythos.synthesis.search import words
-from mythos.synthesis.sources import Raw
+from mythos.synthesis.output.answers import refusal
+from mythos.synthesis.output.opened import opened
+from mythos.synthesis.readers.endpoint import Complete
+from mythos.synthesis.readers.prompt import MAX_TOKENS
+from mythos.synthesis.tables.capture import fetch
+from mythos.synthesis.tables.catalog import NAME, read_catalog
+from mythos.synthesis.tables.sources import Raw
+from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Catalog, View, language_of
-from mythos.synthesis.view import view_for
+from mythos.synthesis.text.passages import Decide
+from mythos.synthesis.text.search import words
 
 _MAX_REPLY_BYTES: Final = 8 << 20
 _UNKNOWN_MODEL_TOKENS: Final = 100

@@ -22,10 +22,10 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from mythos._base.http_body import read_body
 from mythos.access.identity.directory import Directory, Tenant, open_directory
 from mythos.access.identity.scim import ENTERPRISE, PERSON, PERSON_TEXT
 from mythos.errors import HubError, QuotaError
-from mythos.http_body import read_body
 from mythos.hub.scim.schema import provider
 from mythos.hub.scim.storage import TenantStorage
 from mythos.units import Instant

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import date, timedelta
 
-from mythos.synthesis.cell import MAX_ROWS, Cells
 from mythos.synthesis.rules.period import Period
 from mythos.synthesis.rules.plan import Plan, Schema, literal, query
+from mythos.synthesis.sql.sandbox import MAX_ROWS, Cells
 from mythos.synthesis.terms import Catalog, Result, quote
 
 TIES = 20

@@ -14,14 +14,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from mythos.files import write_private
-from mythos.synthesis.cell import Cells
+from mythos._base.files import write_private
 from mythos.synthesis.rules.concepts import Dictionary, Meaning, is_done
 from mythos.synthesis.rules.names import heads, spoken
 from mythos.synthesis.rules.naming import Names, weight
 from mythos.synthesis.rules.spelled import Spelled
 from mythos.synthesis.rules.undone import NOT_YET, blank_as, undone_as
 from mythos.synthesis.rules.words import SILENT
+from mythos.synthesis.sql.sandbox import Cells
 from mythos.synthesis.terms import Column, Table, View, Words, quote
 
 MAX_VALUES: Final = 5_000

@@ -16,11 +16,11 @@ from functools import cache as once
 from pathlib import Path
 from typing import Any, Final, Literal
 
+from mythos._base.files import write_private
 from mythos.access.screening.names import romaji
-from mythos.files import write_private
 from mythos.synthesis.rules.sought import marks
 from mythos.synthesis.rules.words import SCALES, lines
-from mythos.synthesis.search import sudachi
+from mythos.synthesis.text.search import sudachi
 from mythos.synthesis.values import fold
 
 Kind = Literal["name", "noun", "act", "verb", "loose", "light"]

@@ -15,15 +15,15 @@ from typing import Any, Final
 
 from sqlglot import exp
 
-from mythos.synthesis.answers import refusal
-from mythos.synthesis.cell import Cells
-from mythos.synthesis.checks import Checks
-from mythos.synthesis.columns import bare, described, spoken
-from mythos.synthesis.computed import parsed
-from mythos.synthesis.omissions import PLAIN, called, clause, near, vocabulary
+from mythos.synthesis.output.answers import refusal
 from mythos.synthesis.rules.reader import Decide, Reader
+from mythos.synthesis.sql.checks import Checks
+from mythos.synthesis.sql.computed import parsed
+from mythos.synthesis.sql.omissions import PLAIN, called, clause, near, vocabulary
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.sql.trees import column_of
+from mythos.synthesis.tables.columns import bare, described, spoken
 from mythos.synthesis.terms import Language, Table, View
-from mythos.synthesis.trees import column_of
 from mythos.synthesis.values import fold
 
 _RATE: Final = re.compile(

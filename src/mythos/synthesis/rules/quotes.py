@@ -17,12 +17,12 @@ from functools import cached_property
 from typing import Any, Final
 
 from mythos.errors import DataError
-from mythos.synthesis.answers import Answer
-from mythos.synthesis.documents import sentences, text_of
+from mythos.synthesis.output.answers import Answer
 from mythos.synthesis.rules.matching import Asked, asked, bears, borne, cut
 from mythos.synthesis.rules.sought import Amount, amounts, answers, beyond, wanted
-from mythos.synthesis.search import Decide, Index
 from mythos.synthesis.terms import Document, Passage, View, language_of
+from mythos.synthesis.text.documents import sentences, text_of
+from mythos.synthesis.text.search import Decide, Index
 from mythos.synthesis.values import fold
 from mythos.units import Digest
 

@@ -17,9 +17,8 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 from mythos.errors import DataError
-from mythos.synthesis import answers
-from mythos.synthesis.answers import Answer, rendered
-from mythos.synthesis.cell import Cells
+from mythos.synthesis.output import answers
+from mythos.synthesis.output.answers import Answer, rendered
 from mythos.synthesis.rules import planner
 from mythos.synthesis.rules.doubts import TIES, doubt, uncovered
 from mythos.synthesis.rules.lexicon import Lexicon
@@ -32,8 +31,9 @@ from mythos.synthesis.rules.related import Question
 from mythos.synthesis.rules.roles import Refusal
 from mythos.synthesis.rules.whys import told
 from mythos.synthesis.rules.writing import Writer, period_label, read_as
-from mythos.synthesis.search import build_index
+from mythos.synthesis.sql.sandbox import Cells
 from mythos.synthesis.terms import Document, Language, Metric, Reason, Result, Value, View, language_of
+from mythos.synthesis.text.search import build_index
 from mythos.synthesis.values import fold
 
 Decide = Callable[[Document, Literal["retrieve", "quote"]], bool]

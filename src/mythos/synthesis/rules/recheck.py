@@ -15,9 +15,9 @@ from decimal import Context, Decimal
 from typing import Any, Final
 
 from mythos.errors import DataError
-from mythos.synthesis.cell import MAX_ROWS, Cells
 from mythos.synthesis.rules.lexicon import Place
 from mythos.synthesis.rules.plan import Filter, Plan, Schema, places_of, query
+from mythos.synthesis.sql.sandbox import MAX_ROWS, Cells
 from mythos.synthesis.terms import ROW_ID, Result, Value, quote
 
 MAX_READ: Final = 50_000

@@ -12,8 +12,8 @@ from fractions import Fraction
 from itertools import pairwise
 from typing import Any, Final
 
-from mythos.synthesis.answers import Answer, Row, quotient, rendered
 from mythos.synthesis.numerals import numerals
+from mythos.synthesis.output.answers import Answer, Row, quotient, rendered
 from mythos.synthesis.rules.lexicon import Place
 from mythos.synthesis.rules.names import spoken
 from mythos.synthesis.rules.period import Period

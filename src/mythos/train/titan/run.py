@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING
 import torch
 import torch.distributed as dist
 
+from mythos._base.extras import require
 from mythos.compute.ledger import Ledger, read
 from mythos.errors import InputError
 from mythos.evidence import SigningKey
-from mythos.extras import require
 from mythos.model import Mythos
 from mythos.train.loop import Listener, Trained, check_run_folder, combine_ledgers, nothing
 from mythos.train.parallel import whole_weights

@@ -22,10 +22,10 @@ import torch.distributed as dist
 from torch.distributed.checkpoint.api import CheckpointException
 from torchtitan.components.checkpoint import CheckpointManager
 
+from mythos._base.files import write_atomic
 from mythos.compute.record import Head
 from mythos.errors import InputError, TrainError
 from mythos.evidence import canonical
-from mythos.files import write_atomic
 from mythos.train.parallel import World
 from mythos.units import Digest
 

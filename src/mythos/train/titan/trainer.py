@@ -19,11 +19,11 @@ from torchtitan.config import JobConfig
 from torchtitan.tools.logging import logger
 from torchtitan.train import Trainer
 
+from mythos._base.files import write_atomic
 from mythos.compute.ledger import Ledger
 from mythos.compute.meter import ComputeMeter
 from mythos.errors import TrainError
 from mythos.evidence import SigningKey
-from mythos.files import write_atomic
 from mythos.train.evaluate import HeldOut, bits_per_byte
 from mythos.train.loop import Listener, Row, Saved, check_parents, combine_ledgers
 from mythos.train.optim import rate_at

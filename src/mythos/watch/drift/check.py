@@ -9,13 +9,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Self
 
+from mythos._base.files import write_private
+from mythos._base.records import Reader, exactly
 from mythos.errors import FormatError, MalformedError
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.predicates import Audit, GrantRequest, Incident
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import Envelope
-from mythos.files import write_private
-from mythos.records import Reader, exactly
 from mythos.units import Digest, Instant
 from mythos.watch.answers import request_of
 from mythos.watch.audit import Batch, draw, scope_of

@@ -11,8 +11,8 @@ from typing import Any, Final, Literal, Self
 
 import numpy as np
 
+from mythos._base.records import Reader, exactly, misread
 from mythos.errors import FormatError, InputError
-from mythos.records import Reader, exactly, misread
 from mythos.units import Digest
 from mythos.watch.drift.encoder import Encoder, Floats
 from mythos.watch.drift.topics import Topics

@@ -15,8 +15,8 @@ from typing import Any, Final, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from mythos._base.resources import cores
 from mythos.errors import EngineError, InputError
-from mythos.resources import cores
 from mythos.units import Digest
 from mythos.weights import identify
 from mythos.weights.gguf import read_gguf

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 from mythos.errors import DataError, InputError
-from mythos.hub.chat_requests import Request
-from mythos.synthesis.sources import HEAD, cell_text, encoding_of, text_rows
-from mythos.synthesis.workbook import workbook
+from mythos.hub.protocol.openai_requests import Request
+from mythos.synthesis.tables.sources import HEAD, cell_text, encoding_of, text_rows
+from mythos.synthesis.tables.workbook import workbook
 
 _FIELDS: Final = ("messages", "text", "prompt", "prompt_text", "request", "question", "instruction", "input")
 _SHORT: Final = 30

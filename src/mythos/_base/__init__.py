@@ -1,0 +1,1 @@
+"""The ordinary jobs, one module each: files, databases, records, YAML, HTTP, extras, cores and memory."""

@@ -1,0 +1,208 @@
+"""Crash-safe, private file operations: atomic writes, atomic appends, locks and 0600 keys."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import fcntl
+import os
+import stat
+from collections.abc import Generator
+from pathlib import Path
+from typing import Final
+
+from mythos.errors import FormatError, HomeError
+
+_CHUNK_BYTES: Final = 1 << 16
+_NOEXEC_SEAL: Final = 0x0008
+"""MFD_NOEXEC_SEAL of Linux 6.3; hardened hosts (vm.memfd_noexec=2) refuse a memfd without it."""
+
+
+def memory_file(name: str) -> int:
+    """Create an anonymous in-memory file (memfd) that is sealable and not executable.
+
+    Returns:
+        A descriptor that child processes do not inherit.
+    """
+    flags = os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING
+    try:
+        return os.memfd_create(name, flags | _NOEXEC_SEAL)
+    except OSError as error:
+        if error.errno != errno.EINVAL:  # an older kernel does not know the flag
+            raise
+        return os.memfd_create(name, flags)
+
+
+def private_folder(path: Path) -> Path:
+    """Create `path` with mode 0700, and any missing parents. Refuse a folder that others can access.
+
+    Raises:
+        HomeError: not writable, not a folder, or open to others.
+    """
+    try:
+        path.mkdir(parents=True, exist_ok=True, mode=0o700)
+        mode = path.stat().st_mode
+    except OSError as error:
+        raise HomeError(
+            f"cannot make the folder {path}", found=str(error), advice="Choose another with --home."
+        ) from error
+    if mode & 0o077:
+        raise HomeError(
+            f"other users can access {path}",
+            expected="mode 0700",
+            found=f"{stat.S_IMODE(mode):04o}",
+            advice=f"Run: chmod 700 {path}",
+        )
+    if not os.access(path, os.W_OK | os.X_OK):
+        raise HomeError(f"cannot write into {path}", advice="Choose another folder with --home.")
+    return path
+
+
+def sync_folder(path: Path) -> None:
+    """Make renames and new names in `path` durable."""
+    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = True) -> None:
+    """Replace `path` with `data` atomically. If `durable`, the result survives a power cut.
+
+    Raises:
+        OSError: the disk is full or the folder is not writable; `path` is then unchanged.
+    """
+    temporary = path.with_name(f".{path.name}.{os.getpid()}.tmp")
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(data)
+            file.flush()
+            if durable:
+                os.fsync(file.fileno())
+        temporary.replace(path)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            temporary.unlink()
+        raise
+    if durable:
+        sync_folder(path.parent)
+
+
+def append(descriptor: int, data: bytes) -> None:
+    """Append bytes to an open file and sync it. On failure nothing is appended.
+
+    Raises:
+        OSError: the disk is full; the file is as it was.
+    """
+    end = os.lseek(descriptor, 0, os.SEEK_END)
+    try:
+        remaining = memoryview(data)
+        while remaining:
+            remaining = remaining[os.write(descriptor, remaining) :]
+        os.fsync(descriptor)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            os.ftruncate(descriptor, end)
+        raise
+
+
+def append_line(path: Path, *lines: bytes) -> None:
+    """Append lines to a private file and sync it. On failure no line is appended.
+
+    Raises:
+        OSError: the disk is full; no line was added.
+    """
+    with lines_to_extend(path) as descriptor:
+        append(descriptor, b"".join(line + b"\n" for line in lines))
+
+
+@contextlib.contextmanager
+def lines_to_extend(path: Path) -> Generator[int]:
+    """Open a private file of lines for `append`, holding an exclusive lock.
+
+    A partial last line left by a crash is removed. That is safe, since its write was never confirmed.
+    """
+    descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        size, end = os.fstat(descriptor).st_size, _end_of_lines(descriptor)
+        if end < size:
+            os.ftruncate(descriptor, end)
+        yield descriptor
+        if not size:
+            sync_folder(path.parent)
+    finally:
+        os.close(descriptor)
+
+
+def _end_of_lines(descriptor: int) -> int:
+    """Return the offset just after the last complete line."""
+    end = os.fstat(descriptor).st_size
+    while end:
+        start = max(0, end - _CHUNK_BYTES)
+        if line_end := os.pread(descriptor, end - start, start).rfind(b"\n") + 1:
+            return start + line_end
+        end = start
+    return 0
+
+
+def lock(path: Path, *, make: bool = True) -> int:
+    """Lock a file exclusively, without waiting. Closing the returned descriptor releases the lock.
+
+    Args:
+        path: the file.
+        make: create the file if it is missing.
+
+    Raises:
+        BlockingIOError: another process holds it.
+    """
+    descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if make else 0), 0o600)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BaseException:
+        os.close(descriptor)
+        raise
+    return descriptor
+
+
+@contextlib.contextmanager
+def locked_folder(folder: Path) -> Generator[None]:
+    """Hold an exclusive lock on a folder, waiting for any other holder."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def write_private(path: Path, data: bytes) -> None:
+    """Write a secret: mode 0600, atomic, durable."""
+    write_atomic(path, data, mode=0o600)
+
+
+def read_private(path: Path, *, limit: int = 1 << 20) -> bytes:
+    """Read a secret; refuse one that others may read.
+
+    Raises:
+        HomeError: missing, or readable by others.
+        FormatError: longer than `limit` bytes.
+    """
+    try:
+        with open(path, "rb") as file:
+            mode = os.fstat(file.fileno()).st_mode
+            data = file.read(limit + 1)
+    except OSError as error:
+        raise HomeError(f"cannot read the key {path}", found=error.strerror or str(error)) from error
+    if mode & 0o077:
+        raise HomeError(
+            f"other users can read the key {path}",
+            expected="mode 0600",
+            found=f"{stat.S_IMODE(mode):04o}",
+            advice=f"Run: chmod 600 {path} (and replace the key if others had access).",
+        )
+    if len(data) > limit:
+        raise FormatError(f"{path} is too large for a key", expected=f"at most {limit} bytes")
+    return data

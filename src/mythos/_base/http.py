@@ -1,0 +1,198 @@
+"""HTTP to another party, at `unix:PATH`, `http://HOST:PORT[/PREFIX]` or https.
+
+Uses only the standard library, since every command imports it. For asyncio, see `mythos._base.http_async`.
+
+    with Peer("http://127.0.0.1:8642") as hub:
+        reply = hub.request("GET", "/readyz")
+"""
+
+from __future__ import annotations
+
+import http.client
+import logging
+import socket
+import threading
+import time
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from types import MappingProxyType, TracebackType
+from typing import Final, Self
+from urllib.parse import SplitResult, urlsplit
+
+from mythos.errors import InputError, NetworkError
+
+MAX_ANSWER: Final = 1 << 25
+"""The largest response that is read, in bytes: twice the largest page of 256 log entries."""
+_NO_HEADERS: Final[Mapping[str, str]] = MappingProxyType({})
+_LOG: Final = logging.getLogger("mythos.peer")
+
+
+class _UnixConnection(http.client.HTTPConnection):
+    def __init__(self, path: str, timeout: float) -> None:
+        super().__init__("localhost", timeout=timeout)
+        self._path = path
+
+    def connect(self) -> None:
+        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self._path)
+
+
+def where(address: str) -> SplitResult:
+    """Parse an http:// or https:// address.
+
+    Raises:
+        InputError: another kind of address.
+    """
+    try:
+        parts = urlsplit(address)
+        valid = (
+            parts.scheme in {"http", "https"} and parts.hostname and (parts.port is None or parts.port > 0)
+        )
+    except ValueError:
+        parts, valid = urlsplit(""), None
+    if not valid:
+        # Callers that accept sockets have handled them already.
+        expected = (
+            "http://HOST:PORT or https://HOST:PORT"
+            if address.startswith("unix:")
+            else "unix:PATH or http://HOST:PORT"
+        )
+        raise InputError("not an address", expected=expected, found=repr(address[:120]))
+    return parts
+
+
+def connection(address: str, timeout: float) -> tuple[http.client.HTTPConnection, str]:
+    """Return an unopened connection to an address, and the address's path prefix.
+
+    Raises:
+        InputError: not an address.
+    """
+    if address.startswith("unix:"):
+        return _UnixConnection(address.removeprefix("unix:"), timeout), ""
+    parts = where(address)
+    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
+    return kind(parts.hostname or "", parts.port, timeout=timeout), parts.path.rstrip("/")
+
+
+@dataclass(frozen=True, slots=True)
+class Reply:
+    """An HTTP response."""
+
+    status: int
+    content_type: str
+    body: bytes
+
+
+class Peer:
+    """One kept-alive connection to another party; safe to share between threads."""
+
+    def __init__(self, address: str, *, timeout: float = 30.0) -> None:
+        self.address = address
+        self._timeout = timeout
+        self._lock = threading.Lock()
+        self._connection, self._prefix = connection(address, timeout)
+
+    def request(
+        self,
+        method: str,
+        path: str,
+        body: bytes = b"",
+        *,
+        headers: Mapping[str, str] = _NO_HEADERS,
+        timeout: float | None = None,
+    ) -> Reply:
+        """Send a request, reconnecting once if the idle connection has gone stale.
+
+        Raises:
+            NetworkError: there was no response.
+        """
+        with self._lock:
+            limit = self._timeout if timeout is None else timeout
+            for attempt in (0, 1):
+                fresh = self._connection.sock is None
+                try:
+                    return self._exchange(method, path, body, headers, limit)
+                except (OSError, http.client.HTTPException) as error:
+                    self._connection.close()
+                    if fresh or attempt or isinstance(error, TimeoutError):
+                        raise _unanswered(self.address, error) from error
+        raise NetworkError(f"no answer from {self.address}")
+
+    def _exchange(
+        self, method: str, path: str, body: bytes, headers: Mapping[str, str], timeout: float
+    ) -> Reply:
+        link = self._connection
+        link.timeout = timeout
+        if link.sock is not None:
+            link.sock.settimeout(timeout)
+        response = self._send(link, method, path, body, headers)
+        body = response.read(MAX_ANSWER + 1)
+        if len(body) > MAX_ANSWER:
+            link.close()
+            raise NetworkError(
+                f"the response from {self.address} is too large", expected=f"at most {MAX_ANSWER} bytes"
+            )
+        return Reply(response.status, response.headers.get_content_type(), body)
+
+    @contextmanager
+    def stream(
+        self, method: str, path: str, body: bytes = b"", *, headers: Mapping[str, str] = _NO_HEADERS
+    ) -> Generator[http.client.HTTPResponse]:
+        """Send a request on a separate connection and yield the response for streaming.
+
+        Raises:
+            NetworkError: there was no response, or it was interrupted.
+        """
+        link, _ = connection(self.address, self._timeout)
+        try:
+            yield self._send(link, method, path, body, headers)
+        except (OSError, http.client.HTTPException) as error:
+            raise _unanswered(self.address, error) from error
+        finally:
+            link.close()
+
+    def _send(
+        self,
+        link: http.client.HTTPConnection,
+        method: str,
+        path: str,
+        body: bytes,
+        headers: Mapping[str, str],
+    ) -> http.client.HTTPResponse:
+        """Send a request and log its outcome, without what may be secret: prefix, query, headers and body."""
+        began, outcome = time.monotonic(), "no answer"
+        try:
+            link.request(method, self._prefix + path, body=body or None, headers=dict(headers))
+            response = link.getresponse()
+            outcome = str(response.status)
+            return response
+        finally:
+            party = self.address if isinstance(link, _UnixConnection) else f"{link.host}:{link.port}"
+            took = 1000 * (time.monotonic() - began)
+            _LOG.debug("%s %s %s: %s after %.0f ms", method, party, path.partition("?")[0], outcome, took)
+
+    def another(self) -> Self:
+        """Return a second connection to the same party, for long polls."""
+        return type(self)(self.address, timeout=self._timeout)
+
+    def close(self) -> None:
+        """Close the connection; the next request opens another."""
+        with self._lock:
+            self._connection.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+
+def _unanswered(address: str, error: Exception) -> NetworkError:
+    advice = "Check that the service runs and that the address is right."
+    if isinstance(error, FileNotFoundError):  # no socket: usually a home that is not running
+        advice += " `mythos up` starts the services of a home."
+    return NetworkError(f"no answer from {address}", found=str(error) or type(error).__name__, advice=advice)

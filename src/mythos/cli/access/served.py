@@ -1,0 +1,200 @@
+"""`mythos access served`: whom a site serves, by country, and what an officer has to do about it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from mythos.cli._shared import Home, as_option, emit, home_option, json_option, log_option
+
+if TYPE_CHECKING:
+    from mythos.cli.access.site import Look
+
+_FILE = click.Path(path_type=Path, exists=True, dir_okay=False)
+_SHOWN = 8
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+
+@click.group()
+def served() -> None:
+    """Whom a site serves: the share of its computing by the country of each tenant's ultimate parent.
+
+    SITE is a YAML file that lists the site's accelerators and linked sites, and names the table of owners.
+    """
+
+
+def _at_site(function: _F, party: str = "host") -> _F:
+    """Add SITE, `--home`, `--as` and `--log`."""
+    for option in (log_option, as_option(party), home_option, click.argument("site", type=_FILE)):
+        function = option(function)
+    return function
+
+
+def _as_officer(function: _F) -> _F:
+    return _at_site(function, "owner")
+
+
+@served.command()
+@_at_site
+@click.option("--period", metavar="MONTH|YEAR", help="2026-11 or 2026. Default: the last 30 days.")
+@json_option
+def show(site: Path, home: Home, party: str, log: str | None, period: str | None, as_json: bool) -> None:
+    r"""Show the shares by country, the main user, and open flags. Exit status 1 if action is needed.
+
+    \b
+    mythos access served show site.yaml
+    mythos access served show site.yaml --period 2026-11 --json
+    """
+    from mythos.cli.access.site import Place, Span
+    from mythos.units import Instant
+
+    now = Instant.now()
+    span = Span.of(period, now)
+    look = Place(home, party, site, log).look(span, now)
+    document = look.document(now)
+    emit(document, as_json=as_json, line="\n".join(_lines(look, document)))
+    if any(notice["act"] for notice in document["notices"]):
+        sys.exit(1)
+
+
+@served.command()
+@_as_officer
+@click.argument("tenant")
+@click.option("--period", metavar="MONTH|YEAR", help="The period of the flag. Default: the last 30 days.")
+@click.option(
+    "--reason", required=True, help="Your reason. It stays in this home; the log gets a salted hash."
+)
+@click.option(
+    "--disposition",
+    type=click.Choice(["false-match", "true-match", "needs-more"]),
+    required=True,
+    help="false-match: its parent is not in a listed country. true-match: it is. needs-more: still open.",
+)
+@json_option
+def resolve(
+    site: Path,
+    home: Home,
+    party: str,
+    log: str | None,
+    tenant: str,
+    period: str | None,
+    reason: str,
+    disposition: str,
+    as_json: bool,
+) -> None:
+    r"""Resolve TENANT's ownership flag with a signed reason. Changing its row raises the flag again.
+
+    \b
+    mythos access served resolve site.yaml initech --disposition false-match \
+        --reason "Register extract seen on 3 December 2026: owned by its two founders, both in Osaka."
+    """
+    from mythos.cli.access.screening import sign_case
+    from mythos.cli.access.site import Place
+    from mythos.units import Instant
+
+    path = Place(home, "host", site, log).open_case(tenant, reason, Instant.now(), period)
+    appended = sign_case(path, disposition, home, party, log)
+    result = {"tenant": tenant, "disposition": disposition, "case": str(path), "index": appended.index}
+    emit(
+        result,
+        as_json=as_json,
+        line=f"{tenant}: {disposition} logged at index {appended.index}; the reason is in {path}",
+    )
+
+
+@served.command()
+@_at_site
+@click.option(
+    "--period", metavar="MONTH|YEAR", required=True, help="2026-11 or 2026; the period must have ended."
+)
+@json_option
+def state(site: Path, home: Home, party: str, log: str | None, period: str, as_json: bool) -> None:
+    r"""Sign and log the shares by country for a past month or year. Safe to repeat.
+
+    A hub that runs with --site does so by itself. Nobody's name is in the statement.
+
+    \b
+    mythos access served state site.yaml --period 2026-11
+    """
+    from mythos.cli.access.site import Place, Span
+    from mythos.units import Instant
+
+    appended = Place(home, party, site, log).state(Span.parse(period), Instant.now())
+    emit(
+        {"period": period, "index": appended.index},
+        as_json=as_json,
+        line=f"{period} logged at index {appended.index}",
+    )
+
+
+@served.command()
+@_at_site
+@click.option("--period", metavar="MONTH|YEAR", help="2026-11 or 2026. Default: the last 30 days.")
+@json_option
+def recount(site: Path, home: Home, party: str, log: str | None, period: str | None, as_json: bool) -> None:
+    """Compare the usage record with a recount from the receipts that this home still keeps.
+
+    Exit status 1 when a whole day differs in its tokens.
+    """
+    from mythos.cli.access.site import Place, Span
+    from mythos.units import Instant
+
+    now = Instant.now()
+    days = Place(home, party, site, log).recount(Span.of(period, now), now)
+    different = [one for one in days if one["receipts"] != one["recorded"]]
+    lines = [
+        f"{one['day']}  {one['receipts']:>12,} by receipts  {one['recorded']:>12,} recorded" for one in days
+    ]
+    emit(
+        {"days": days, "different": len(different)},
+        as_json=as_json,
+        line="\n".join(lines) or "no complete day of receipts is stored",
+    )
+    if different:
+        sys.exit(1)
+
+
+@served.command()
+@json_option
+def devices(as_json: bool) -> None:
+    """List the built-in accelerators. Give the figures of any others in the site file."""
+    from mythos.access.site import accelerators
+
+    rows = [
+        {"device": name, "tops": one.tops, "bits": one.bits, "tpp": int(one.tpp), "source": one.source}
+        for name, one in accelerators().items()
+    ]
+    lines = [
+        f"{row['device']:18} {row['tpp']:>7,} TPP  {row['tops']} × {row['bits']} bits  {row['source']}"
+        for row in rows
+    ]
+    emit({"devices": rows}, as_json=as_json, line="\n".join(lines))
+
+
+def _lines(look: Look, document: dict[str, Any]) -> list[str]:
+    main = document["mainUser"]
+    lines = [f"{document['site']}, {document['period']}{'' if document['over'] else ' (in progress)'}"]
+    lines += [
+        f"  {row['country'] or '??'}  {row['computePercent']:>5} %  {row['tokens']:>14,} tokens"
+        f"  {row['tenants']} tenant{'' if row['tenants'] == 1 else 's'}"
+        for row in document["countries"]
+    ] or ["  nothing was computed"]
+    lines.append(f"main user: {main['percent']} %, parent in {main['country'] or 'an unknown country'}")
+    lines.append(f"{document['tpp']:,} TPP here, {document['linkedTpp']:,} at linked sites")
+    lines += _notice_lines(document["notices"])
+    lines.append(f"by {look.rule.cite}, {document['rule']['state'].replace('_', ' ')}; not verified:")
+    return [*lines, *(f"  {one}" for one in (*look.rule.unverified, *look.rule.open.values()))]
+
+
+def _notice_lines(notices: list[dict[str, Any]]) -> Iterator[str]:
+    """Yield a line for each of the first few notices of a code, then a count of the rest."""
+    for code, act in dict.fromkeys((notice["code"], notice["act"]) for notice in notices):
+        same = [notice for notice in notices if (notice["code"], notice["act"]) == (code, act)]
+        mark = "!" if act else "-"
+        yield from (f"{mark} {notice['text']}" for notice in same[:_SHOWN])
+        if len(same) > _SHOWN:
+            yield f"{mark} … and {len(same) - _SHOWN} more of this kind; --json lists all"

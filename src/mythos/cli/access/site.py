@@ -1,0 +1,452 @@
+"""Build a site's usage report from its files, its hubs' databases and the log."""
+
+from __future__ import annotations
+
+import base64
+import json
+import secrets
+from collections import Counter
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from datetime import UTC, date, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from mythos._base.files import private_folder, write_private
+from mythos.access.owners import PRESUMED, Owners, read_owners
+from mythos.access.served import Flag, Judgement, Notice, Rule, Tally, Use, count, judge, percent, rule_on
+from mythos.access.site import Site, read_site
+from mythos.cli._shared import Home, act_once, say
+from mythos.errors import ClockError, InputError, MythosError, NotTrustedError
+from mythos.regimes.facts import plain
+from mythos.units import Digest, Instant
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from mythos.custody.record import Record as Read
+    from mythos.evidence.client import Appended
+    from mythos.hub.storage.served import Record
+
+WINDOW: Final = 30
+"""Days of usage that determine the main user during the current month."""
+
+_DAY: Final = 86_400
+_SETTLING_SECONDS: Final = 3600
+"""How long after a month's end its statement waits for the last usage of every hub and replica."""
+_CATCH_UP_MONTHS: Final = 12
+_LABEL: Final = "screening-case"
+
+
+@dataclass(frozen=True, slots=True)
+class Span:
+    """Days in UTC, `until` exclusive: a month `2026-11`, a year `2026`, or the days up to now."""
+
+    name: str
+    since: date
+    until: date
+
+    @classmethod
+    def parse(cls, text: str) -> Span:
+        """Parse a month or a year.
+
+        Raises:
+            InputError: neither.
+        """
+        parts = text.split("-")
+        try:
+            since = datetime.strptime(text, "%Y-%m" if len(parts) == 2 else "%Y").date()  # noqa: DTZ007 (days)
+            months = since.year * 12 + since.month - 1 + (1 if len(parts) == 2 else 12)
+            name = f"{since:%Y-%m}" if len(parts) == 2 else text  # 2026-1 and 2026-01 are one statement
+            return cls(name, since, date(months // 12, months % 12 + 1, 1))
+        except ValueError as error:
+            raise InputError("not a month or a year", expected="2026-11 or 2026", found=text[:40]) from error
+
+    @classmethod
+    def month_before(cls, now: Instant) -> Span:
+        """The last complete month."""
+        last = now.datetime.date().replace(day=1) - timedelta(1)
+        return cls.parse(f"{last:%Y-%m}")
+
+    @classmethod
+    def of(cls, period: str | None, now: Instant) -> Span:
+        """Parse `period`, or default to the most recent days."""
+        return cls.parse(period) if period else cls.lately(now)
+
+    @classmethod
+    def months_due(cls, now: Instant) -> Iterator[Span]:
+        """The last month, then earlier ones under the rule, which a hub that was down may have missed."""
+        month = cls.month_before(now.plus(-_SETTLING_SECONDS))
+        for _ in range(_CATCH_UP_MONTHS):
+            yield month
+            if not rule_on(month.since - timedelta(1)).holds:
+                return
+            month = cls.month_before(month.times[0])
+
+    @classmethod
+    def lately(cls, now: Instant) -> Span:
+        """The last `WINDOW` days, including today."""
+        until = now.datetime.date() + timedelta(1)
+        return cls(f"the last {WINDOW} days", until - timedelta(WINDOW), until)
+
+    @property
+    def times(self) -> tuple[Instant, Instant]:
+        """The span's start and its exclusive end."""
+        return _instant(self.since), _instant(self.until)
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """A site's usage in a period, with the findings for an officer."""
+
+    site: Site
+    span: Span
+    rule: Rule
+    tally: Tally
+    flags: tuple[Flag, ...]
+    found: Judgement
+    missing: tuple[Instant, ...]
+    strangers: tuple[str, ...]
+    misspelt: bool
+    ahead: Instant | None
+
+    def document(self, now: Instant) -> dict[str, Any]:
+        """The report as JSON; `facts` are what `mythos regimes determine` needs to know about a site."""
+        country, share = self.tally.main()
+        rule = self.rule
+        notices = list(self.found.notices)
+        if self.missing:
+            hours = ", ".join(str(hour) for hour in self.missing[:6])
+            text = f"hours with receipts but no usage record ({len(self.missing)}): {hours}"
+            values = {"count": str(len(self.missing)), "hours": hours}
+            notices.append(Notice("missing_hours", text, act=False, values=values))
+        if self.strangers:
+            values = {"file": str(self.site.owners), "names": ", ".join(self.strangers)[:200]}
+            text = f"{values['file']} names tenants that have no API key: {values['names']}"
+            notices.append(Notice("strangers", text, act=self.misspelt, values=values))
+        if self.ahead:
+            text = f"usage is recorded until {self.ahead}, in the future: a hub's clock was ahead"
+            notices.append(Notice("clock", text, act=True, values={"time": str(self.ahead)}))
+        return {
+            "site": self.site.name,
+            "period": self.span.name,
+            "from": str(self.span.since),
+            "until": str(self.span.until),
+            "over": now >= self.span.times[1],
+            "countries": [row.to_dict() for row in self.tally.rows()],
+            "mainUser": {"country": country, "percent": percent(share)},
+            "tpp": self.site.own_tpp,
+            "linkedTpp": self.site.linked_tpp,
+            "notices": [notice._asdict() for notice in notices],
+            "refused": sorted(self.found.refused),
+            "flagged": [flag.tenant for flag in self.flags if flag.stands],
+            "facts": {
+                "site_tpp": self.site.own_tpp + self.site.linked_tpp,
+                "serves_d5": self.found.serves,
+                "owner_refused": any(flag.stands and flag.doubt in PRESUMED for flag in self.flags),
+            },
+            "rule": {
+                "cite": rule.cite,
+                "state": rule.state or "not_in_force",
+                "open": dict(rule.open),
+                "thresholdTpp": rule.line,
+                "countries": sorted(rule.countries),
+                "unverified": list(rule.unverified),
+            },
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """The locations of a site's file and of its party's home and log."""
+
+    home: Home
+    party: str
+    path: Path
+    log: str | None = None
+
+    def read(self, now: Instant) -> tuple[Site, Owners]:
+        """The site's file, and the table of owners that it names."""
+        site = read_site(self.path.read_bytes(), where=self.path.name)
+        table = self.path.parent / site.owners
+        if not table.is_file():
+            raise InputError(
+                f"{self.path.name}: there is no table of owners {table}", advice="Name it in `owners`."
+            )
+        return site, read_owners(table.read_bytes(), today=now.datetime.date(), where=table.name)
+
+    def databases(self, site: Site) -> list[Path]:
+        """The databases of the site's hubs: those of this home, and those that its file names."""
+        folder = self.home.party(self.party)
+        own = [path for path in (folder / "hub.db", *sorted(folder.glob("hubs/*/hub.db"))) if path.exists()]
+        named = list(dict.fromkeys((self.path.parent / one).resolve() for one in site.hubs))
+        if missing := [str(path) for path in named if not path.is_file()]:
+            raise InputError("a hub's database is missing", found=", ".join(missing)[:300])
+        if not own and not named:
+            raise InputError(
+                "no hub of this site has a database yet", advice="Start one, or name its hub.db in `hubs`."
+            )
+        for path in own if named else ():
+            with _open(path) as record:
+                if path.resolve() in named or ((copy := record.copy()) and copy.resolve() in named):
+                    raise InputError(
+                        "a hub of this home would be counted twice",
+                        found=str(path),
+                        advice="Leave it and its copy out of `hubs`.",
+                    )
+        return [*own, *named]
+
+    def look(self, span: Span, now: Instant, *, hours: bool = True) -> Look:
+        """Total the usage of the site's hubs and check it against the rule.
+
+        Args:
+            span: the days.
+            now: the present.
+            hours: whether to look for hours that lack a record too.
+        """
+        site, owners = self.read(now)
+        since, until = span.times
+        day = min(span.until - timedelta(1), now.datetime.date())
+        paths = self.databases(site)
+        tally = count(_uses(paths, since, until), owners)
+        with ExitStack() as stack:
+            records = [stack.enter_context(_open(path)) for path in paths]
+            keys = [item for record in records for item in record.tenants().items()]
+            missing = (
+                [h for record in records for h in record.missing(since, min(until, now))] if hours else []
+            )
+            last = max((end for record in records if (end := record.last())), default=None)
+        used = {tenant for part in tally.countries.values() for tenant in part.tenants}
+        flags = self._flags(owners, tally, used | {tenant for tenant, calls in keys if calls}, day, site.days)
+        known = used | {tenant for tenant, _ in keys}
+        strangers = owners.lines.keys() - known
+        # A row under `Studio` is lost to the tenant `studio`, and with it perhaps a change of owner.
+        misspelt = bool(strangers) and not set(map(plain, strangers)).isdisjoint(map(plain, known))
+        rule = rule_on(day)
+        return Look(
+            site,
+            span,
+            rule,
+            tally,
+            flags,
+            _with_affiliates(judge(site, rule, tally, flags), owners, day),
+            tuple(sorted(set(missing))),
+            tuple(sorted(strangers)),
+            misspelt,
+            last if last is not None and last.since(now) > 2 * 3600 else None,
+        )
+
+    def _flags(
+        self, owners: Owners, tally: Tally, tenants: set[str], day: date, days: int
+    ) -> tuple[Flag, ...]:
+        """Flag every doubtful tenant, with the latest disposition for its current ownership rows."""
+        unknown = tally.countries.get(None)
+        doubts = {tenant: owners.doubt(tenant, day, days) for tenant in tenants}
+        for tenant in unknown.tenants if unknown else ():
+            doubts[tenant] = doubts[tenant] if doubts[tenant] in PRESUMED else "owner_gap"
+        resolutions = self._resolutions(day, days) if any(doubts.values()) else {}
+        return tuple(
+            Flag(tenant, doubt, resolutions.get(_case_key(owners, tenant, doubt, day), ""))
+            for tenant, doubt in sorted(doubts.items())
+            if doubt
+        )
+
+    def _resolutions(self, day: date, days: int) -> dict[str, str]:
+        """The logged dispositions of this party's cases, by case key."""
+        cases = dict[Digest, str]()
+        for path in sorted(self._cases().glob("*.json")):
+            salt, case = _read_case(path)
+            cases[_commitment(salt, case)] = json.dumps(case["about"], sort_keys=True)
+        if not cases:
+            return {}
+        try:
+            dispositions = list(self._dispositions())
+        except MythosError as error:
+            say(f"the officers' decisions cannot be read, so every flag stays open: {error}")
+            return {}
+        latest = dict[str, str]()
+        for digest, disposition, at in dispositions:
+            if digest in cases and (day - at.datetime.date()).days <= days:
+                latest[cases[digest]] = disposition
+        return latest
+
+    def _dispositions(self) -> Iterator[tuple[Digest, str, Instant]]:
+        """Yield the log's dispositions that have an authorised signer, in order."""
+        from mythos.cli._parties import follower, log_client, policy_of
+        from mythos.evidence.monitor import act_of
+        from mythos.evidence.policy import admit
+        from mythos.evidence.predicates import ScreeningDisposition, TrustRoot
+
+        policy, trust = policy_of(self.home), None
+        with log_client(self.home, self.log) as client:
+            acts = follower(self.home, client, self.party).monitor.read(client.checkpoint("witnessed")).acts
+        for index, data in acts:
+            if act_of(data) not in {TrustRoot.NAME, ScreeningDisposition.NAME}:
+                continue
+            entry, trust = admit(policy, trust, index, data)
+            if entry.trusted and entry.act == ScreeningDisposition.NAME:
+                decision = ScreeningDisposition.of(entry.statement)
+                yield decision.case, decision.disposition, decision.decided_at
+
+    def open_case(self, tenant: str, reason: str, now: Instant, period: str | None = None) -> Path:
+        """Write a case file with the officer's reason for resolving a flag, ready to be signed."""
+        site, owners = self.read(now)
+        if not reason.strip():
+            raise InputError("--reason is empty", advice="Say what you checked and what it showed.")
+        look = self.look(Span.of(period, now), now, hours=False)
+        day = min(look.span.until - timedelta(1), now.datetime.date())
+        flag = next((one for one in look.flags if one.tenant == tenant), None)
+        if flag is None:
+            raise InputError(
+                f"this tenant has no flag in {look.span.name}",
+                found=tenant[:60],
+                advice=f"Owners: {site.owners}",
+            )
+        case = {
+            "about": json.loads(_case_key(owners, tenant, flag.doubt, day)),
+            "reason": reason,
+            "list": str(look.rule.listed),
+            "openedAt": str(now),
+        }
+        path = self._cases() / f"{secrets.token_hex(8)}.json"
+        salt = base64.b64encode(secrets.token_bytes(32)).decode()
+        write_private(path, json.dumps({"salt": salt, "case": case}, ensure_ascii=False, indent=1).encode())
+        return path
+
+    def state(self, span: Span, now: Instant) -> Appended:
+        """Log the host's signed usage statement for a completed period, at most once.
+
+        Raises:
+            InputError: the span is not over.
+            ClockError: it is over by this machine's clock, and not by the witnesses'.
+            NotTrustedError: the trust root does not let this key say it.
+        """
+        from mythos.cli._parties import follower, log_client, signing_key
+        from mythos.evidence import Envelope
+        from mythos.evidence.predicates import Served
+
+        key, (since, until) = signing_key(self.home, self.party), span.times
+        if now < until:
+            raise InputError(f"{span.name} is not over", expected=f"{until} or later", found=str(now))
+        with log_client(self.home, self.log) as client:
+            read = follower(self.home, client, self.party).update()
+        _check_may_state(read, key.verify_key.id, span, until)
+
+        def make() -> bytes:
+            look = self.look(span, now)
+            country, share = look.tally.main()
+            act = Served(
+                site=look.site.name,
+                from_=since,
+                until=until,
+                tpp=look.site.own_tpp,
+                linked_tpp=look.site.linked_tpp,
+                countries=look.tally.rows(),
+                main_user_country=country,
+                main_user_percent=percent(share),
+                doubtful=sum(flag.stands for flag in look.flags),
+                missing_hours=len(look.missing),
+            )
+            with ExitStack() as stack:
+                records = [stack.enter_context(_open(path)) for path in self.databases(look.site)]
+                models = {one for record in records for one in record.models(since, until)}
+            about = sorted(models, key=lambda one: (one.name, str(one.digest)))
+            return Envelope.sign(act.statement(*about), key).to_bytes()
+
+        name = self.read(now)[0].name
+        return act_once(self.home, self.party, self.log, f"served:{name}:{span.name}", make)
+
+    def recount(self, span: Span, now: Instant) -> list[dict[str, Any]]:
+        """Compare each day's tokens in the receipts this home can open with the usage record.
+
+        Only complete days count: the oldest retained day may have lost transcripts, and today is not over.
+        """
+        from mythos._base.files import read_private
+        from mythos.hub.storage.receipts import Vault
+
+        site, _ = self.read(now)
+        since, until = span.times
+        receipts, recorded = Counter[int](), Counter[int]()
+        for path in self.databases(site):
+            secret = path.with_name("keys") / "transcripts.key"
+            if not secret.is_file():
+                continue  # a copy: its transcripts open where its hub is
+            with _open(path) as record:
+                kept = Counter[int]()
+                for use in record.recount(Vault(bytes.fromhex(read_private(secret).decode())), since, until):
+                    kept[use.day] += use.tokens
+                whole = {day for day in kept if min(kept) < day < now.micros // 1_000_000 // _DAY}
+                receipts.update({day: kept[day] for day in whole})
+                for use in record.uses(since, until):
+                    recorded[use.day] += use.tokens if use.day in whole else 0
+        epoch = date(1970, 1, 1)
+        return [
+            {"day": str(epoch + timedelta(day)), "receipts": count, "recorded": recorded[day]}
+            for day, count in sorted(receipts.items())
+        ]
+
+    def _cases(self) -> Path:
+        return private_folder(self.home.party(self.party) / "served")
+
+
+def _check_may_state(read: Read, keyid: str, span: Span, until: Instant) -> None:
+    """Raise unless the witnesses agree that the period is over and the trust root authorises the key."""
+    if read.fresh < until:
+        raise ClockError(
+            f"{span.name} is over by this machine's clock and not by the witnesses'",
+            expected=f"{until} or later",
+            found=str(read.fresh),
+            advice="Set the clock (mythos clock), or wait for the next cosigned head.",
+        )
+    if read.trust is None or not read.trust.may([keyid], "served"):
+        raise NotTrustedError(
+            "the trust root does not allow this key to sign statements of whom a site served",
+            found=keyid,
+            advice="Add it: mythos trust add host --role data-centre --out next.json; then sign and publish.",
+        )
+
+
+def _with_affiliates(judgement: Judgement, owners: Owners, day: date) -> Judgement:
+    """Extend a refusal to tenants of the same parent that have not used the site yet."""
+    parents = {owners.of_tenant(tenant, day).group for tenant in judgement.refused} - {""}
+    affiliates = {tenant for tenant in owners.lines if owners.of_tenant(tenant, day).group in parents}
+    return replace(judgement, refused=judgement.refused | affiliates)
+
+
+def _uses(paths: Sequence[Path], since: Instant, until: Instant) -> Iterator[Use]:
+    """Usage by day and tenant, from every hub's database."""
+    for path in paths:
+        with _open(path) as record:
+            yield from record.uses(since, until)
+
+
+def _open(path: Path) -> Record:
+    from mythos.hub.storage.served import Record
+
+    return Record(path)
+
+
+def _case_key(owners: Owners, tenant: str, doubt: str, day: date) -> str:
+    """Identify a tenant's case as JSON text. Changing its ownership rows gives a new case."""
+    lines = [[str(cell or "") for cell in line] for line in owners.held(tenant, day)]
+    return json.dumps({"tenant": tenant, "doubt": doubt, "lines": lines}, sort_keys=True)
+
+
+def _read_case(path: Path) -> tuple[bytes, Mapping[str, Any]]:
+    try:
+        document = json.loads(path.read_bytes())
+        return base64.b64decode(document["salt"], validate=True), document["case"]
+    except (ValueError, KeyError, TypeError) as error:
+        raise InputError(
+            f"{path} is not a case file", advice="Restore it from a backup, or resolve the tenant again."
+        ) from error
+
+
+def _commitment(salt: bytes, case: Mapping[str, Any]) -> Digest:
+    from mythos.evidence.statement import canonical, commit
+
+    return Digest(commit(salt, _LABEL, canonical(dict(case))))
+
+
+def _instant(day: date) -> Instant:
+    return Instant.of(datetime(day.year, day.month, day.day, tzinfo=UTC))

@@ -1,0 +1,101 @@
+"""`mythos ask`: a question to a folder's tables and documents; every number of the answer is a cell."""
+
+from __future__ import annotations
+
+import atexit
+import gc
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+import click
+
+from mythos.cli._shared import Home, emit, home_option, json_option
+from mythos.cli.ask.rights import confirmed, decision, model_options, place_option, reader
+
+
+@click.command()
+@click.argument("question")
+@click.option(
+    "--data",
+    "folder",
+    required=True,
+    type=click.Path(path_type=Path),
+    help="A folder of tables and documents.",
+)
+@click.option("--as", "person", metavar="PERSON", help="Who is asking: an id from `people` in catalog.yaml.")
+@model_options
+@click.option(
+    "--yes",
+    "reading",
+    is_flag=False,
+    flag_value=1,
+    type=click.IntRange(1, 2),
+    metavar="[N]",
+    help="Confirm how QUESTION was just read (reading N of two), so that it needs no model again.",
+)
+@place_option
+@click.option("--show-sources", is_flag=True, help="Print the query or document of every part.")
+@home_option
+@json_option
+def command(
+    question: str,
+    folder: Path,
+    person: str | None,
+    hub: str | None,
+    model: str | None,
+    reading: int | None,
+    region: str | None,
+    show_sources: bool,
+    home: Home,
+    as_json: bool,
+) -> None:
+    r"""Answer QUESTION, in English or Japanese, from the tables and documents of a folder.
+
+    With --hub, a language model turns the question into SQL, which is checked and run here; the model sees
+    no rows. Without it, simple questions work, such as "total amount by region in 2025".
+    Every number comes from rows that PERSON may see. A question that cannot be answered is refused with a
+    reason: no_data, not_permitted, not_in_hub or cannot_plan.
+
+    \b
+    mythos ask "What were total sales in FY2024?" --data company --as aoi
+    mythos ask "2024年度の地域別の売上は?" --data company --as aoi --show-sources
+    mythos ask "How many orders were shipped in April 2025?" --data folder-of-csv --json
+    mythos ask "Which region grew fastest, and why?" --data company --as aoi --hub http://127.0.0.1:8642
+    """
+    from mythos._base.files import private_folder
+    from mythos.synthesis.ask import Asker
+    from mythos.synthesis.tables.infer_catalog import load_catalog
+    from mythos.synthesis.tables.view import view_for
+
+    atexit.register(gc.freeze)  # a last collection would take a tenth of the time of a cached answer
+    today = date.today()  # noqa: DTZ011 (the asker's own day)
+    cache = private_folder(home.cache / "ask")
+    view = view_for(load_catalog(folder, today=today, cache=cache), person)
+    decide = decision(folder, region, home, today)
+    kept = confirmed(home, folder, person)
+    with Asker(view, cache=cache, model=reader(hub, model), decide=decide, kept=kept) as asker:
+        response = asker.answer(question) if reading is None else asker.confirm(question, reading)
+    emit(response, as_json=as_json, line=_line(response, sources=show_sources))
+
+
+def _line(response: dict[str, Any], *, sources: bool) -> str:
+    text = "".join(part.get("text") or part.get("shown", "") for part in response["parts"])
+    if response["kind"] == "refusal":
+        lines = [text, f"  {response['reason']}" + (f": {response['why']}" if response["why"] else "")]
+        for number, one in enumerate(response.get("readings", ()), 1):
+            lines.append(f"  {number}) {_line(one, sources=sources)}\n     to choose it: --yes {number}")
+        return "\n".join([*lines, *([f"  {response['advice']}"] if "advice" in response else [])])
+    lines = [text, f"  read as: {response['read_as']}"] if response["read_as"] else [text]
+    lines += [f"  check: {doubt}" for doubt in response.get("doubts", ())]
+    if sources:
+        refs: dict[str, list[str]] = {}
+        for ref, source in response["refs"].items():
+            place = (
+                source.get("sql")
+                or source.get("expression")
+                or f"{source.get('file')} bytes {source.get('span')}"
+            )
+            refs.setdefault(place, []).append(ref)
+        lines += [f"  {', '.join(names)}: {place}" for place, names in refs.items()]
+    return "\n".join(lines)

@@ -1,0 +1,86 @@
+"""`mythos custody`: check and copy sealed folders, and handle attestation evidence."""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import asdict
+from pathlib import Path
+
+import click
+
+from mythos.cli._shared import emit, json_option
+from mythos.cli.custody import hardware
+
+
+@click.group()
+def command() -> None:
+    """Check and copy sealed folders; create and verify hardware attestations."""
+
+
+command.add_command(hardware.attest)
+command.add_command(hardware.examine)
+
+
+@command.command()
+@click.argument("source")
+@click.argument("target", type=click.Path(path_type=Path, file_okay=False))
+@click.option("--manifest", metavar="DIGEST", help="The expected digest of seal.json.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 64), default=4, show_default=True, help="Segments read at a time."
+)
+@json_option
+def copy(source: str, target: Path, manifest: str | None, jobs: int, as_json: bool) -> None:
+    r"""Copy a sealed folder from SOURCE, a folder or an address that fsspec reads, into TARGET.
+
+    Safe to call again: what a stopped copy left, or a disk damaged, is compared segment by segment, and only
+    what is missing is read from the source.
+
+    \b
+    mythos custody copy /mnt/disk/my-model sealed/my-model
+    mythos custody copy s3://bucket/my-model sealed/my-model --manifest sha256:…
+    """
+    from mythos.cli.model import progress
+    from mythos.custody.copy import copy as bring
+    from mythos.custody.copy import open_source
+    from mythos.units import Digest
+
+    expected = Digest.parse(manifest) if manifest else None
+    with progress("copying") as on_progress:
+        done = bring(open_source(source), target, manifest=expected, jobs=jobs, progress=on_progress)
+    document = {"manifest": str(done.manifest.digest), "read": int(done.read), "kept": int(done.kept)}
+    line = f"{target} holds manifest {done.manifest.digest}: read {done.read.human}, kept {done.kept.human}"
+    emit(document, as_json=as_json, line=line)
+
+
+@command.command()
+@click.argument("folder", type=click.Path(path_type=Path, exists=True, file_okay=False))
+@json_option
+def check(folder: Path, as_json: bool) -> None:
+    r"""Verify a sealed FOLDER without its keys. Exits with status 1 if it is damaged.
+
+    Checks the manifest, the file names and sizes, the hash of every ciphertext segment, and
+    that nothing else lies in the folder.
+
+    \b
+    mythos custody check sealed/my-model
+    """
+    from mythos.custody import check as examine
+
+    manifest, problems = examine(folder)
+    document = {
+        "verified": not problems,
+        "manifest": str(manifest.digest),
+        "weights": str(manifest.weights.root),
+        "release": manifest.release,
+        "hub": manifest.hub,
+        "files": len(manifest.files),
+        "bytes": int(manifest.sealed_bytes),
+        "problems": [asdict(problem) for problem in problems],
+    }
+    lines = [f"{p.where}: {p.message} [{p.code}]" for p in problems]
+    if not problems:
+        size = manifest.sealed_bytes.human
+        lines = [f"{len(manifest.files)} sealed files, {size}, are those of manifest {manifest.digest}"]
+    emit(document, as_json=as_json, line="\n".join(lines))
+    if problems:
+        sys.exit(1)

@@ -1,0 +1,176 @@
+"""`mythos data where`, `takedown`, `export`: trace tokens to sources, delete documents, export runs."""
+
+from __future__ import annotations
+
+import hashlib
+import sys
+from pathlib import Path
+
+import click
+
+from mythos.cli._session import Session, acting
+from mythos.cli._shared import Home, as_option, emit, home_option, json_option
+from mythos.cli.data._options import (
+    FILE,
+    append_act,
+    no_log_option,
+    pack_of,
+    pack_option,
+    region_option,
+    run_of,
+    shown,
+    store_of,
+)
+
+
+@click.command()
+@click.argument("run")
+@region_option
+@click.option("--tokens", required=True, metavar="SHARD:FIRST:END", help="END is exclusive.")
+@click.option("--tokenizer", type=FILE, help="The run's tokenizer.json, for byte spans.")
+@as_option("owner")
+@home_option
+@json_option
+def where(
+    run: str, region: str, tokens: str, tokenizer: Path | None, party: str, home: Home, as_json: bool
+) -> None:
+    r"""Show the documents, byte ranges and sources behind a range of tokens in a shard.
+
+    \b
+    mythos data where sha256:… --region JP --tokens 0:1000:1010 --tokenizer tokenizer.json
+    """
+    from mythos.data.export import dataset_of
+    from mythos.data.lineage import where as over_run
+    from mythos.errors import InputError
+
+    parts = tokens.split(":")
+    if len(parts) != 3 or not all(part.isascii() and part.isdigit() and len(part) < 16 for part in parts):
+        raise InputError("not a range of tokens", expected="SHARD:FIRST:END", found=tokens[:60])
+    store, loaded = run_of(home, party, region, run)
+    records = dataset_of(store, region, loaded).records
+    shard, start, end = map(int, parts)
+    spans = over_run(loaded, shard, start, end, str(tokenizer) if tokenizer else None)
+    body = [
+        {
+            "id": span.id,
+            "tokens": [span.start, span.end],
+            "bytes": None if span.byte_start is None else [span.byte_start, span.byte_end],
+            "text": str(span.text_digest),
+            "record": span.record,
+            "source": records[span.record].source,
+            "licence": records[span.record].licence,
+        }
+        for span in spans
+    ]
+    lines = "\n".join(
+        f"{b['tokens']}  {b['id']}  bytes {b['bytes']}  {b['source']} ({b['licence']})" for b in body
+    )
+    emit({"documents": body}, as_json=as_json, line=lines)
+
+
+@click.command()
+@click.argument("names", nargs=-1, required=True)
+@region_option
+@click.option("--reason", required=True, help="Why; goes into the statement. No personal data.")
+@no_log_option
+@acting("owner")
+def takedown(session: Session, names: tuple[str, ...], region: str, reason: str, no_log: bool) -> None:
+    r"""Delete documents (by id, record or digest) from a country, and list the models trained on them.
+
+    \b
+    mythos data takedown httpd/install --region JP --reason "asked by the author"
+    """
+    from mythos.cli._parties import acts_of
+    from mythos.data.lineage import takedown as over_store
+    from mythos.units import Instant
+
+    affected = over_store(
+        store_of(session.home, session.party),
+        region,
+        names,
+        [] if no_log else acts_of(session.home, session.log),
+    )
+    digest, now = str(affected.documents[0]), Instant.now()
+    key_hash = hashlib.sha256(
+        "".join(str(d) for d in (*affected.documents, *affected.shards, *affected.models)).encode()
+    )
+    indices = [
+        append_act(
+            session,
+            act,
+            "takedown",
+            digest,
+            f"takedown:{region}:{key_hash.hexdigest()}:{n}",
+            no_log=no_log,
+        )
+        for n, act in enumerate(affected.acts(reason, now))
+    ]
+    body = {
+        "documents": [str(d) for d in affected.documents],
+        "ids": list(affected.ids),
+        "shards": [str(d) for d in affected.shards],
+        "replaced": [{"was": str(a), "now": str(b)} for a, b in affected.replaced],
+        "training_runs": [str(d) for d in affected.training_runs],
+        "models": [str(d) for d in affected.models],
+        "near": [{"gone": a, "stays": b} for a, b in affected.near],
+        "twins": [{"gone": a, "stays": b} for a, b in affected.twins],
+        "copies": [{"run": a, "region": b} for a, b in affected.copies],
+        "index": indices[0],
+        "indices": indices,
+    }
+    counts = (
+        f"{len(affected.documents)} documents, {len(affected.shards)} shards, {len(affected.models)} models"
+    )
+    session.emit(body, f"{counts}; copies: {body['copies']}; near: {body['near']}; twins: {body['twins']}")
+
+
+@click.command()
+@click.argument("run")
+@region_option
+@click.option("--to", required=True, metavar="CC", help="The country it goes to.")
+@click.option("--third-party/--same-party", default=None, help="Who receives it. Default: unknown.")
+@click.option("--issuer", default="unknown", help="The organisation named as issuer in the metadata.")
+@pack_option
+@no_log_option
+@acting("owner")
+def export(
+    session: Session,
+    run: str,
+    region: str,
+    to: str,
+    third_party: bool | None,
+    issuer: str,
+    folder: Path | None,
+    no_log: bool,
+) -> None:
+    r"""Export a run to another country if every record allows it; appends data-export.
+
+    Today's rules apply. Exit status 1 means the export was refused and nothing was copied.
+
+    \b
+    mythos data export sha256:… --region JP --to US --third-party --issuer "Example KK"
+    """
+    from mythos.data.admit import Dataset
+    from mythos.data.export import export as over_run
+    from mythos.units import Digest, Instant
+
+    store, loaded = run_of(session.home, session.party, region, run)
+    dataset = Dataset.load(store, region, Digest.parse(loaded.manifest["dataset"]))
+    pack, on = pack_of(folder, session.home, session.party), Instant.now().datetime.date()
+    result = over_run(store, loaded, dataset, to, pack, on, third_party=third_party, issuer=issuer)
+    index = None
+    if result.folder:
+        act = result.act(to, loaded.manifest["purpose"], Instant.now())
+        key = f"export:{run}:{to}:{result.digest}"
+        index = append_act(session, act, loaded.manifest["name"], run, key, no_log=no_log)
+    body = {
+        "moved": result.folder is not None,
+        "path": str(result.folder) if result.folder else None,
+        "decision": str(result.digest),
+        "decisions": shown(tuple(result.decisions.items())),
+        "index": index,
+    }
+    lines = "\n".join(f"{name}: {decision.words}" for name, decision in result.decisions.items())
+    session.emit(body, f"{lines}\n{result.folder or 'nothing moved'}")
+    if result.folder is None:
+        sys.exit(1)

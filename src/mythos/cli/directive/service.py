@@ -1,0 +1,106 @@
+"""`mythos directive serve`: the owner's push service."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from mythos.cli._shared import Home, as_option, home_option, log_option, say
+from mythos.errors import NetworkError
+
+
+@click.command()
+@home_option
+@as_option("owner")
+@log_option
+@click.option("--address", help="unix:PATH or http://HOST:PORT. Default: the home's own socket.")
+@click.option(
+    "--lease",
+    default=5.0,
+    show_default=True,
+    type=click.FloatRange(1, 3600),
+    help="Seconds a hub may keep serving without hearing from this service.",
+)
+@click.option(
+    "--readmit",
+    multiple=True,
+    metavar="HUB",
+    help="Forget this hub's acknowledgements, after its disk was lost or rolled back. Repeatable.",
+)
+@click.option(
+    "--sign",
+    is_flag=True,
+    help="Also sign the directives and revocations that a console posts. For rehearsals on one machine.",
+)
+def command(
+    home: Home,
+    party: str,
+    log: str | None,
+    address: str | None,
+    lease: float,
+    readmit: Sequence[str],
+    sign: bool,
+) -> None:
+    r"""Push directives to every hub and lease them the right to serve, until SIGTERM.
+
+    \b
+    mythos directive serve
+    mythos serve --directives unix:/run/mythos/directives.sock --persons people.jsonl …
+    """
+    from mythos.cli._parties import READ, policy_of, signing_key
+    from mythos.services import serve
+    from mythos.services.directives import Board, directives_app
+    from mythos.units import Digest
+
+    policy, key = policy_of(home), signing_key(home, party)
+    documents = home.party("owner") / "directives"
+
+    def document(digest: Digest) -> bytes | None:
+        path = documents / f"{digest.hex}.yaml"
+        return path.read_bytes() if path.exists() else None
+
+    def make_board() -> Board:
+        return Board(
+            log or home.address("log"),
+            key,
+            policy,
+            document,
+            lease=lease,
+            readmit=frozenset(readmit),
+            memory=home.party(party) / READ,
+        )
+
+    listen_address = address or home.address("directives")
+    if sign and listen_address != home.address("directives"):
+        raise click.UsageError(
+            "--sign needs the home's own socket: anyone who can reach the address could issue directives"
+        )
+
+    def issue(data: bytes) -> dict[str, Any]:
+        from mythos.cli.directive.signing import issue_directive
+
+        return issue_directive(home, party, log, data, where="the posted directive", unmatched=True)
+
+    def revoke(grant: str, reason: str) -> dict[str, Any]:
+        from mythos.cli.grant import revoke_grant
+
+        return revoke_grant(home, party, log, grant, reason)
+
+    say(f"directive service of {key.id}: {listen_address}")
+    serve(directives_app(make_board, issue, revoke) if sign else directives_app(make_board), listen_address)
+
+
+def ask_service(home: Home, method: str, path: str) -> dict[str, Any] | None:
+    """Query the home's directive service. Return None if it is not running or has no answer."""
+    from mythos._base.http import Peer
+
+    with Peer(home.address("directives"), timeout=10) as peer:
+        try:
+            reply = peer.request(method, path)
+        except NetworkError:
+            return None
+    document: dict[str, Any] | None = json.loads(reply.body) if reply.status == 200 else None
+    return document

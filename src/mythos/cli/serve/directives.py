@@ -1,0 +1,130 @@
+"""Sets up directive enforcement for `mythos serve`, with its sources of facts about people."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from mythos.cli._shared import Home, say
+from mythos.cli.access.directory import directory_file
+from mythos.errors import AccessError, InputError, NoTrustError
+
+if TYPE_CHECKING:
+    from starlette.routing import Route
+
+    from mythos.hub.policy.directives import Enforcement
+    from mythos.hub.policy.signals import Signals
+    from mythos.hub.serving.admission import Admission
+    from mythos.hub.storage.receipts import Receipts
+
+
+def obeying(
+    home: Home,
+    party: str,
+    address: str | None,
+    persons: Path | None,
+    entities: Path | None,
+    transmitter: Path | None,
+    *,
+    scim: bool,
+    replica: Path | None = None,
+) -> tuple[
+    Callable[[Admission, Receipts], Enforcement] | None, Callable[[Enforcement], Sequence[Route]] | None
+]:
+    """Factories for a hub's enforcement and its identity routes; both `None` without `address`.
+
+    Raises:
+        InputError: an option about people is given without a directive service.
+        NoTrustError: the home has no policy to verify directives with.
+        AccessError: the persons or entities file is invalid.
+    """
+    import asyncio
+    import signal
+
+    from mythos._base.extras import require
+    from mythos.cli._parties import signing_key
+    from mythos.evidence.policy import Policy
+    from mythos.hub.policy.directives import Enforcement
+    from mythos.hub.policy.people import Orders
+    from mythos.hub.policy.people_replica import RosterReplica
+    from mythos.hub.policy.people_sync import Roster
+
+    directory = directory_file(home, party)
+    received = directory.with_name("signals.jsonl")
+    copies = RosterReplica(directory, received, replica) if replica else None
+    if copies and copies.recover():
+        say("restored: later changes to provisioned users or Shared Signals, from the replica")
+    if address is None:
+        if persons or entities or transmitter or scim:
+            raise InputError("--persons, --entities, --signals and --scim need --directives ADDRESS")
+        _require_no_users(directory)
+        return None, None
+    if not home.policy.exists():
+        raise NoTrustError(f"no policy at {home.policy}", advice="Make one: mythos trust init")
+
+    signals = _signals(received, transmitter)
+    roster = Roster(persons, entities, directory, signals)
+    provisioning: Sequence[Route] = ()
+    if scim:
+        require("scim", "--scim")
+        from mythos.hub.scim.endpoint import ScimEndpoint
+
+        provisioning = ScimEndpoint(directory, roster.sync).routes()
+    orders = Orders(address, Policy.parse(home.policy.read_bytes()), roster.people)
+    signer, folder = signing_key(home, party), home.party(party)
+
+    def make(admission: Admission, receipts: Receipts) -> Enforcement:
+        enforcement = Enforcement(orders, folder, signer, admission, receipts)
+        roster.on_change = enforcement.meet
+        roster.start_polling()
+        if copies:
+            copies.start_copying()
+
+        def reread() -> None:
+            try:
+                roster.reload()
+            except (AccessError, OSError) as error:
+                say(f"could not reload --persons and --entities; keeping the previous ones: {error}")
+
+        asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, reread)
+        return enforcement
+
+    def routes(enforcement: Enforcement) -> Sequence[Route]:
+        return [*provisioning, *(signals.routes(enforcement) if signals else ())]
+
+    return make, routes
+
+
+def _require_no_users(directory: Path) -> None:
+    """Keep a forgotten option from giving deactivated users their access back."""
+    from mythos.access.identity.directory import open_directory
+
+    if not directory.exists():
+        return
+    with open_directory(directory) as store:
+        if store.revision():
+            raise InputError(
+                "this home has users from a directory, and deactivated ones would not be refused",
+                advice="Use `mythos serve --directives ADDRESS` or `mythos up --scim`. To do without, revoke "
+                f"their keys, then delete {directory} and its copy in the replica folder.",
+            )
+
+
+def _signals(received: Path, transmitter: Path | None) -> Signals | None:
+    """Return the Shared Signals receiver, or `None` if no transmitter is configured.
+
+    Raises:
+        AccessError: the configuration is invalid.
+    """
+    if transmitter is None:
+        if received.exists():
+            say("warning: without --signals, facts that earlier signals withdrew are valid again")
+        return None
+    from mythos._base.extras import require
+    from mythos._base.files import private_folder
+    from mythos.hub.policy.signals import Signals, read_transmitter
+
+    require("oidc", "--signals")
+    private_folder(received.parent)
+    return Signals(received, *read_transmitter(transmitter))

@@ -1,0 +1,102 @@
+"""`mythos up --case`: set up and show the console's example, in which a directive blocks some users."""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from rich.markup import escape
+from rich.table import Table
+
+from mythos._base.files import private_folder, write_atomic, write_private
+from mythos._base.http import Peer
+from mythos.cli.up.journal import Life
+from mythos.console.case import DATA, Case, entity_lines, impacts, judge, person_lines
+from mythos.console.live import KEYS, Live
+from mythos.console.page import WORDS
+from mythos.errors import NetworkError
+from mythos.units import Instant
+
+VISITORS: Final = ("first",)
+"""The local user, for whom `mythos up` creates keys. No directive in the example affects them."""
+
+
+def prepare_case(life: Life) -> list[str]:
+    """Start the directive service, create the example's people and keys, and return options for `serve`."""
+    home = life.home
+    folder = private_folder(home.path / "case")
+    life.service("directives", home.address("directives"), "directive", "serve", "--sign")
+    write_atomic(folder / "persons.jsonl", person_lines(Instant.now(), VISITORS), mode=0o600)
+    write_atomic(folder / "entities.jsonl", entity_lines(), mode=0o600)
+    if not (folder / KEYS).exists():
+        names = [person["id"] for person in DATA["people"]]
+        keys = {name: life.command("serve-key", "new", "--name", name)["key"] for name in names}
+        write_private(folder / KEYS, json.dumps(keys).encode())
+    files = [
+        part for name in ("persons", "entities") for part in (f"--{name}", str(folder / f"{name}.jsonl"))
+    ]
+    return ["--directives", home.address("directives"), *files, "--case", str(folder), "--slots", "4"]
+
+
+def show_case(life: Life, port: int) -> None:
+    """Print the example: the verdicts by date, then whom the hub serves before and after a directive."""
+    say, words = life.console.print, WORDS["case"]
+    today = Instant.now().datetime.date()
+    case = Case.read({}, today)
+    sentence = words["sentence"]["en"].format(
+        site=DATA["sites"][case.site]["en"],
+        operations=case.operations,
+        owners=DATA["owners"][case.owners]["en"],
+    )
+    say(f"\n[bold]The case[/] {sentence}", soft_wrap=True)
+    for day in (*DATA["days"], str(today)):
+        for owners in ("JP", "CN"):
+            verdict, _ = judge(Case.read({"on": day, "owners": owners}, today).determine())
+            where = DATA["owners"][owners]["en"]
+            say(f"     {day}  companies owned in {where:8} {words[verdict]['en']}", soft_wrap=True)
+    live, model = (
+        Live.read(life.home.path / "case", life.home.address("directives")),
+        life.facts["serving"]["name"],
+    )
+    table = Table(box=None, padding=(0, 2, 0, 5))
+    for title in ("", "before the order", "after it", "lifted"):
+        table.add_column(title, style="dim" if not title else "")
+    name = next(iter(DATA["orders"]))
+    columns = [_served(live, port)]
+    if refused := [person["en"] for person in DATA["people"] if not columns[0][person["id"]]]:
+        # Playing the example again would end by lifting an order that the user has signed.
+        say(f"     An earlier order is still in force. It refuses: {escape(', '.join(refused))}.")
+        return
+    for order in (name, ""):
+        live.give(order, model, Instant.now())
+        expected = {
+            outcome.about["id"]: outcome.after.allowed or not order
+            for outcome in impacts(name, model, Instant.now())
+        }
+        columns.append(_served(live, port, expected))
+    for person in DATA["people"]:
+        cells = ("served" if column[person["id"]] else "[red]refused[/]" for column in columns)
+        table.add_row(escape(person["en"]), *cells)
+    say(f"     An order refuses it to {DATA['orders'][name]['en']}:")
+    say(table)
+
+
+def _served(live: Live, port: int, expected: dict[str, bool] | None = None) -> dict[str, bool]:
+    """Return which of the example's people are served, retrying until the result equals `expected`."""
+    served: dict[str, bool] = {}
+    for _ in range(50):
+        served = {name: _is_served(port, key) for name, key in live.keys.items()}
+        if expected is None or served == expected:
+            return served
+    raise NetworkError("the hub does not obey the order", expected=str(expected), found=str(served))
+
+
+def _is_served(port: int, key: str) -> bool:
+    """Send a short prompt. Return False if a directive refuses it (HTTP 451)."""
+    body = json.dumps({"messages": [{"role": "user", "content": "Hello"}], "max_tokens": 1}).encode()
+    headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
+    with Peer(f"http://127.0.0.1:{port}", timeout=60) as hub:
+        reply = hub.request("POST", "/v1/chat/completions", body, headers=headers)
+    if reply.status not in {200, 451}:
+        raise NetworkError("the hub did not answer", found=reply.body.decode(errors="replace")[:200])
+    return reply.status == 200

@@ -1,0 +1,51 @@
+"""Choose the default model for `mythos up`."""
+
+from __future__ import annotations
+
+import shutil
+from typing import Final
+
+from mythos.cli.up.journal import Life
+from mythos.engines.machine import free_memory
+from mythos.errors import InputError, NetworkError, ProcessError
+from mythos.units import Bytes
+from mythos.weights import QWEN3, REPOSITORIES, SMOLLM2, offered
+
+LARGE: Final = QWEN3
+SMALL: Final = "smollm2"
+_DISK_FACTOR: Final = 2.5  # times the model's size: the file, its ciphertext and the rest of the home
+
+
+def choose_model(life: Life) -> str:
+    """Return the default model that this home already has, else the larger one if available, else the small.
+
+    In a new home this prints the larger model's size and downloads it.
+    """
+    known = [name for name in (LARGE, SMALL) if f"model {name}" in life.facts]
+    path = life.facts.get("serving", {}).get("path")
+    served = [name for name in known if life.facts[f"model {name}"]["path"] == path]
+    if known or path or (life.home.cache / SMOLLM2.file.hex).exists():
+        model = (served or known or [SMALL])[0]
+        if path and not served:
+            life.say(f"This home last served {path}. Without --model it now serves {model}.")
+        return model
+    try:
+        name, size = offered(REPOSITORIES[LARGE].removeprefix("hf:"))
+        if lacking := _lacking(life, size):
+            life.say(f"{name} needs {lacking}: using the small model, SmolLM2.")
+            return SMALL
+        life.say(f"Fetching {name}, {size.human}, once. With --model smollm2 it is {SMOLLM2.size.human}.")
+        life.once(f"model {LARGE}", "model", "fetch", LARGE, show_progress=True)
+    except (InputError, NetworkError, ProcessError) as error:
+        life.say(f"{error}")
+        life.say("Using the small model, SmolLM2. For the larger one: --model qwen3")
+        return SMALL
+    return LARGE
+
+
+def _lacking(life: Life, size: Bytes) -> str:
+    """Describe the disk space or memory that a model of this size needs, if the machine lacks it."""
+    disk, memory = Bytes(int(size * _DISK_FACTOR)), Bytes(size * 2)
+    if shutil.disk_usage(life.home.path).free < disk:
+        return f"{disk.human} of disk"
+    return f"{memory.human} of memory" if free_memory() < memory else ""

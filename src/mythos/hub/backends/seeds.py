@@ -1,0 +1,166 @@
+"""The front's part of the sampler contract: hourly seed keys, seeds, and the tokens for the receipt.
+
+The auditor delivers keys ahead of time, so no request waits for one. They stay in the front: the engine gets
+the seed of one answer, after the request is in the journal.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hmac
+import json
+from collections.abc import AsyncGenerator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import read_private, write_private
+from mythos.engines import Frame
+from mythos.errors import EngineError, HubError
+from mythos.evidence.statement import canonical
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.protocol.openai_requests import Request
+from mythos.units import Digest, Instant
+
+CONTRACT: Final = "mythos-sample-v1"
+MAX_HOURS: Final = 24 * 31
+"""How far ahead a hub accepts seed keys."""
+
+_SUPPORTED: Final = {"messages", "prompt", "max_tokens", "stop", "temperature", "top_k", "top_p", "min_p"}
+_FINISHES: Final = ("stop", "length", "cancelled")
+_NEUTRAL: Final = {"presence_penalty": 0, "frequency_penalty": 0, "repeat_penalty": 1, "logprobs": 0}
+
+
+def epoch_of(time: Instant) -> int:
+    """The hour since 1970 whose key applies at `time`."""
+    return time.micros // 3_600_000_000
+
+
+def seed_of(key: bytes, weights: Digest, receipt: str, request: bytes, choice: int) -> bytes:
+    """The seed of one choice. The receipt's id makes a repeated request get another answer."""
+    return hmac.digest(
+        key, canonical([CONTRACT, str(weights), receipt, str(Digest.of(request)), choice]), "sha256"
+    )
+
+
+def unsupported_field(request: Request) -> str | None:
+    """A field of the request that needs the stock sampler, if it has one."""
+    if request.tools is not None:
+        return "tools"
+    extra = (
+        name for name, value in request.body.items() if name not in _SUPPORTED and value != _NEUTRAL.get(name)
+    )
+    return min(extra, default=None)
+
+
+class SeedKeys:
+    """The keys by hour, kept in a private file so that they survive a restart."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        try:
+            stored: dict[str, str] = json.loads(read_private(path)) if path.exists() else {}
+            self._keys = {int(epoch): bytes.fromhex(key) for epoch, key in stored.items()}
+        except (ValueError, TypeError, AttributeError):
+            raise HubError(
+                f"{path} is damaged", advice="Delete it and ask the auditor to run: mythos watch seed"
+            ) from None
+
+    def get(self, epoch: int) -> bytes | None:
+        """The key of an hour, if it was delivered."""
+        return self._keys.get(epoch)
+
+    def add(self, keys: Mapping[int, bytes], now: Instant) -> None:
+        """Store new keys and forget those of past hours."""
+        current = {e: key for e, key in {**self._keys, **keys}.items() if 0 <= e - epoch_of(now) <= MAX_HOURS}
+        write_private(self._path, canonical({str(epoch): key.hex() for epoch, key in current.items()}))
+        self._keys = current
+
+
+class SeededAnswer:
+    """Asks the engine for the choices of one answer, and records what an auditor needs to re-check them."""
+
+    def __init__(
+        self, serving: Serving, keys: SeedKeys, request: Request, receipt: str, now: Instant
+    ) -> None:
+        self._serving = serving
+        self._pending: list[int] = []
+        self._request, self._receipt, self._key = request, receipt, keys.get(epoch_of(now))
+        self._tokens: list[list[int]] = []
+        self._choices: list[dict[str, Any]] = []
+        self._sampler: dict[str, Any] = {
+            "name": CONTRACT,
+            "note": None,
+            "choices": self._choices,
+            "otherBytes": 0,
+        }
+        self.facts = {"sampler": self._sampler, "tokenIds": self._tokens, "seedEpoch": epoch_of(now)}
+        if field := unsupported_field(request):
+            self._use_stock(f"the request uses {field}")
+        elif self._key is None:
+            self._use_stock("the hub has no seed key for this hour")
+
+    def _use_stock(self, reason: str) -> None:
+        self._key = None
+        self._sampler.update(name="stock", note=f"not re-checkable: {reason}")
+        self._tokens.clear()
+        self._choices.clear()
+
+    async def generate(self, kind: str, body: Frame) -> AsyncGenerator[Frame]:
+        """The frames of the next choice. `facts` is up to date after each, since an answer can be cut."""
+        if self._key is not None:
+            seed = seed_of(
+                self._key, self._serving.weights, self._receipt, self._request.raw, len(self._tokens)
+            )
+            body = body | {"contract_seed": seed.hex()}
+            self._tokens.append([])
+            self._choices.append({"finish": None, "promptTokens": None})
+        async with contextlib.aclosing(self._serving.engine.generate(kind, body)) as frames:
+            async for frame in frames:
+                _check_counters(frame)
+                for name in frame.keys() & {"logprobs", "message", "code", "mythos"}:
+                    self._sampler["otherBytes"] += len(json.dumps(frame[name]))
+                if "stop" in frame and self._request.api == "messages":
+                    self._sampler["otherBytes"] += 1  # which of the client's stop sequences it names
+                if self._key is not None:
+                    self._record(frame)
+                if frame["kind"] != "delta" or frame["text"] or "logprobs" in frame:
+                    yield frame
+
+    def _record(self, frame: Frame) -> None:
+        tokens, choice = self._tokens[-1], self._choices[-1]
+        match frame["kind"]:
+            case "started":
+                choice["promptTokens"] = choice["promptTokens"] or _count(frame["promptTokens"])
+                frame["promptTokens"] = choice["promptTokens"]
+            case "delta" if "tokens" in frame:
+                self._pending += [_count(token) for token in frame["tokens"]]
+                if frame["text"]:  # a choice has tokens only once the committed answer has that choice
+                    tokens += self._pending
+                    self._pending = []
+                frame["generated"] = len(tokens)
+            case "done" if tokens or self._pending:
+                tokens += self._pending
+                self._pending = []
+                choice["finish"] = str(frame["finish"])
+                # The client gets the counts that the auditor checks, so that they cannot carry anything.
+                prompt = choice["promptTokens"] or 0
+                cached = min(_count(frame["cachedTokens"]), prompt)
+                frame.update(promptTokens=prompt, completionTokens=len(tokens), cachedTokens=cached)
+            case "delta" | "done":
+                self._use_stock("the engine does not support the sampler contract")
+            case _:
+                pass
+
+
+def _check_counters(frame: Frame) -> None:
+    """Keep counts and the finish reason to the few bits that an audit charges for them."""
+    for name in frame.keys() & {"promptTokens", "completionTokens", "cachedTokens", "generated"}:
+        _count(frame[name])
+    if frame["kind"] == "done" and frame["finish"] not in _FINISHES:
+        raise EngineError("the engine sent an unknown finish reason")
+
+
+def _count(value: object) -> int:
+    if type(value) is not int or not 0 <= value < 2**31:
+        raise EngineError("the engine sent a token id or count that is not a 31-bit number")
+    return value

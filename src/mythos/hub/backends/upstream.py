@@ -1,0 +1,169 @@
+"""A remote OpenAI-compatible server in the place of the engine.
+
+Keys, limits, directives, usage and receipts work as usual. The hub cannot know which weights the server runs,
+so receipts say `sealed: false`, and the digest in the place of the weights identifies the address and model.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+from collections.abc import AsyncGenerator
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from mythos._base.http import where
+from mythos._base.http_async import AsyncPeer, Response
+from mythos.engines import Ended, Frame
+from mythos.errors import InputError, NetworkError
+from mythos.evidence.statement import canonical
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.backends.upstream_protocol import StreamDecoder, refusal, request_body
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger("mythos.hub")
+_YEAR: Final = 366 * 86_400.0
+_CONNECT: Final = 30.0
+_DOCUMENT: Final = 8 << 20
+
+
+@dataclass(frozen=True, slots=True)
+class Upstream:
+    """Connects a hub to a remote server (a `keeper.Opener`).
+
+    Attributes:
+        url: the base URL that an OpenAI client would use, usually ending in `/v1`.
+        model: which of its models to serve; may be left out if it has only one.
+        key: the server's API key.
+    """
+
+    url: str
+    model: str | None = None
+    key: str = field(default="", repr=False)
+
+    def __post_init__(self) -> None:
+        if any(mark in self.url for mark in "@?#"):
+            raise InputError(
+                "the upstream URL must not contain credentials or a query",
+                advice="Put the API key in a file and pass --upstream-key-file.",
+            )
+        where(self.url)
+        if not (self.key.isascii() and self.key.isprintable()):
+            raise InputError("the upstream API key must be a single line of ASCII text")
+
+    async def open(self) -> Serving:
+        """Check that the server answers and has the model.
+
+        Raises:
+            NetworkError: the server cannot be reached, or is not ready.
+            InputError: the URL, the key or the model is wrong.
+        """
+        base = self.url.rstrip("/") + "/"
+        where(base)  # a socket is no upstream
+        key = {"authorization": f"Bearer {self.key}"} if self.key else {}
+        client = AsyncPeer(base, {"content-type": "application/json", **key})
+        try:
+            models = await self._models(client)
+            model = self._choose(list(models))
+        except BaseException:
+            await client.close()
+            raise
+        return Serving(
+            engine=_RemoteEngine(client, model, models[model]),
+            model=model,
+            weights=Digest.of(canonical({"model": model, "upstream": base})),
+            build="remote OpenAI-compatible server; no sealed weights were used",
+            lease={"grant": None, "sealed": False, "remote": True},
+            until=Instant.now().plus(_YEAR),
+            retention_days=36_600,  # no grant shortens the operator's setting
+            native_tools=True,
+        )
+
+    async def _models(self, client: AsyncPeer) -> dict[str, str]:
+        """The server's models, each with its `owned_by`."""
+        try:
+            async with asyncio.timeout(_CONNECT), client.stream("GET", "/models") as response:
+                status, body = response.status, await _read(response)
+        except OSError as error:
+            raise NetworkError(f"cannot reach {self.url}", found=type(error).__name__) from error
+        if status in {401, 403}:
+            raise InputError(f"{self.url} rejected the API key", advice="Check --upstream-key-file.")
+        if status >= 500 or status == 429:
+            raise NetworkError(f"{self.url} is not ready", found=f"HTTP {status}")
+        try:
+            return {str(one["id"]): str(one.get("owned_by")) for one in json.loads(body)["data"]}
+        except (ValueError, LookupError, TypeError) as error:
+            raise InputError(
+                f"{self.url} does not list its models at /models",
+                found=f"HTTP {status}",
+                advice="Give the base URL of the API; it usually ends in /v1.",
+            ) from error
+
+    def _choose(self, models: list[str]) -> str:
+        model = self.model or (models[0] if len(models) == 1 else "")
+        if model not in models:
+            raise InputError(
+                f"{self.url} has no model {model!r}" if model else f"{self.url} has {len(models)} models",
+                expected=", ".join(models)[:500],
+                advice="Choose one with --upstream-model.",
+            )
+        return model
+
+    async def renew(self, serving: Serving, /) -> Serving:
+        """Move the nominal end; there is no lease."""
+        return replace(serving, until=Instant.now().plus(_YEAR))
+
+    async def watch(self, _serving: Serving, /) -> Ended | Serving:
+        """Wait forever; there is no grant to revoke."""
+        return await asyncio.get_running_loop().create_future()
+
+    async def wiped(self, _serving: Serving, _ended: Ended, /) -> None:
+        """Log nothing; no weights were opened."""
+
+
+class _RemoteEngine:
+    def __init__(self, client: AsyncPeer, model: str, vendor: str) -> None:
+        self._client, self._model, self._vendor = client, model, vendor
+        self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
+
+    async def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+        """Stream one answer. Leaving early closes the connection, which stops the server's work."""
+        path = "/completions" if api == "text" else "/chat/completions"
+        request = request_body(api, body, self._model, self._vendor)
+        try:
+            async with self._client.stream("POST", path, json.dumps(request).encode()) as response:
+                if response.status == 200:
+                    yield {"kind": "started"}
+                    decoder = StreamDecoder(tools="tools" in request)
+                    while data := await response.read():
+                        for frame in decoder.feed(data):
+                            yield frame
+                    last = decoder.finish()
+                else:
+                    last = refusal(response.status, await _read(response)) or _failure(
+                        f"HTTP {response.status}"
+                    )
+        except OSError as error:
+            last = _failure(type(error).__name__)
+        except NetworkError as error:
+            last = _failure(error.message)
+        yield last  # only now, so that the connection is back in the pool when the caller stops reading
+
+    async def close(self) -> Ended:
+        await self._client.close()
+        if not self.ended.done():
+            self.ended.set_result(Ended("closed", "disconnected from the upstream server"))
+        return self.ended.result()
+
+
+async def _read(response: Response) -> bytes:
+    body = bytearray()
+    while len(body) < _DOCUMENT and (data := await response.read()):
+        body += data
+    return bytes(body)
+
+
+def _failure(cause: str) -> dict[str, Any]:
+    _LOG.warning("the upstream server failed: %s", cause)
+    return {"kind": "failed", "code": "upstream_failed", "message": cause}

@@ -1,0 +1,1 @@
+"""The front's HTTP: routes, who calls, sessions, connections, TLS, and the count of what leaves."""

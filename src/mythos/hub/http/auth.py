@@ -1,0 +1,74 @@
+"""Who calls: the holder of the API key that a request brings, or for which its browser's session stands."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import Callable
+from typing import Final
+
+from starlette.requests import Request
+
+from mythos.hub.http.egress import TENANT
+from mythos.hub.http.sessions import Sessions
+from mythos.hub.monitoring.observation import KEY
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.store import Caller, KeyRow, Scope, Store
+from mythos.hub.storage.usage import Used
+from mythos.units import Instant
+
+_HOUR: Final = 3_600_000_000
+NO_KEY: Final = Problem(401, "A valid API key is needed: Authorization: Bearer KEY.", "invalid_api_key")
+WRONG_SCOPE: Final = Problem(
+    403, "This API key's scope does not allow this request.", "wrong_scope", kind="permission_error"
+)
+
+
+class Callers:
+    """Finds out who calls. `sessions` are those of browsers.
+
+    `refusal` returns the problem for a key name that may use no route, such as a deactivated user's.
+    """
+
+    def __init__(self, store: Store, refusal: Callable[[str], Problem | None] | None = None) -> None:
+        self._store, self._refusal = store, refusal
+        self.sessions = Sessions()
+        self._just_read: dict[bytes, Caller | None] = {}
+
+    async def find(self, request: Request, scope: Scope) -> Caller | Problem:
+        """The caller, if their key opens this; an operator's key opens everything."""
+        given, key = request.headers.getlist("authorization"), request.headers.get("x-api-key", "")
+        if key and not given:  # as Anthropic's clients send it
+            caller = await self.of_key(key.strip())
+        elif given:
+            kind, _, key = given[0].partition(" ") if len(given) == 1 else ("", "", "")
+            caller = await self.of_key(key.strip()) if kind.lower() == "bearer" else None
+        else:
+            caller = await self.of_key(self.sessions.key(request) or "")
+        if caller is None:
+            return NO_KEY
+        request.scope[TENANT], request.scope[KEY] = caller.tenant, caller.key
+        if self._refusal and (problem := self._refusal(caller.tenant)):
+            return problem
+        return caller if caller.scope in {scope, "operate"} else WRONG_SCOPE
+
+    async def of_key(self, key: str) -> Caller | None:
+        """Who holds a key, if it is one of this hub's.
+
+        Requests that have already arrived share a lookup. One sent after a revocation never does.
+        """
+        if not key:
+            return None
+        digest = hashlib.sha256(key.encode(errors="replace")).digest()  # a dict compares in variable time
+        if digest not in self._just_read:
+            with self._store.named():
+                self._just_read[digest] = self._store.caller(key)
+            asyncio.get_running_loop().call_soon(self._just_read.pop, digest)
+        return self._just_read[digest]
+
+    async def seen(self, now: Instant) -> tuple[dict[str, Used], list[KeyRow]]:
+        """For operators: what each tenant used in 24 hours, and every key."""
+        used: dict[str, Used] = {}
+        for row in await self._store.run(self._store.usage, now.micros // _HOUR - 24):
+            used.setdefault(row[3], Used()).add(Used(*row[4:]))
+        return used, await self._store.run(self._store.issued_keys)

@@ -1,0 +1,1 @@
+"""Who may be served: directives, the people behind keys, and signals about them."""

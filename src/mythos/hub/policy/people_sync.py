@@ -1,0 +1,84 @@
+"""Keeps a running hub's people current: the operator's files, provisioned users, and Shared Signals."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from mythos.access.identity.directory import Member, open_directory
+from mythos.errors import MythosError
+from mythos.hub.policy.people import People
+from mythos.hub.policy.signals import Signals
+from mythos.units import Instant
+
+_LOG: Final = logging.getLogger("mythos.hub.roster")
+_POLL_SECONDS: Final = 1.0
+
+
+class Roster:
+    """Merges the sources of facts about people. All methods run on the hub's event loop.
+
+    Attributes:
+        on_change: called with the new people after every change.
+    """
+
+    def __init__(
+        self, persons: Path | None, entities: Path | None, directory: Path, signals: Signals | None
+    ) -> None:
+        self._persons, self._entities, self._directory, self._signals = persons, entities, directory, signals
+        self.on_change: Callable[[People], None] = lambda _people: None
+        self._syncing = asyncio.Lock()
+        self._polling: asyncio.Task[None] | None = None
+        self._tenants = frozenset[str]()
+        self._revision, self._tenants, members = self._changes(0)
+        self._members = {member.person.id: member for member in members}
+        self.reload()
+
+    @property
+    def people(self) -> People:
+        """Everyone, without the facts that signals have withdrawn."""
+        return self._signals.known(self._merged, self._written) if self._signals else self._merged
+
+    def reload(self) -> None:
+        """Read the operator's files again. If that raises, nothing changes."""
+        written = Instant(self._persons.stat().st_mtime_ns // 1_000 if self._persons else 0)
+        persons, entities = (path.read_bytes() if path else b"" for path in (self._persons, self._entities))
+        self._merged = People.read(persons, entities).provisioned(self._tenants, self._members.values())
+        # A file dated in the future must not override signals once that date arrives.
+        self._written = written if written <= Instant.now() else Instant(0)
+        self.on_change(self.people)
+
+    async def sync(self) -> None:
+        """Apply what changed in the directory file."""
+        async with self._syncing:
+            self._revision, tenants, members = await asyncio.to_thread(self._changes, self._revision)
+            if members or tenants != self._tenants:
+                self._tenants = tenants
+                self._members.update((member.person.id, member) for member in members)
+                self._merged = self._merged.provisioned(tenants, members)
+                self.on_change(self.people)
+
+    def start_polling(self) -> None:
+        """Follow changes by commands and by this host's other hubs, until the event loop closes."""
+        self._polling = asyncio.create_task(self._poll())
+
+    async def _poll(self) -> None:
+        failing = False
+        while True:
+            await asyncio.sleep(_POLL_SECONDS)
+            try:
+                await self.sync()
+                failing = False
+            except (MythosError, OSError) as error:
+                if not failing:
+                    _LOG.error("provisioned users are not being updated: %s", error)
+                failing = True
+
+    def _changes(self, since: int) -> tuple[int, frozenset[str], list[Member]]:
+        if not self._tenants and not self._directory.exists():
+            return 0, frozenset(), []
+        with open_directory(self._directory) as directory:
+            return directory.revision(), frozenset(directory.tenants()), directory.members(since)

@@ -1,0 +1,1 @@
+"""The APIs' requests, replies and errors, without any I/O."""

@@ -1,0 +1,1 @@
+"""The life of one answer: admission, its turn, its frames, its end."""

@@ -1,0 +1,188 @@
+"""Embeddings: vectors of texts, from a small public model in an engine of its own beside the sealed one.
+
+The model is no secret, so it opens without a grant; the receipt of an answer names its weights and says so.
+It has turns of its own: who embeds a library delays no chat.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import json
+import logging
+import struct
+import sys
+import tempfile
+from collections.abc import AsyncGenerator, Mapping
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.resources import cores
+from mythos.engines import Ended, Engine, Frame
+from mythos.errors import EngineError, MythosError
+from mythos.hub.backends.lifecycle import Keeper, Serving
+from mythos.hub.protocol.fields import Json, Problem, WrongError, integer, read_json, text
+from mythos.hub.protocol.openai_requests import Request, prompts
+from mythos.hub.serving.admission import Refused, in_turn
+from mythos.hub.serving.fair_queue import Turns
+from mythos.hub.storage.store import Caller
+from mythos.units import Digest, Instant
+
+_COMMAND: Final = (sys.executable, "-I", "-m", "mythos.engines.public")
+_YEAR: Final = 365 * 86_400.0
+_INPUTS: Final = 2048
+_SLOTS: Final = 2
+_CONTEXT: Final = 2048
+_OPENING: Final = 600.0
+_AGAIN: Final = 30.0
+_LOG: Final = logging.getLogger("mythos.hub")
+
+
+def read_embeddings(raw: bytes) -> Request | Problem:
+    """Check the body of a request for embeddings."""
+    document = read_json(raw)
+    if isinstance(document, Problem):
+        return document
+    try:
+        inputs = prompts(document.get("input"), "input", _INPUTS)
+        form = document.get("encoding_format") or "float"
+        if form not in ("float", "base64"):
+            raise WrongError("encoding_format", "'encoding_format' must be float or base64.", "invalid_value")
+        body: Json = {
+            "input": inputs,
+            "form": form,
+            "dimensions": integer(document, "dimensions", 1, 1 << 20),
+        }
+        model = None if document.get("model") is None else text(document["model"], "model")
+    except WrongError as error:
+        return error.problem
+    return Request("embeddings", model, stream=False, include_usage=False, body=body, raw=raw)
+
+
+@dataclass(slots=True)
+class PublicModel:
+    """Opens a model that anyone may have (a `keeper.Opener`).
+
+    Args:
+        path: a GGUF file.
+    """
+
+    path: Path
+
+    async def open(self) -> Serving:
+        """Start an engine on the file."""
+        engine = await Engine.launch(command=_COMMAND)
+        load = {"context": _CONTEXT, "slots": _SLOTS, "threads": cores(), "embeds": True}
+        message = {"path": str(self.path.absolute()), "alias": self.path.stem, "load": load}
+        try:
+            with tempfile.TemporaryDirectory(
+                prefix="mythos-"
+            ) as private:  # short, as a socket's name must be
+                reply = await engine.open({**message, "listen": f"{private}/engine.sock"}, timeout=_OPENING)
+        except BaseException:
+            await engine.close()
+            raise
+        lease = {"grant": None, "sealed": False}
+        until, weights = Instant.now().plus(_YEAR), Digest.parse(reply["weights"])
+        return Serving(engine, self.path.stem, weights, "llama.cpp, a public model", lease, until)
+
+    async def renew(self, serving: Serving, /) -> Serving:
+        """It needs none."""
+        return replace(serving, until=Instant.now().plus(_YEAR))
+
+    async def watch(self, _serving: Serving, /) -> Ended | Serving:
+        """Nobody can take it back."""
+        return await asyncio.get_running_loop().create_future()
+
+    async def wiped(self, _serving: Serving, _ended: Ended, /) -> None:
+        """There is nothing to state: nothing secret was open."""
+
+
+class Embedder:
+    """The second engine, kept open while the hub runs.
+
+    Args:
+        opener: opens its model.
+        queue: requests of one tenant that may wait; `patience`: seconds that each may.
+    """
+
+    def __init__(self, opener: PublicModel, *, queue: int, patience: float) -> None:
+        self.keeper = Keeper(opener, renew=False)
+        self._turns, self._patience = Turns(_SLOTS, queue), patience
+
+    async def run(self) -> None:
+        """Open the model and keep it open until cancelled; while that fails, the hub serves on."""
+        while True:
+            try:
+                serving = await self.keeper.open()
+            except (MythosError, OSError) as error:
+                _LOG.warning("no embeddings: %s", error)
+                message = "The model for embeddings could not be opened; the hub's log says why."
+                self.keeper.state = Problem(
+                    503, message, "engine_failed", kind="service_unavailable", retry=30
+                )
+                await asyncio.sleep(_AGAIN)
+            else:
+                await self.keeper.run(serving)
+
+    def source(self, request: Request, caller: Caller) -> Embedding:
+        """What answers a request."""
+        return Embedding(request, in_turn(self._turns, caller.tenant, caller.key, self._patience))
+
+
+@dataclass(frozen=True, slots=True)
+class Embedding:
+    """The vectors of one request (an `answer.Source`)."""
+
+    request: Request
+    waiting: AbstractAsyncContextManager[None]
+    facts: Mapping[str, Any] = field(default_factory=dict[str, Any])
+
+    def turn(self) -> AbstractAsyncContextManager[None]:
+        """A turn at the second engine."""
+        return self.waiting
+
+    async def frames(self, serving: Serving, /) -> AsyncGenerator[Frame]:
+        """The whole answer as one piece of text."""
+        body, lines = self.request.body, list[str]()
+        engine = serving.engine.generate("embed", {"input": body["input"]})
+        async with contextlib.aclosing(engine) as frames:
+            async for frame in frames:
+                match frame["kind"]:
+                    case "delta":
+                        lines.append(frame["text"])
+                    case "done":
+                        vectors = "".join(lines).split()
+                        _check(vectors, body["dimensions"])
+                        document = _answer(vectors, body["form"], serving.model, frame["promptTokens"])
+                        yield {"kind": "delta", "text": json.dumps(document, separators=(",", ":"))}
+                        yield frame
+                        return
+                    case _:
+                        yield frame
+        raise EngineError("the engine stopped talking", code="engine_ended")
+
+
+def _check(vectors: list[str], dimensions: int | None) -> None:
+    size = len(base64.b64decode(vectors[0])) // 4
+    if dimensions not in (None, size):
+        message = f"'dimensions' must be {size}: this model was not made for shorter vectors."
+        raise Refused(Problem(400, message, "unsupported_parameter", param="dimensions"))
+
+
+def _answer(vectors: list[str], form: str, model: str, tokens: int) -> Json:
+    data = [
+        {"object": "embedding", "index": index, "embedding": vector if form == "base64" else _numbers(vector)}
+        for index, vector in enumerate(vectors)
+    ]
+    usage = {"prompt_tokens": tokens, "total_tokens": tokens}
+    return {"object": "list", "data": data, "model": model, "usage": usage}
+
+
+def _numbers(vector: str) -> list[float]:
+    """Each with the nine digits that read back as the same 32 bits."""
+    packed = base64.b64decode(vector)
+    return [float(f"{number:.9g}") for number in struct.unpack(f"<{len(packed) // 4}f", packed)]

@@ -1,0 +1,1 @@
+"""What a hub keeps: keys, receipts, usage, and their replica."""

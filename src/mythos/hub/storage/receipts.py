@@ -1,0 +1,349 @@
+"""Receipts: a promise before the first token, a commitment when the answer ends, logged soon after.
+
+    begin    a journal line, durable, with the salts and everything known before the first token
+    finish   the leaf: a salted commitment to each thing, the exact bytes of the answer among them
+    publish  a batch: the Merkle root over the leaves of a window, signed by the hub, logged, cosigned
+    fetch    the file that a reader checks offline
+
+A hub that is killed between `begin` and `finish` finds the line at its next start and commits to `lost`: the
+receipt then says, signed and logged, that this request was taken and that its answer is not known.
+
+Salts, request and answer stay at the hub, encrypted under the host's own key; an auditor gets those
+that it draws (`mythos.hub.http.audit`). After the retention they are erased and the leaf remains.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import math
+import secrets
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+from mythos.errors import EvidenceError, LogError, NetworkError, QuotaError
+from mythos.evidence.client import LogClient
+from mythos.evidence.merkle import leaf_hash, root
+from mythos.evidence.monitor import Monitor, act_of
+from mythos.evidence.note import Checkpoint, Note, SigningKey, decode64, encode64
+from mythos.evidence.predicates import ReceiptBatch, TrustRoot
+from mythos.evidence.receipt import LABELS, SALT, Logged, Opening, assemble, commit, leaf_bytes, path_of
+from mythos.evidence.statement import Envelope, Statement, Subject, canonical
+from mythos.hub.storage.pace import Pace
+from mythos.hub.storage.store import BatchRow, ReceiptRow, Store
+from mythos.units import Digest, Instant
+
+__all__ = ["Commitment", "Erased", "Pending", "Receipts", "Vault", "clocks"]
+
+EVERY: Final = 45.0
+"""Seconds in which a batch of a busy hub comes due: a receipt is proven within a minute."""
+
+SAVED: Final = 60
+"""Batches that a hub may write at once after it was quiet: each of them is proven within a second."""
+
+_GATHER: Final = 0.25
+_MOST: Final = 16_384
+_RETRY: Final = 5.0
+_BROUGHT: Final = ("request", "answer")  # openings whose data the reader has already
+_encode: Final = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
+
+
+class Vault:
+    """Transcripts at rest: AES-256-GCM, bound to the receipt's id."""
+
+    def __init__(self, key: bytes) -> None:
+        self._cipher = AESGCM(key)
+
+    def lock(self, name: str, value: Any) -> bytes:
+        """Encrypt a JSON value."""
+        nonce = secrets.token_bytes(12)
+        data = _encode(value).encode()
+        return nonce + self._cipher.encrypt(nonce, data, name.encode())
+
+    def unlock(self, name: str, locked: bytes) -> Any:
+        """Decrypt what `lock` made for the same id."""
+        return json.loads(self._cipher.decrypt(locked[:12], locked[12:], name.encode()))
+
+
+@dataclass(frozen=True, slots=True)
+class Commitment:
+    """What a receipt promises before the first token.
+
+    Attributes:
+        model: the name of the weights in the statement's subject.
+        weights: their digest.
+        request: the exact bytes the client sent.
+        facts: documents for the labels hub, lease and decision, and for engine and clocks what is known.
+    """
+
+    model: str
+    weights: Digest
+    request: bytes
+    facts: Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Pending:
+    """The receipt is not witnessed yet; it will be after about so many `seconds`."""
+
+    seconds: int = 1
+
+
+@dataclass(frozen=True, slots=True)
+class Erased:
+    """The openings are erased; the leaf still stands in the log."""
+
+
+def clocks(name: str) -> dict[str, int | str]:
+    """The two clocks at one moment, as a receipt commits to them."""
+    return {name: str(Instant.now()), f"{name}MonotonicMicros": time.monotonic_ns() // 1000}
+
+
+class Receipts:
+    """The receipts of one hub. All methods belong to one event loop; `run` is its publishing task."""
+
+    def __init__(
+        self,
+        store: Store,
+        vault: Vault,
+        signer: SigningKey,
+        log: str,
+        monitor: Monitor | None = None,
+        *,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._store = store
+        self._vault = vault
+        self._signer = signer
+        self._log = LogClient(log)
+        self._open: dict[str, tuple[Commitment, dict[str, bytes], dict[str, Any]]] = {}
+        self._news = asyncio.Event()
+        self._monitor = monitor or Monitor(self._log, None)
+        self._clock = clock
+        self._pace = Pace(EVERY, SAVED)
+
+    async def begin(self, name: str, tenant: str, promise: Commitment) -> None:
+        """Write the journal line; after the return a receipt will come, whatever happens."""
+        drawn = secrets.token_bytes(SALT * len(LABELS))
+        salts = {label: drawn[SALT * i : SALT * (i + 1)] for i, label in enumerate(LABELS)}
+        transcript = _transcript(promise, salts)
+        self._open[name] = (promise, salts, transcript)
+        locked = self._vault.lock(name, transcript)
+        weights = str(promise.weights)
+        await self._store.write(
+            self._store.begin, name, tenant, promise.model, weights, locked, Instant.now()
+        )
+
+    async def finish(
+        self, name: str, answer: bytes, generation: Mapping[str, Any], clocks: Mapping[str, Any]
+    ) -> None:
+        """Commit to the answer: its exact bytes, and how it was generated and ended."""
+        promise, salts, transcript = self._open.pop(name)
+        facts = dict(promise.facts)
+        facts["engine"] = {**facts["engine"], **generation}
+        facts["clocks"] = {**facts["clocks"], **clocks}
+        complete = Commitment(promise.model, promise.weights, promise.request, facts)
+        locked = self._vault.lock(name, transcript | {"facts": facts, "answer": encode64(answer)})
+        await self._store.write(self._store.finish, name, locked, _leaf(name, complete, salts, answer))
+        self._news.set()
+
+    async def post(self, statements: list[Statement], **facts: bytes) -> None:
+        """Sign statements of this hub and have them logged in order, whatever becomes of this process."""
+        entries = [Envelope.sign(statement, self._signer).to_bytes() for statement in statements]
+        await self._store.run(self._store.post, entries, facts)
+        self._news.set()
+
+    async def fact(self, name: str) -> bytes | None:
+        """A fact that was kept with a statement."""
+        return await self._store.run(self._store.fact, name)
+
+    async def recover(self) -> int:
+        """Commit to `lost` for every line that a killed hub left open; how many."""
+        rows = await self._store.run(self._store.unfinished)
+        for row in rows:
+            promise, salts, _ = _read_transcript(self._vault.unlock(row.id, row.transcript or b""))
+            self._open[row.id] = (promise, salts, _transcript(promise, salts))
+            await self.finish(row.id, b"", {"finish": "lost"}, {"ended": None, "endedMonotonicMicros": None})
+        self._news.set()
+        return len(rows)
+
+    async def run(self) -> None:
+        """Publish what is due until cancelled; a log that does not answer is asked again."""
+        rest = 0.0
+        while True:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(rest or None):
+                    await self._news.wait()
+            await asyncio.sleep(_GATHER)
+            self._news.clear()
+            try:
+                rest = await self.publish_due()
+            except (NetworkError, LogError, QuotaError):
+                await asyncio.sleep(_RETRY)
+                self._news.set()
+
+    def close(self) -> None:
+        """Close the connection to the log."""
+        self._log.close()
+
+    async def publish_due(self) -> float:
+        """Log posted statements at once, and receipts as the pace allows; the seconds until the next may be.
+
+        Raises:
+            NetworkError, LogError: the log did not take or witness it now; nothing is lost or doubled.
+        """
+        await self._log_posted()
+        await self._prove_logged()
+        rest = self._pace.rest(self._clock())
+        while not rest and await self.publish():
+            pass
+        return rest
+
+    async def publish(self) -> bool:
+        """Log posted statements, batch what is finished, prove what is logged; whether more is waiting.
+
+        Raises:
+            NetworkError, LogError: the log did not take or witness it now; nothing is lost or doubled.
+        """
+        await self._log_posted()
+        rows = await self._store.run(self._store.finished, _MOST)
+        same = [row for row in rows if (row.model, row.weights) == (rows[0].model, rows[0].weights)]
+        if same:
+            number = await self._store.run(self._store.next_batch)
+            entry = await asyncio.to_thread(self._statement, number, same)
+            await self._store.run(self._store.add_batch, number, entry, [row.id for row in same])
+            self._pace = self._pace.spent(self._clock())
+        await self._prove_logged()
+        return len(rows) == _MOST or len(same) < len(rows)
+
+    async def _log_posted(self) -> None:
+        posted = await self._store.run(self._store.posted)
+        if posted:
+            await asyncio.to_thread(self._log.append, [entry for _, entry in posted])
+            await self._store.run(self._store.unpost, posted[-1][0])
+
+    async def _prove_logged(self) -> None:
+        for pending in await self._store.run(self._store.unproven):
+            proof = await asyncio.to_thread(self._prove, pending)
+            await self._store.run(self._store.prove, pending.number, proof)
+
+    async def fetch(self, name: str, tenant: str) -> bytes | Pending | Erased | None:
+        """The receipt of one answer as a self-contained file; None when the tenant has no such receipt."""
+        row = await self._store.run(self._store.receipt, name)
+        if row is None or row.tenant != tenant:
+            return None
+        if row.leaf is None or row.batch is None or row.place is None:
+            return Pending(1 + math.ceil(self._pace.rest(self._clock())))
+        batch_row = await self._store.run(self._store.batch, row.batch)
+        if batch_row.proof is None:
+            return Pending()
+        if row.transcript is None:
+            return Erased()
+        leaves = await self._store.run(self._store.leaves, row.batch)
+        promise, salts, _ = _read_transcript(self._vault.unlock(name, row.transcript))
+        return _file(row.place, batch_row, leaves, _openings(promise, salts))
+
+    async def transcript(
+        self, batch: int, place: int
+    ) -> tuple[bytes, list[bytes], dict[str, bytes], dict[str, bytes]] | None:
+        """For an audit: a receipt's leaf, its Merkle path, and salts and data by label; None if erased."""
+        row = await self._store.run(self._store.receipt_at, batch, place)
+        if row is None or row.transcript is None:
+            return None
+        leaves = await self._store.run(self._store.leaves, batch)
+        promise, salts, answer = _read_transcript(self._vault.unlock(row.id, row.transcript))
+        return leaves[place], path_of(leaves, place), salts, _committed(promise) | {"answer": answer or b""}
+
+    def _statement(self, number: int, rows: list[ReceiptRow]) -> bytes:
+        now = Instant.now()
+        logged = ReceiptBatch(
+            hub=self._signer.verify_key.id,
+            batch=number,
+            root=Digest(root(leaf_hash(row.leaf or b"") for row in rows)),
+            count=len(rows),
+            from_=Instant(min(row.opened for row in rows)),
+            until=now,
+        )
+        subject = Subject(rows[0].model, Digest.parse(rows[0].weights))
+        return Envelope.sign(logged.statement(subject), self._signer).to_bytes()
+
+    def _prove(self, pending: BatchRow) -> bytes:
+        """Append a batch's statement (again, when that is not known) and gather what proves it."""
+        place = self._log.append([pending.entry])[0]
+        text = self._log.wait(place.index + 1, "witnessed", 20)
+        size = Checkpoint.parse(Note.parse(text).text).size
+        roots = [
+            {"index": i, "entry": encode64(e), "proof": self._inclusion(i, size)}
+            for i, e in self._roots(text)
+        ]
+        proof = {"index": place.index, "proof": self._inclusion(place.index, size), "trust": roots}
+        return json.dumps({**proof, "checkpoint": text}).encode()
+
+    def _inclusion(self, index: int, size: int) -> list[str]:
+        return [encode64(hash_) for hash_ in self._log.inclusion(index, size)]
+
+    def _roots(self, checkpoint: str) -> list[tuple[int, bytes]]:
+        """Every trust root that a checkpoint covers."""
+        size = Checkpoint.parse(Note.parse(checkpoint).text).size
+        try:
+            acts = self._monitor.read(checkpoint).acts
+        except EvidenceError as error:  # a fork may be settled: receipts wait, and answers go on
+            raise LogError("the log cannot be believed now", found=str(error)) from error
+        return [(index, entry) for index, entry in acts if index < size and act_of(entry) == TrustRoot.NAME]
+
+
+def _leaf(name: str, promise: Commitment, salts: Mapping[str, bytes], answer: bytes) -> bytes:
+    data = _committed(promise) | {"answer": answer}
+    return leaf_bytes(name, {label: commit(salts[label], label, data[label]) for label in LABELS})
+
+
+def _committed(promise: Commitment) -> dict[str, bytes]:
+    """What is committed to under each label, but for the answer."""
+    documents = {label: canonical(fact) for label, fact in promise.facts.items()}
+    return documents | {"request": promise.request, "weights": str(promise.weights).encode()}
+
+
+def _openings(promise: Commitment, salts: Mapping[str, bytes]) -> dict[str, Opening]:
+    data = _committed(promise)
+    return {label: Opening(salts[label], None if label in _BROUGHT else data[label]) for label in LABELS}
+
+
+def _transcript(promise: Commitment, salts: Mapping[str, bytes]) -> dict[str, Any]:
+    return {
+        "model": promise.model,
+        "weights": str(promise.weights),
+        "request": encode64(promise.request),
+        "facts": dict(promise.facts),
+        "salts": {label: encode64(salt) for label, salt in salts.items()},
+        "answer": None,
+    }
+
+
+def _read_transcript(value: dict[str, Any]) -> tuple[Commitment, dict[str, bytes], bytes | None]:
+    request, answer = decode64(value["request"]), value["answer"]
+    promise = Commitment(value["model"], Digest.parse(value["weights"]), request, value["facts"])
+    salts = {label: decode64(salt) for label, salt in value["salts"].items()}
+    return promise, salts, None if answer is None else decode64(answer)
+
+
+def _file(place: int, batch_row: BatchRow, leaves: list[bytes], openings: Mapping[str, Opening]) -> bytes:
+    proof = json.loads(batch_row.proof or b"{}")
+    return assemble(
+        leaves[place],
+        path_of(leaves, place),
+        place=place,
+        count=len(leaves),
+        batch_entry=_logged(batch_row.entry, proof),
+        trust=[_logged(decode64(root["entry"]), root) for root in proof["trust"]],
+        checkpoint=proof["checkpoint"],
+        openings=openings,
+    )
+
+
+def _logged(entry: bytes, proof: Mapping[str, Any]) -> Logged:
+    return Logged(entry, proof["index"], [decode64(hash_) for hash_ in proof["proof"]])

@@ -1,0 +1,122 @@
+"""A second copy of hub.db outside its home: what a backup, which is always older, cannot know.
+
+    replica = Replica(folder / "hub.db", outside)
+    replica.bring_back()        # at the start: keys and answers that a restored hub.db lacks
+    replica.copy()              # while the hub runs, and after every change of a key
+
+A key that was revoked stays revoked, whichever of the two says so. Answers are copied before a batch has
+them, so that a home that is lost takes those of its last second with it. A connection of its own does the
+copying: a full or broken disk there stops no answer here. Nothing is written while nothing is new.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sqlite3
+from pathlib import Path
+from types import TracebackType
+from typing import Final, Self
+
+from mythos._base.files import private_folder
+from mythos.hub.storage.store import Store
+
+_USAGE: Final = """
+    INSERT INTO {to}.usage SELECT * FROM {of}.usage
+    WHERE hour >= (SELECT coalesce(max(hour), 0) FROM {to}.usage)
+    ON CONFLICT DO UPDATE SET bytes = max(bytes, excluded.bytes), prompt = max(prompt, excluded.prompt),
+        completion = max(completion, excluded.completion), compute = max(compute, excluded.compute)
+    WHERE excluded.bytes > bytes OR excluded.completion > completion OR excluded.prompt > prompt"""
+"""What a grant lets out of a hub is counted by the hour, and only grows."""
+
+_BACK: Final = {
+    "keys made later": "INSERT OR IGNORE INTO main.keys SELECT * FROM copy.keys",
+    "keys revoked later": """
+        UPDATE main.keys SET revoked = other.revoked FROM copy.keys AS other
+        WHERE other.id = keys.id AND keys.revoked IS NULL AND other.revoked IS NOT NULL""",
+    "answers given later": """
+        INSERT OR REPLACE INTO main.receipts SELECT * FROM copy.receipts
+        WHERE batch > (SELECT coalesce(max(number), 0) FROM main.batches)""",
+    "answers of the last seconds": """
+        INSERT OR REPLACE INTO main.receipts SELECT * FROM copy.receipts AS other
+        WHERE batch IS NULL AND NOT EXISTS (
+            SELECT 1 FROM main.receipts AS own
+            WHERE own.id = other.id AND (own.leaf IS NOT NULL OR other.leaf IS NULL))""",
+    "batches of answers": """
+        INSERT INTO main.batches SELECT * FROM copy.batches
+        WHERE number > (SELECT coalesce(max(number), 0) FROM main.batches)""",
+    "hours of use": _USAGE.format(to="main", of="copy"),
+}
+"""What comes back, in this order, and by which statement."""
+
+_OUT: Final = {
+    "keys": """
+        INSERT INTO copy.keys SELECT * FROM main.keys WHERE true
+        ON CONFLICT(id) DO UPDATE SET revoked = excluded.revoked
+        WHERE revoked IS NULL AND excluded.revoked IS NOT NULL""",
+    "answers": """
+        INSERT OR REPLACE INTO copy.receipts SELECT * FROM main.receipts
+        WHERE batch > (SELECT coalesce(max(number), 0) FROM copy.batches)""",
+    "answers that no batch holds yet": """
+        INSERT OR REPLACE INTO copy.receipts SELECT * FROM main.receipts AS own
+        WHERE batch IS NULL AND NOT EXISTS (
+            SELECT 1 FROM copy.receipts AS other WHERE other.id = own.id AND other.leaf IS own.leaf)""",
+    "batches": """
+        INSERT INTO copy.batches SELECT * FROM main.batches
+        WHERE number > (SELECT coalesce(max(number), 0) FROM copy.batches)""",
+    "usage": _USAGE.format(to="copy", of="main"),
+}
+
+
+class Replica:
+    """The copy of `database` in `folder`; a context, or close it.
+
+    Raises:
+        HubError, FormatError, HomeError: the copy cannot be used.
+    """
+
+    def __init__(self, database: Path, folder: Path) -> None:
+        path = private_folder(folder) / "hub.db"
+        Store(path).close()  # made, or brought to the format of this release
+        self._db = sqlite3.connect(database, isolation_level=None, check_same_thread=False, timeout=10)
+        self._db.execute("ATTACH ? AS copy", (str(path),))
+        self._db.execute("PRAGMA copy.secure_delete=ON")
+
+    def bring_back(self) -> dict[str, int]:
+        """Give the hub what its copy has and it lacks; by kind, how many."""
+        return {what: count for what, count in self._all(_BACK).items() if count}
+
+    def copy(self) -> None:
+        """Copy what is new.
+
+        Raises:
+            sqlite3.Error: the copy could not be written; the hub is as it was.
+        """
+        self._all(_OUT)
+
+    def erase(self, before: int) -> None:
+        """Erase transcripts of answers older than this microsecond, as the hub does with its own."""
+        self._db.execute("UPDATE copy.receipts SET transcript = NULL WHERE opened < ?", (before,))
+
+    def _all(self, statements: dict[str, str]) -> dict[str, int]:
+        """Run statements in one transaction; how many rows each changed."""
+        self._db.execute("BEGIN")
+        try:
+            found = {name: self._db.execute(sql).rowcount for name, sql in statements.items()}
+            self._db.execute("COMMIT")
+        except BaseException:
+            with contextlib.suppress(sqlite3.Error):
+                self._db.execute("ROLLBACK")
+            raise
+        return found
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._db.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()

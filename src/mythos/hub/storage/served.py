@@ -1,0 +1,212 @@
+"""What the hubs of a site were used for, read from their databases beside them; and who is refused for it.
+
+    with Record(home / "host" / "hub.db") as record:
+        for use in record.uses(since, until): ...       # a day and a tenant each, from the record of use
+        record.missing(since, until)                    # hours with answers and without a record
+        record.recount(vault, since, until)             # the same from receipts that can still be opened
+
+A database is opened to be read alone: its hub goes on, and a copy on another disk does as well.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import sqlite3
+from collections.abc import Callable, Generator, Iterator, Mapping
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Final, Self
+
+from mythos.access.served import Use
+from mythos.errors import HubError, MythosError
+from mythos.evidence.predicates import ReceiptBatch
+from mythos.evidence.statement import Envelope, Subject
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.receipts import Vault
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger("mythos.hub")
+_HOUR: Final = 3_600_000_000
+_HOURS: Final = 24
+_DAY: Final = _HOUR * _HOURS
+_EVERY: Final = 60.0
+# The index usage_by_day spares the sort; the range of hours is for copies of older databases, which lack it.
+_USES: Final = """
+    SELECT ?, tenant, sum(prompt + completion), sum(compute) FROM usage
+    WHERE hour / 24 = ? AND hour >= ? AND hour < ? GROUP BY tenant HAVING sum(compute) > 0"""
+
+
+class Record:
+    """The database of one hub, open for reading. Use it as a context."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        with self._named():
+            self._db = sqlite3.connect(
+                f"{path.absolute().as_uri()}?mode=ro", uri=True, check_same_thread=False
+            )
+
+    @contextlib.contextmanager
+    def _named(self) -> Generator[None]:
+        try:
+            yield
+        except sqlite3.Error as error:
+            raise HubError(
+                f"cannot read {self._path}",
+                found=str(error),
+                advice="Name a hub's database: HOME/host/hub.db.",
+                code="database_failed",
+            ) from error
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._db.close()
+
+    def uses(self, since: Instant, until: Instant) -> Iterator[Use]:
+        """What each tenant used on each day; both times are the beginnings of days."""
+        with self._named():
+            for day in range(since.micros // _DAY, until.micros // _DAY):
+                yield from map(
+                    Use._make, self._db.execute(_USES, (day, day, day * _HOURS, (day + 1) * _HOURS))
+                )
+
+    def last(self) -> Instant | None:
+        """The end of the last hour with a record."""
+        with self._named():
+            (hour,) = self._db.execute("SELECT max(hour) FROM usage").fetchone()
+        return None if hour is None else Instant((hour + 1) * _HOUR)
+
+    def copy(self) -> Path | None:
+        """Where this hub keeps the second copy of its database, if it does."""
+        with self._named():
+            row = self._db.execute("SELECT value FROM facts WHERE name='replica'").fetchone()
+        return None if row is None else Path(row[0].decode()) / "hub.db"
+
+    def tenants(self) -> dict[str, bool]:
+        """Whoever has had a key of this hub, and whether it may call now."""
+        sql = "SELECT tenant, max(revoked IS NULL AND scope != 'metrics') FROM keys GROUP BY tenant"
+        with self._named():
+            return {tenant: bool(open_) for tenant, open_ in self._db.execute(sql)}
+
+    def models(self, since: Instant, until: Instant) -> set[Subject]:
+        """The weights that were served, by name and digest."""
+        sql = "SELECT DISTINCT model, weights FROM usage WHERE hour >= ? AND hour < ? AND weights != ''"
+        with self._named():
+            rows = self._db.execute(sql, (since.micros // _HOUR, until.micros // _HOUR))
+            return {Subject(model, Digest.parse(weights)) for model, weights in rows}
+
+    def missing(self, since: Instant, until: Instant) -> list[Instant]:
+        """Hours in which a batch of receipts lies and no use is recorded: a full disk, and then a kill."""
+        instants: list[Instant] = []
+        for hour in range(since.micros // _HOUR, until.micros // _HOUR):
+            with self._named():
+                sql = "SELECT 1 FROM usage WHERE hour=? AND compute > 0 LIMIT 1"
+                recorded = self._db.execute(sql, (hour,)).fetchone()
+            if not recorded and self._answered(Instant(hour * _HOUR), Instant((hour + 1) * _HOUR)):
+                instants.append(Instant(hour * _HOUR))
+        return instants
+
+    def _answered(self, since: Instant, until: Instant) -> bool:
+        """Whether a batch of receipts lies within these times. Batches are numbered as time goes."""
+        with self._named():
+            low, high = self._db.execute("SELECT min(number), max(number) + 1 FROM batches").fetchone()
+        if low is None:
+            return False
+        end = high
+        while low < high:
+            middle = (low + high) // 2
+            batch = self._batch(middle)
+            if batch is not None and batch.from_ < since:
+                low = middle + 1
+            else:
+                high = middle
+        batch = self._batch(low) if low < end else None
+        return batch is not None and since <= batch.from_ and batch.until <= until
+
+    def _batch(self, number: int) -> ReceiptBatch | None:
+        with self._named():
+            row = self._db.execute("SELECT entry FROM batches WHERE number=?", (number,)).fetchone()
+        return None if row is None else ReceiptBatch.of(Envelope.parse(row[0]).statement())
+
+    def recount(self, vault: Vault, since: Instant, until: Instant) -> Iterator[Use]:
+        """The use that receipts tell of, one by one, as far as their transcripts are kept."""
+        sql = """SELECT id, tenant, transcript FROM receipts
+            WHERE transcript IS NOT NULL AND leaf IS NOT NULL AND opened >= ? AND opened < ?"""
+        with self._named():
+            for name, tenant, locked in self._db.execute(sql, (since.micros - _HOUR, until.micros)):
+                use = use_of(tenant, vault.unlock(name, locked)["facts"])
+                if use is not None and since.micros <= use.day * _DAY < until.micros:
+                    yield use
+
+
+def use_of(tenant: str, facts: Mapping[str, Any]) -> Use | None:
+    """The use that a receipt records, on the day on which the answer ended."""
+    engine, clocks = facts["engine"], facts["clocks"]
+    if clocks["ended"] is None:
+        return None
+    tokens = engine.get("promptTokens", 0) + engine.get("completionTokens", 0)
+    seconds = (clocks["endedMonotonicMicros"] - clocks["beganMonotonicMicros"]) / 1_000_000
+    return Use(Instant.parse(clocks["ended"]).micros // _DAY, tenant, tokens, seconds)
+
+
+class Watch:
+    """Warns, and refuses whom a look at the site says.
+
+    Args:
+        look: what an officer has to be told, and the tenants that are refused; it may take a second.
+        cite: the rule by which they are.
+        enforces: whether the site file asks for refusals.
+    """
+
+    def __init__(
+        self,
+        look: Callable[[], tuple[Mapping[str, str], frozenset[str]]],
+        cite: str,
+        *,
+        enforces: bool = False,
+    ) -> None:
+        self._look, self._cite, self._enforces = look, cite, enforces
+        self._refused: frozenset[str] = frozenset()
+        self._alerts: Mapping[str, str] = {}
+
+    def refusal(self, tenant: str) -> Problem | None:
+        """Why a tenant's requests are not answered now; None where they are."""
+        if tenant not in self._refused:
+            return None
+        message = (
+            f"This hub answers no further requests of this customer for now ({self._cite}): ask its operator."
+        )
+        return Problem(451, message, "main_user", kind="access_error", more=(("cite", self._cite),))
+
+    async def start(self) -> None:
+        """Find out whom to refuse before the first request, so that a restart lifts no refusal.
+
+        Raises:
+            MythosError: the site asks for refusals, and its usage cannot be read.
+        """
+        if self._enforces:
+            _, self._refused = await asyncio.to_thread(self._look)
+
+    async def run(self) -> None:
+        """Look every minute until cancelled; what cannot be looked at leaves the last answer standing."""
+        while True:
+            await self.once()
+            await asyncio.sleep(_EVERY)
+
+    async def once(self) -> None:
+        """Check now, and report each new alert once."""
+        try:
+            alerts, self._refused = await asyncio.to_thread(self._look)
+        except (MythosError, OSError) as error:
+            # The details of an error can quote a row of the table of owners.
+            cause = error.message if isinstance(error, MythosError) else error
+            alerts = {**self._alerts, "": f"could not check who this site serves: {cause}"}
+        for text in sorted({text for key, text in alerts.items() if self._alerts.get(key) != text}):
+            _LOG.warning("%s", text)
+        self._alerts = alerts

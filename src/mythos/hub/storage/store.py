@@ -1,0 +1,435 @@
+"""hub.db: keys of callers, and a journal line for every answer, durable before its first token.
+
+One SQLite file in the host's home (WAL, `synchronous=FULL`: a commit is on the disk when it returns). Every
+call runs on one thread of its own, in the order of the calls, so that the event loop never waits for a disk
+and a `finish` never overtakes its `begin`. Lines of the journal that wait for the disk are written together.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import hashlib
+import hmac
+import json
+import os
+import secrets
+import sqlite3
+from collections.abc import Callable, Generator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final, Literal, ParamSpec, TypeVar
+
+from mythos._base.databases import disk_is_full, migrate
+from mythos._base.files import lock
+from mythos.errors import HubError
+from mythos.evidence.note import Note
+from mythos.hub.storage.quotas import NO_QUOTA, Quota
+from mythos.units import Instant
+
+__all__ = ["BatchRow", "Caller", "KeyRow", "ReceiptRow", "Store", "open_store"]
+
+_FORMATS: Final = (
+    """
+CREATE TABLE keys(
+    id TEXT PRIMARY KEY, tenant TEXT NOT NULL, scope TEXT NOT NULL, hash BLOB NOT NULL,
+    created INTEGER NOT NULL, revoked INTEGER) STRICT;
+CREATE TABLE receipts(
+    id TEXT PRIMARY KEY, tenant TEXT NOT NULL, model TEXT NOT NULL, weights TEXT NOT NULL,
+    opened INTEGER NOT NULL, transcript BLOB, leaf BLOB, batch INTEGER, place INTEGER) STRICT;
+CREATE INDEX unbatched ON receipts(opened) WHERE batch IS NULL;
+CREATE INDEX batched ON receipts(batch, place) WHERE batch IS NOT NULL;
+CREATE INDEX kept ON receipts(opened) WHERE transcript IS NOT NULL;
+CREATE TABLE batches(number INTEGER PRIMARY KEY, entry BLOB NOT NULL, proof BLOB) STRICT;
+CREATE TABLE outbox(number INTEGER PRIMARY KEY, entry BLOB NOT NULL) STRICT;
+CREATE TABLE facts(name TEXT PRIMARY KEY, value BLOB NOT NULL) STRICT;
+""",
+    """
+CREATE TABLE usage(
+    hour INTEGER NOT NULL, model TEXT NOT NULL, weights TEXT NOT NULL, tenant TEXT NOT NULL,
+    bytes INTEGER NOT NULL, prompt INTEGER NOT NULL, completion INTEGER NOT NULL, compute REAL NOT NULL,
+    PRIMARY KEY(hour, model, weights, tenant)) STRICT, WITHOUT ROWID;
+""",
+    """
+ALTER TABLE keys ADD COLUMN ends INTEGER;
+ALTER TABLE keys ADD COLUMN requests INTEGER;
+ALTER TABLE keys ADD COLUMN tokens INTEGER;
+ALTER TABLE keys ADD COLUMN at_once INTEGER;
+""",
+    "CREATE INDEX usage_by_day ON usage(hour / 24, tenant, prompt, completion, compute)",
+)
+"""What leads from each format of the file to the next."""
+
+Scope = Literal["use", "metrics", "operate"]
+"""What a key opens: the API, /metrics alone, or everything, the console's pages for operators too."""
+
+UsageRow = tuple[int, str, str, str, int, int, int, float]
+"""Hour, model, weights, tenant; bytes, tokens in and out, seconds of computing."""
+
+_Done = asyncio.Future[None]
+_Write = tuple[Callable[[], None], _Done]
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
+
+@dataclass(frozen=True, slots=True)
+class Caller:
+    """Who holds a key: the key's public id, the tenant it belongs to, what it may do and take."""
+
+    key: str
+    tenant: str
+    scope: str
+    quota: Quota = NO_QUOTA
+
+
+@dataclass(frozen=True, slots=True)
+class KeyRow:
+    """A key as its operator sees it: everything but the secret."""
+
+    caller: Caller
+    created: Instant
+    ends: Instant | None
+    revoked: Instant | None
+
+
+@dataclass(frozen=True, slots=True)
+class ReceiptRow:
+    """A journal line. `leaf` is None until the answer ended, `batch` and `place` until it was batched."""
+
+    id: str
+    tenant: str
+    model: str
+    weights: str
+    opened: int
+    transcript: bytes | None
+    leaf: bytes | None
+    batch: int | None
+    place: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class BatchRow:
+    """A batch's statement as signed, and once it is witnessed what proves it (see `receipts`)."""
+
+    number: int
+    entry: bytes
+    proof: bytes | None
+
+
+class Store:
+    """The open database. Close it, or use it as a context."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        with self.named():
+            path.touch(mode=0o600)
+            self._db = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
+            try:
+                self._prepare()
+                self._reader = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
+            except BaseException:
+                self._db.close()
+                raise
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-db")
+        self._waiting: list[_Write] = []
+        self._writing = False
+
+    def _prepare(self) -> None:
+        for pragma in ("journal_mode=WAL", "synchronous=FULL", "secure_delete=ON", "busy_timeout=5000"):
+            self._db.execute(f"PRAGMA {pragma}")
+        migrate(self._db.execute, self._path, _FORMATS)
+
+    async def run(self, call: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
+        """Call one of the methods below on the database's thread; it completes even if the caller is cut.
+
+        Raises:
+            HubError: the disk is full (`disk_full`) or broken; the write is not stored.
+        """
+        loop = asyncio.get_running_loop()
+        with self.named():
+            return await asyncio.shield(loop.run_in_executor(self._thread, lambda: call(*args, **kwargs)))
+
+    async def write(self, call: Callable[_P, None], *args: _P.args, **kwargs: _P.kwargs) -> None:
+        """As `run`, in one transaction with all that waits here by then: they wait for the disk together."""
+        done = asyncio.get_running_loop().create_future()
+        self._waiting.append((functools.partial(call, *args, **kwargs), done))
+        if not self._writing:
+            self._write()
+        with self.named():
+            await done
+
+    def _write(self) -> None:
+        """Have everything that waits written; what comes in the meantime is next."""
+        writes, self._waiting = self._waiting, []
+        self._writing = bool(writes)
+        if writes:
+            loop = asyncio.get_running_loop()
+            loop.run_in_executor(self._thread, self._committed, writes).add_done_callback(self._written)
+
+    def _committed(self, writes: list[_Write]) -> list[tuple[_Done, Exception | None]]:
+        try:
+            with self._transaction():
+                for call, _ in writes:
+                    call()
+        except Exception as error:  # noqa: BLE001 (passed to the caller)
+            if len(writes) == 1:
+                return [(writes[0][1], error)]
+            return [outcome for one in writes for outcome in self._committed([one])]
+        return [(done, None) for _, done in writes]
+
+    def _written(self, outcomes: asyncio.Future[list[tuple[_Done, Exception | None]]]) -> None:
+        self._write()
+        for done, error in outcomes.result():
+            if done.cancelled():  # the caller was cut; its line is written all the same
+                continue
+            if error is None:
+                done.set_result(None)
+            else:
+                done.set_exception(error)
+
+    @contextlib.contextmanager
+    def named(self) -> Generator[None]:
+        """Turn an SQLite error into one that names the disk or the file, and what to do."""
+        try:
+            yield
+        except sqlite3.Error as error:
+            folder = self._path.parent
+            if disk_is_full(error, self._path):
+                raise HubError(
+                    f"the disk of {folder} is full",
+                    found=str(error),
+                    advice=f"Free space (df -h {folder}); nothing that was acknowledged is lost.",
+                    code="disk_full",
+                ) from error
+            raise HubError(
+                f"cannot use {self._path}",
+                found=str(error),
+                advice=f"Check that {folder} can be written; restore a damaged file from a backup.",
+                code="database_failed",
+            ) from error
+
+    def close(self) -> None:
+        """Finish pending operations and close the file."""
+        self._thread.shutdown(wait=True)
+        if self._waiting:
+            self._committed(self._waiting)
+        self._reader.close()
+        self._db.close()
+
+    def fact(self, name: str) -> bytes | None:
+        """A small fact kept across restarts."""
+        row = self._db.execute("SELECT value FROM facts WHERE name=?", (name,)).fetchone()
+        return None if row is None else row[0]
+
+    def set_fact(self, name: str, value: bytes) -> None:
+        """Keep a fact."""
+        self._db.execute("INSERT OR REPLACE INTO facts VALUES(?,?)", (name, value))
+
+    # --- statements on their way to the log
+
+    def post(self, entries: list[bytes], facts: dict[str, bytes]) -> None:
+        """Keep signed statements until the log has them, with the facts that go with them; all or nothing."""
+        with self._transaction():
+            self._db.executemany("INSERT INTO outbox(entry) VALUES(?)", [(entry,) for entry in entries])
+            for name, value in facts.items():
+                self.set_fact(name, value)
+
+    def posted(self) -> list[tuple[int, bytes]]:
+        """Statements that the log is not known to have, oldest first."""
+        return self._db.execute("SELECT number, entry FROM outbox ORDER BY number").fetchall()
+
+    def unpost(self, last: int) -> None:
+        """Forget statements up to number `last`: the log has them."""
+        self._db.execute("DELETE FROM outbox WHERE number<=?", (last,))
+
+    # --- what was used, by hour, model, weights and tenant (see `usage`)
+
+    def use(self, rows: list[UsageRow]) -> None:
+        """Add to the record."""
+        sql = """INSERT INTO usage VALUES(?,?,?,?,?,?,?,?) ON CONFLICT DO UPDATE SET
+            bytes=bytes+excluded.bytes, prompt=prompt+excluded.prompt,
+            completion=completion+excluded.completion, compute=compute+excluded.compute"""
+        with self._transaction():
+            self._db.executemany(sql, rows)
+
+    def usage(self, after: int) -> list[UsageRow]:
+        """The record of every hour after this one."""
+        return self._db.execute("SELECT * FROM usage WHERE hour>? ORDER BY hour", (after,)).fetchall()
+
+    def daily_usage(self, first: int, end: int) -> list[UsageRow]:
+        """The record from hour `first` until before hour `end`, summed by day; a row starts with its day."""
+        sql = """SELECT hour / 24, model, weights, tenant, sum(bytes), sum(prompt), sum(completion),
+            sum(compute) FROM usage WHERE hour>=? AND hour<? GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4"""
+        return self._db.execute(sql, (first, end)).fetchall()
+
+    def used(self) -> tuple[int, int, int, float]:
+        """Bytes, tokens in and out, and seconds of computing, of all times."""
+        sums = ", ".join(f"coalesce(sum({name}), 0)" for name in ("bytes", "prompt", "completion", "compute"))
+        return self._db.execute(f"SELECT {sums} FROM usage").fetchone()  # noqa: S608 (ours)
+
+    # --- keys of callers
+
+    def add_key(
+        self, tenant: str, scope: Scope, now: Instant, *, ends: Instant | None = None, quota: Quota = NO_QUOTA
+    ) -> str:
+        """Make a key for a tenant: `mk-ID-SECRET` with 256 bits of secret, of which only a hash is kept."""
+        name, secret = secrets.token_hex(6), secrets.token_urlsafe(32)
+        hashed = hashlib.sha256(secret.encode()).digest()
+        until = None if ends is None else ends.micros
+        row = (name, tenant, scope, hashed, now.micros, until, quota.requests, quota.tokens, quota.at_once)
+        columns = "id, tenant, scope, hash, created, ends, requests, tokens, at_once"
+        self._db.execute(f"INSERT INTO keys({columns}) VALUES(?,?,?,?,?,?,?,?,?)", row)
+        return f"mk-{name}-{secret}"
+
+    def issued_keys(self) -> list[KeyRow]:
+        """Every key that was made, oldest first."""
+        columns = "id, tenant, scope, requests, tokens, at_once, created, ends, revoked"
+        rows = self._db.execute(f"SELECT {columns} FROM keys ORDER BY created, id")  # noqa: S608
+        return [
+            KeyRow(
+                Caller(row[0], row[1], row[2], Quota(*row[3:6])),
+                Instant(row[6]),
+                *(None if micros is None else Instant(micros) for micros in row[7:9]),
+            )
+            for row in rows
+        ]
+
+    def has_keys(self) -> bool:
+        """Whether any key was ever made."""
+        return self._db.execute("SELECT 1 FROM keys LIMIT 1").fetchone() is not None
+
+    def revoke_key(self, name: str, now: Instant) -> bool:
+        """End a key by its public id; false when there is none."""
+        sql = "UPDATE keys SET revoked=? WHERE id=? AND revoked IS NULL"
+        return self._db.execute(sql, (now.micros, name)).rowcount == 1
+
+    def caller(self, key: str) -> Caller | None:
+        """Look up the holder of `key`. Safe on any thread, and not blocked by writers.
+
+        The secret is compared in constant time, also for an id that does not exist.
+        """
+        _, name, secret = key.split("-", 2) if key.startswith("mk-") and key.count("-") > 1 else ("", "", "")
+        columns = "tenant, scope, hash, ends, requests, tokens, at_once"
+        sql = f"SELECT {columns} FROM keys WHERE id=? AND revoked IS NULL"  # noqa: S608
+        row = self._reader.execute(sql, (name,)).fetchone() or ("", "", bytes(32), 0, None, None, None)
+        tenant, scope, expected, ends, *quota = row
+        matches = hmac.compare_digest(hashlib.sha256(secret.encode(errors="replace")).digest(), expected)
+        over = ends is not None and Instant.now().micros >= ends
+        return Caller(name, tenant, scope, Quota(*quota)) if matches and tenant and not over else None
+
+    # --- the journal of answers
+
+    def begin(
+        self, name: str, tenant: str, model: str, weights: str, transcript: bytes, now: Instant
+    ) -> None:
+        """Write an answer's line: after the return it survives a power cut."""
+        sql = "INSERT INTO receipts(id, tenant, model, weights, opened, transcript) VALUES(?,?,?,?,?,?)"
+        self._db.execute(sql, (name, tenant, model, weights, now.micros, transcript))
+
+    def finish(self, name: str, transcript: bytes, leaf: bytes) -> None:
+        """Complete an answer's line."""
+        sql = "UPDATE receipts SET transcript=?, leaf=? WHERE id=? AND leaf IS NULL"
+        self._db.execute(sql, (transcript, leaf, name))
+
+    def receipt(self, name: str) -> ReceiptRow | None:
+        """One line."""
+        rows = self._receipts("id=?", name)
+        return rows[0] if rows else None
+
+    def receipt_at(self, batch: int, place: int) -> ReceiptRow | None:
+        """The line at a place of a batch."""
+        return next(iter(self._receipts("batch=? AND place=?", batch, place)), None)
+
+    def unfinished(self) -> list[ReceiptRow]:
+        """Lines of answers that a killed hub left open."""
+        return self._receipts("batch IS NULL AND leaf IS NULL ORDER BY opened")
+
+    def finished(self, limit: int) -> list[ReceiptRow]:
+        """Complete lines that no batch holds yet, oldest first, without their transcripts."""
+        where = "batch IS NULL AND leaf IS NOT NULL ORDER BY opened LIMIT ?"
+        return self._receipts(where, limit, transcript="NULL")
+
+    def leaves(self, batch: int) -> list[bytes]:
+        """The leaves of a batch in order."""
+        rows = self._db.execute("SELECT leaf FROM receipts WHERE batch=? ORDER BY place", (batch,))
+        return [row[0] for row in rows]
+
+    def next_batch(self) -> int:
+        """The number of the next batch, from 1."""
+        return self._db.execute("SELECT coalesce(max(number), 0) + 1 FROM batches").fetchone()[0]
+
+    def add_batch(self, number: int, entry: bytes, names: list[str]) -> None:
+        """Put lines into a batch, with the statement that will be logged; all or nothing."""
+        with self._transaction():
+            self._db.execute("INSERT INTO batches(number, entry) VALUES(?,?)", (number, entry))
+            places = [(number, place, name) for place, name in enumerate(names)]
+            self._db.executemany("UPDATE receipts SET batch=?, place=? WHERE id=?", places)
+
+    def batch(self, number: int) -> BatchRow:
+        """One batch."""
+        sql = "SELECT number, entry, proof FROM batches WHERE number=?"
+        return BatchRow(*self._db.execute(sql, (number,)).fetchone())
+
+    def unproven(self) -> list[BatchRow]:
+        """Batches that are not known to be witnessed, oldest first."""
+        rows = self._db.execute(
+            "SELECT number, entry, proof FROM batches WHERE proof IS NULL ORDER BY number"
+        )
+        return [BatchRow(*row) for row in rows]
+
+    def prove(self, number: int, proof: bytes) -> None:
+        """Keep what proves a batch."""
+        self._db.execute("UPDATE batches SET proof=? WHERE number=?", (proof, number))
+
+    def forget_proofs(self, after: int) -> int:
+        """Have batches proven anew whose proof was cosigned after this POSIX second; how many."""
+        ahead = [
+            number
+            for number, proof in self._db.execute("SELECT number, proof FROM batches WHERE proof IS NOT NULL")
+            if max(s.time for s in Note.parse(json.loads(proof)["checkpoint"]).signatures[1:]) > after
+        ]
+        self._db.executemany("UPDATE batches SET proof=NULL WHERE number=?", [(number,) for number in ahead])
+        return len(ahead)
+
+    def erase(self, before: Instant) -> int:
+        """Erase the transcripts of answers older than `before`, salts included; how many."""
+        old = "transcript IS NOT NULL AND leaf IS NOT NULL AND opened<?"
+        return self._db.execute(f"UPDATE receipts SET transcript=NULL WHERE {old}", (before.micros,)).rowcount  # noqa: S608 (ours)
+
+    def _receipts(self, where: str, *values: Any, transcript: str = "transcript") -> list[ReceiptRow]:
+        columns = f"id, tenant, model, weights, opened, {transcript}, leaf, batch, place"
+        rows = self._db.execute(f"SELECT {columns} FROM receipts WHERE {where}", values)  # noqa: S608 (ours)
+        return [ReceiptRow(*row) for row in rows]
+
+    @contextlib.contextmanager
+    def _transaction(self) -> Any:
+        self._db.execute("BEGIN IMMEDIATE")
+        try:
+            yield
+        except BaseException:
+            self._db.execute("ROLLBACK")
+            raise
+        self._db.execute("COMMIT")
+
+
+@contextlib.contextmanager
+def open_store(folder: Path, *, exclusive: bool) -> Generator[Store]:
+    """The hub's database; `exclusive` as its only hub.
+
+    Raises:
+        HubError: another hub runs in this home.
+    """
+    with contextlib.ExitStack() as stack:
+        if exclusive:
+            try:
+                stack.callback(os.close, lock(folder / "hub.lock"))
+            except BlockingIOError as error:
+                raise HubError(
+                    f"another hub runs in {folder}", advice="Stop it, or use another --home."
+                ) from error
+        store = Store(folder / "hub.db")
+        stack.callback(store.close)
+        with store.named():
+            yield store

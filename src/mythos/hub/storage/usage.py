@@ -1,0 +1,192 @@
+"""The one record of what this hub's models were used for, and the limit that a grant sets to what leaves.
+
+For every hour, model and tenant: bytes that left, tokens in and out, seconds that the engine computed.
+Whoever reports usage reads it here: the metrics, the `usage` statements of the log, the limit itself.
+
+    usage.add(tenant, prompt=12, completion=40, compute=1.5)
+    usage.left                             # bytes until the grant's limit for the last 24 hours
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+from mythos.errors import HubError
+from mythos.evidence import predicates
+from mythos.evidence.statement import Statement, Subject
+from mythos.hub.protocol.fields import Problem
+from mythos.hub.storage.store import Store
+from mythos.units import Digest, Instant
+
+_HOUR: Final = 3600
+_DAY: Final = 24
+_WRITE: Final = 1.0
+
+
+@dataclass(slots=True)
+class Used:
+    """What one tenant used of one model in one hour."""
+
+    bytes: int = 0
+    prompt: int = 0
+    completion: int = 0
+    compute: float = 0.0
+
+    def add(self, other: Used) -> None:
+        """Count the other's too."""
+        self.bytes += other.bytes
+        self.prompt += other.prompt
+        self.completion += other.completion
+        self.compute += other.compute
+
+
+class Post(Protocol):
+    """Has statements of this hub logged, and keeps facts with them: `Receipts.post`."""
+
+    def __call__(self, statements: list[Statement], /, **facts: bytes) -> Awaitable[None]:
+        """All or nothing."""
+        ...
+
+
+Served = tuple[str, str, int | None]
+"""A model's name and weights, and how many bytes its grant lets leave in a day."""
+
+Key = tuple[int, str, str, str]
+"""The hour (since 1970), the model's name, its weights, the tenant."""
+
+
+class UsageRecord:
+    """The record. All methods belong to one event loop; `run` writes it down.
+
+    Args:
+        store: keeps it; None forgets with the process.
+        served: what it is counted for now.
+        clock: the present.
+    """
+
+    def __init__(
+        self, store: Store | None = None, served: Callable[[], Served] = lambda: ("", "", None),
+        clock: Callable[[], Instant] = Instant.now,
+    ) -> None:  # fmt: skip
+        self._store, self._served, self._clock = store, served, clock
+        self._new: dict[Key, Used] = {}
+        self._total = Used(*store.used()) if store else Used()
+        # Bytes by hour, for each model's weights and for callers with and without a key.
+        self._day: defaultdict[tuple[str, bool], Counter[int]] = defaultdict(Counter)
+        for hour, _, weights, tenant, sent, *_ in store.usage(self._hour() - _DAY) if store else ():
+            self._day[weights, bool(tenant)][hour] += sent
+
+    def add(
+        self, tenant: str, *, sent: int = 0, prompt: int = 0, completion: int = 0, compute: float = 0.0
+    ) -> None:  # fmt: skip
+        """Count for the model that is served now."""
+        model, weights, _ = self._served()
+        hour = self._hour()
+        key = hour, model, weights, tenant
+        if (used := self._new.get(key)) is None:
+            used = self._new[key] = Used()
+        for one in (used, self._total):
+            one.bytes += sent
+            one.prompt += prompt
+            one.completion += completion
+            one.compute += compute
+        self._day[weights, bool(tenant)][hour] += sent
+
+    @property
+    def total(self) -> Used:
+        """Everything since this hub's database was made."""
+        return self._total
+
+    @property
+    def left(self) -> int | None:
+        """Bytes that may still go to callers with a key; None without a limit."""
+        return self.allowance(keyed=True)
+
+    def allowance(self, *, keyed: bool) -> int | None:
+        """Bytes that may still leave under the grant, by what left in 24 hours; None without a limit.
+
+        Callers without a key share half of the limit. Beyond it they get only refusals and health checks,
+        which are recorded but take nothing from the tenants: else any stranger could silence the hub.
+        """
+        _, weights, limit = self._served()
+        if limit is None:
+            return None
+        share = limit // 2
+        anonymous = min(share, self._last_day(self._day[weights, False]))
+        left = max(0, limit - anonymous - self._last_day(self._day[weights, True]))
+        return left if keyed else min(left, share - anonymous)
+
+    def _last_day(self, sent: Counter[int]) -> int:
+        since = self._hour() - _DAY
+        for hour in [hour for hour in sent if hour <= since]:
+            del sent[hour]
+        return sent.total()
+
+    def refusal(self, *, keyed: bool = True) -> Problem:
+        """Why nothing more leaves, and when something may."""
+        _, _, limit = self._served()
+        wait = _HOUR - self._clock().micros // 1_000_000 % _HOUR
+        message = f"This hub has sent the {limit} bytes that its grant allows in a day."
+        if not keyed:
+            message = "This hub has sent what its grant allows in a day to callers without a key."
+        return Problem(429, message, "egress_limit", kind="rate_limit_error", retry=wait)
+
+    async def run(self, post: Post, hub: str) -> None:
+        """Write the record down every second, and state every hour that is over, until cancelled."""
+        while True:
+            await asyncio.sleep(_WRITE)
+            with contextlib.suppress(HubError):  # a full disk: what was counted stays, and is written later
+                await self.write()
+                await self.state(post, hub)
+
+    async def write(self) -> None:
+        """Make what was counted durable."""
+        new, self._new = self._new, {}
+        if not new or self._store is None:
+            return
+        try:
+            rows = [(*key, u.bytes, u.prompt, u.completion, u.compute) for key, u in new.items()]
+            await self._store.run(self._store.use, rows)
+        except HubError:
+            for key, used in new.items():
+                self._new.setdefault(key, Used()).add(used)
+            raise
+
+    async def state(self, post: Post, hub: str) -> None:
+        """Have the log say what left in hours that are over: one signed statement for each model and hour."""
+        if self._store is None:
+            return
+        now = self._hour()
+        stated = int(await self._store.run(self._store.fact, _STATED) or now - _DAY * 30)
+        if stated >= now - 1:
+            return
+        rows = await self._store.run(self._store.usage, stated)
+        used = [(row[:4], Used(*row[4:])) for row in rows if row[0] < now]
+        await post(list(_statements(used, hub, self._served()[2])), **{_STATED: str(now - 1).encode()})
+
+    def _hour(self) -> int:
+        return self._clock().micros // 1_000_000 // _HOUR
+
+
+_STATED: Final = "usage stated"
+
+
+def _statements(rows: list[tuple[Key, Used]], hub: str, limit: int | None) -> Iterator[Statement]:
+    """Tenants are nobody's business but the hub's: a statement has the sum over all of them."""
+    sums: dict[tuple[int, str, str], Used] = {}
+    for (hour, model, weights, _), used in rows:
+        if weights:
+            sums.setdefault((hour, model, weights), Used()).add(used)
+    for (hour, model, weights), used in sorted(sums.items(), key=lambda item: item[0]):
+        start = Instant(hour * _HOUR * 1_000_000)
+        act = predicates.Usage(
+            hub=hub, from_=start, until=start.plus(_HOUR), bytes_out=used.bytes,
+            tokens=used.prompt + used.completion, energy_watt_hours=None,
+            compute_milliseconds=round(used.compute * 1000), bytes_allowed_per_day=limit,
+        )  # fmt: skip
+        yield act.statement(Subject(model, Digest.parse(weights)))

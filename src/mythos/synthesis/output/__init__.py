@@ -1,0 +1,1 @@
+"""From results to answers whose every number is a cell."""

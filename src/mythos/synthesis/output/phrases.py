@@ -1,0 +1,320 @@
+"""How a query reads, in the catalogue's own words and the language of the question; no model writes a word.
+
+SELECT region, SUM(amount) … WHERE order_date >= DATE '2024-04-01' GROUP BY region
+─▶ total order amount by region, of orders, where order date is from 2024-04-01
+─▶ 受注金額の合計、地域ごと（対象: 受注、条件: 受注日が2024-04-01以降）
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from sqlglot import exp
+
+from mythos.synthesis.sql.trees import (
+    column_of,
+    definition,
+    group_keys,
+    inputs,
+    is_join,
+    origin,
+    resolve,
+    selected,
+    sources,
+)
+from mythos.synthesis.tables.columns import bare, spoken
+from mythos.synthesis.terms import Column, Language, Table
+
+_TEMPLATES: Final[dict[type[exp.Expr], tuple[str, str]]] = {
+    exp.Sum: ("total {0}", "{0}の合計"), exp.Avg: ("average {0}", "{0}の平均"),
+    exp.Min: ("lowest {0}", "最小の{0}"), exp.Max: ("highest {0}", "最大の{0}"),
+    exp.Median: ("median {0}", "{0}の中央値"), exp.Mode: ("most frequent {0}", "最も多い{0}"),
+    exp.ArgMax: ("{0} of the highest {1}", "{1}が最大の{0}"),
+    exp.ArgMin: ("{0} of the lowest {1}", "{1}が最小の{0}"),
+    exp.CountIf: ("number where {0}", "{0}の件数"), exp.AnyValue: ("{0}", "{0}"),
+    exp.StddevSamp: ("standard deviation of {0}", "{0}の標準偏差"),
+    exp.StddevPop: ("population standard deviation of {0}", "{0}の母標準偏差"),
+    exp.Corr: ("correlation of {0} and {1}", "{0}と{1}の相関係数"),
+    exp.Stddev: ("standard deviation of {0}", "{0}の標準偏差"),
+    exp.Add: ("{0} + {1}", "{0} + {1}"), exp.Sub: ("{0} - {1}", "{0} - {1}"),
+    exp.Mul: ("{0} × {1}", "{0} × {1}"), exp.Div: ("{0} / {1}", "{0} / {1}"),
+    exp.And: ("{0} and {1}", "{0}、{1}"), exp.Or: ("({0} or {1})", "（{0}または{1}）"),
+    exp.Not: ("not ({0})", "（{0}）ではない"), exp.Paren: ("{0}", "{0}"),
+    exp.EQ: ("{0} is {1}", "{0}が{1}"), exp.NEQ: ("{0} is not {1}", "{0}が{1}以外"),
+    exp.GT: ("{0} is over {1}", "{0}が{1}より大きい"), exp.GTE: ("{0} is at least {1}", "{0}が{1}以上"),
+    exp.LT: ("{0} is under {1}", "{0}が{1}未満"), exp.LTE: ("{0} is at most {1}", "{0}が{1}以下"),
+    exp.Between: ("{0} is from {1} to {2}", "{0}が{1}から{2}まで"),
+    exp.Like: ("{0} is like {1}", "{0}が{1}に似る"), exp.ILike: ("{0} is like {1}", "{0}が{1}に似る"),
+    exp.Contains: ("{0} holds {1}", "{0}が{1}を含む"),
+    exp.Is: ("{0} is {1}", "{0}が{1}"), exp.Null: ("blank", "空欄"),
+    exp.Year: ("year of {0}", "{0}の年"), exp.Month: ("month of {0}", "{0}の月"),
+    exp.Quarter: ("quarter of {0}", "{0}の四半期"), exp.Day: ("day of {0}", "{0}の日"),
+    exp.Dayname: ("weekday of {0}", "{0}の曜日"), exp.Monthname: ("month of {0}", "{0}の月"),
+    exp.DPipe: ("{0}{1}", "{0}{1}"), exp.Neg: ("-{0}", "-{0}"),
+    exp.Lower: ("{0}", "{0}"), exp.Upper: ("{0}", "{0}"), exp.Trim: ("{0}", "{0}"),
+    exp.Cast: ("{0}", "{0}"), exp.TryCast: ("{0}", "{0}"), exp.Round: ("{0}", "{0}"),
+    exp.Coalesce: ("{0}", "{0}"), exp.Nullif: ("{0}", "{0}"), exp.Distinct: ("different {0}", "異なる{0}"),
+    exp.Exists: ("there is {0}", "{0}がある"), exp.Filter: ("{0} {1}", "{0}（{1}）"),
+    exp.Where: ("where {0}", "条件: {0}"), exp.GenerateSeries: ("dates from {0} to {1}", "{0}から{1}"),
+    exp.Star: ("all columns", "すべての列"), exp.UnixToTime: ("{0}", "{0}"),
+    exp.PercentileCont: ("quantile {1} of {0}", "{0}の{1}分位点"),
+    exp.Quantile: ("quantile {1} of {0}", "{0}の{1}分位点"), exp.DateBin: ("{0} of {1}", "{1}の{0}"),
+    exp.WithinGroup: ("{0} of {1}", "{1}の{0}"),
+    exp.Lag: ("previous {0}", "前の{0}"), exp.Lead: ("next {0}", "次の{0}"),
+    exp.Rank: ("rank", "順位"), exp.DenseRank: ("rank", "順位"), exp.RowNumber: ("position", "順番"),
+}  # fmt: skip
+"""How an expression is said of its parts, in their order: in English and in Japanese."""
+_MADE: Final[dict[type[exp.Expr], tuple[str, str]]] = {
+    exp.Sum: ("total", "合計"), exp.Avg: ("average", "平均"), exp.Max: ("highest", "最大"),
+    exp.Min: ("lowest", "最小"), exp.Median: ("median", "中央値"), exp.Count: ("count", "件数"),
+}  # fmt: skip
+_UNITS: Final = {
+    "YEAR": "年", "QUARTER": "四半期", "MONTH": "月", "WEEK": "週", "DAY": "日", "HOUR": "時",
+    "DAYOFWEEK": "曜日", "DOW": "曜日", "ISODOW": "曜日",
+}  # fmt: skip
+_DATED: Final[dict[type[exp.Expr], tuple[str, str]]] = {
+    exp.GTE: ("{0} is from {1}", "{0}が{1}以降"), exp.GT: ("{0} is after {1}", "{0}が{1}より後"),
+    exp.LT: ("{0} is before {1}", "{0}が{1}より前"), exp.LTE: ("{0} is up to {1}", "{0}が{1}まで"),
+}  # fmt: skip
+_COMBINED: Final[dict[type[exp.Expr], tuple[str, str]]] = {
+    exp.Except: (" except ", "、ただし次を除く: "),
+    exp.Intersect: (" that are also ", "、かつ次にも該当: "),
+}
+
+
+class Phrases:
+    """Says expressions of one query over these tables."""
+
+    def __init__(self, tables: Sequence[Table], language: Language) -> None:
+        self._tables = {table.name.lower(): table for table in tables}
+        self._language: Language = language
+        self._at = int(language == "ja")
+
+    def read_as(self, tree: exp.Query) -> str:
+        """A whole query."""
+        if not isinstance(tree, exp.Select):
+            return _COMBINED.get(type(tree), (" and ", "と"))[self._at].join(
+                self.read_as(side)
+                for side in (tree.this, tree.args.get("expression"))
+                if isinstance(side, exp.Query)
+            )
+        keys = group_keys(tree)
+        shown = [p.unalias() for p in tree.expressions]
+        measures = [self.of(p) for p in shown if p not in keys]
+        split = [self.of(key) for key in keys]
+        parts = [self._list(measures or split)]
+        if measures and split:
+            parts.append(self._either("by {}", "{}ごと").format(self._list(split)))
+        tables = self._list(dict.fromkeys(map(self._source, sources(tree))))
+        if tables not in parts[0]:
+            parts.append(self._either("of {}", "対象: {}").format(tables))
+        parts += [self._either("where {}", "条件: {}").format(self.of(test)) for test in _conditions(tree)]
+        parts += self._ranked(tree)
+        return self._either(", ", "、").join(parts)
+
+    def _ranked(self, tree: exp.Select) -> Iterable[str]:
+        order, limit = tree.args.get("order"), tree.args.get("limit")
+        if order is not None and (limit is not None or tree.args.get("group") is None):
+            first: exp.Ordered = order.expressions[0]
+            phrase = self.of(selected(first.this, tree))
+            falling = bool(first.args.get("desc"))
+            yield self._either(
+                "highest {} first" if falling else "lowest {} first",
+                "{}の大きい順" if falling else "{}の小さい順",
+            ).format(phrase)
+        if (offset := tree.args.get("offset")) is not None:
+            yield self._either("skipping {}", "先頭{}件を除く").format(self.of(offset.expression))
+        if limit is not None:
+            yield self._either("first {}", "上位{}件").format(limit.expression.sql(dialect="duckdb"))
+
+    def _source(self, source: exp.Expr) -> str:
+        if isinstance(source, exp.Table) and (table := self._tables.get(source.name.lower())):
+            return table.description.of(self._language) or spoken(table.name)
+        query = definition(source)
+        return self.of(source.this) if query is None else f"({self.read_as(query)})"
+
+    def _counted(self, count: exp.Expr) -> str:
+        """What COUNT(*) counts: of joined tables, the one that no other refers to."""
+        joined = sources(count.parent_select or count)
+        tables = filter(None, (self._tables.get(source.name.lower()) for source in joined))
+        parents = {key.table.lower() for table in tables for key in table.foreign_keys}
+        return next(map(self._source, sorted(joined, key=lambda source: source.name.lower() in parents)), "")
+
+    def of(self, one: exp.Expr) -> str:
+        """An expression of a query."""
+        match one:
+            case exp.Alias() | exp.TimeToStr() | exp.Explode() | exp.Ordered():
+                return self.of(one.this)
+            case exp.Window():
+                keys = self._list(map(self.of, one.args.get("partition_by") or ()))
+                within = self._either(" within {}", "（{}内）").format(keys) if keys else ""
+                return self.of(one.this) + within + self._window_order(one)
+            case exp.Paren() if isinstance(one.this, exp.Add | exp.Sub | exp.Mul | exp.Div):
+                return f"({self.of(one.this)})"
+            case exp.Column():
+                if column := column_of(one, self._tables):
+                    return f"{self._table_of_year(one)} {self.named(column)}".lstrip()
+                return spoken(one.name) if origin(one) is one else self.of(origin(one))
+            case exp.Literal() | exp.Boolean():
+                return str(one.this)
+            case exp.Query():
+                return f"({self.read_as(one)})"
+            case exp.Count():
+                return self._count(one)
+            case exp.Case():
+                return self._case(one)
+            case exp.In():
+                return self._in(one)
+            case _:
+                return self._of_time(one) or self._share(one) or self._describe(one)
+
+    def _window_order(self, window: exp.Window) -> str:
+        """What a rank or a running total goes by."""
+        if (order := window.args.get("order")) is None:
+            return ""
+        key = order.expressions[0]
+        rising, falling = (" by rising {}", "（{}の昇順）"), (" by falling {}", "（{}の降順）")
+        return (falling if key.args.get("desc") else rising)[self._at].format(self.of(key))
+
+    def heading(self, one: exp.Expr) -> str:
+        """The heading of an output column, from the catalogue: a model's alias may claim too much."""
+        made = _MADE.get(type(one))
+        if made and isinstance(one.this, exp.Star):
+            return f"{self._counted(one)} ({made[self._at]})"
+        if (
+            made
+            and isinstance(one.this.this if isinstance(one.this, exp.Cast) else one.this, exp.Column)
+            and not isinstance(one, exp.Count)
+        ):
+            return f"{self._table_of_year(one.this) or self.of(one.this)} ({made[self._at]})"
+        return self.of(one)
+
+    def _table_of_year(self, one: exp.Expr) -> str:
+        """The table's name where a column is called `2015`: only that says what the numbers are."""
+        place = resolve(one, self._tables)
+        return self._source(exp.table_(place[0].name)) if place and self.named(place[1]).isdigit() else ""
+
+    def outline(self, one: exp.Expr) -> str:
+        """A heading without operators and constants: the columns that a value is computed from."""
+        names = self._list(dict.fromkeys(map(self.named, inputs(one, self._tables))))
+        return names and self._either("computed from ({})", "{}から計算").format(names)
+
+    def _in(self, one: exp.In) -> str:
+        query = one.args.get("query")
+        inside = one.expressions or ([query] if query is not None else [])
+        phrase = self._list([self._value(each, one.this) for each in inside], self._either(" or ", "か"))
+        return self._either("{0} is {1}", "{0}が{1}").format(self.of(one.this), phrase)
+
+    def _of_time(self, one: exp.Expr) -> str:
+        match one:
+            case exp.TimestampTrunc() | exp.DateTrunc():
+                unit, of = one.args["unit"], one.this
+            case exp.Extract():
+                unit, of = one.this, one.expression
+            case exp.DateDiff():
+                ends = self.of(one.expression), self.of(one.this)
+                return self._either("{2}s from {0} to {1}", "{0}から{1}までの期間（{2}）").format(
+                    *ends, self._unit(one.text("unit") or "day")
+                )
+            case exp.Interval():
+                return f"{one.this.name} {self._unit(one.text('unit'))}".strip()
+            case _:
+                return ""
+        return self._either("{0} of {1}", "{1}の{0}").format(self._unit(unit.name), self.of(of))
+
+    def _unit(self, name: str) -> str:
+        unit = name.upper().removesuffix("S")
+        return _UNITS.get(unit, unit) if self._at else unit.lower()
+
+    def _share(self, one: exp.Expr) -> str:
+        """`100 * AVG(CASE WHEN … THEN 1 ELSE 0 END)`: the share of what is marked."""
+        if isinstance(one, exp.Avg | exp.Sum) and (test := _marked(one.this)) is not None:
+            english, japanese = (
+                ("share where {}", "{}の割合")
+                if isinstance(one, exp.Avg)
+                else ("number where {}", "{}の件数")
+            )
+            return self._either(english, japanese).format(self.of(test))
+        if isinstance(one, exp.Mul):
+            sides = [side for side in (one.this, one.expression) if not is_hundred(side)]
+            return self.of(sides[0]) if len(sides) == 1 else ""
+        return ""
+
+    def _describe(self, one: exp.Expr) -> str:
+        parts = [part for part in one.iter_expressions() if not isinstance(part, exp.DataType)]
+        template = _TEMPLATES.get(type(one))
+        if isinstance(one, exp.Binary) and len(parts) == 2:
+            if (column := column_of(one.this, self._tables)) and column.type in {"date", "timestamp"}:
+                template = _DATED.get(type(one), template)
+            if isinstance(one, exp.Like | exp.ILike) and parts[1].is_string and "%" not in parts[1].name:
+                template = _TEMPLATES[exp.EQ]
+            phrases = [self.of(parts[0]), self._value(parts[1], parts[0])]
+        else:
+            phrases = [self.of(part) for part in parts]
+        if template is None or len(phrases) < template[self._at].count("{"):
+            name = one.name if isinstance(one, exp.Anonymous) else type(one).__name__
+            return f"{spoken(name)} {self._list(phrases)}".strip()
+        phrase = template[self._at].format(*phrases)
+        return _TEMPLATES[exp.Not][self._at].format(phrase) if one.args.get("negate") else phrase
+
+    def _value(self, value: exp.Expr, beside: exp.Expr) -> str:
+        """A literal, with a code replaced by its catalogue label."""
+        column = column_of(beside, self._tables)
+        words = (
+            None if column is None or not isinstance(value, exp.Literal) else column.values.get(value.name)
+        )
+        return (words.of(self._language) if words else "") or self.of(value)
+
+    def _count(self, one: exp.Count) -> str:
+        if isinstance(one.this, exp.Distinct):
+            phrase = self._list([self.of(each) for each in one.this.expressions])
+            return self._either("number of different {}", "異なる{}の数").format(phrase)
+        if isinstance(one.this, exp.Star):
+            return self._either("number of {}", "{}の件数").format(self._counted(one))
+        return self._either("number with {}", "{}がある件数").format(self.of(one.this))
+
+    def _case(self, one: exp.Case) -> str:
+        subject = "" if one.this is None else self._either("{} is ", "{}が").format(self.of(one.this))
+        branches = [
+            self._either("{0} where {1}", "{1}なら{0}").format(
+                self.of(each.args["true"]), subject + self.of(each.this)
+            )
+            for each in one.args["ifs"]
+        ]
+        if (default := one.args.get("default")) is not None and not isinstance(default, exp.Null):
+            branches.append(self._either("else {}", "ほかは{}").format(self.of(default)))
+        return f"({self._list(branches)})"
+
+    def named(self, column: Column) -> str:
+        """A column as the catalogue calls it, without what explains it."""
+        label = re.split(r"[;；。(（]", column.description.of(self._language))[0].strip()
+        return bare(column.name) if not label or len(label) > 40 or re.search(r"[:\d]", label) else label
+
+    def _list(self, phrases: Iterable[str], between: str = "") -> str:
+        return (between or self._either(", ", "、")).join(phrases)
+
+    def _either(self, english: str, japanese: str) -> str:
+        return japanese if self._at else english
+
+
+def is_hundred(one: exp.Expr) -> bool:
+    """Whether this is the number that makes percent of a share."""
+    return isinstance(one, exp.Literal) and one.is_number and float(one.name) == 100
+
+
+def _marked(one: exp.Expr) -> exp.Expr | None:
+    """The condition of `CASE WHEN … THEN 1 ELSE 0 END`."""
+    if not isinstance(one, exp.Case) or len(one.args["ifs"]) != 1 or one.this is not None:
+        return None
+    then, other = one.args["ifs"][0].args["true"], one.args.get("default")
+    numbers = [float(each.name) for each in (then, other) if isinstance(each, exp.Literal) and each.is_number]
+    return one.args["ifs"][0].this if numbers == [1.0, 0.0] else None
+
+
+def _conditions(tree: exp.Select) -> Iterable[exp.Expr]:
+    """Everything that filters rows, including conditions written into a join."""
+    for on in filter(None, (join.args.get("on") for join in tree.args.get("joins") or ())):
+        yield from (test for test in (on.flatten() if isinstance(on, exp.And) else [on]) if not is_join(test))
+    yield from (tree.args[name].this for name in ("where", "having", "qualify") if tree.args.get(name))

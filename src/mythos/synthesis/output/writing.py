@@ -1,0 +1,207 @@
+"""The result of a query as an answer: every value in a cell of its own, with what it stands on."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from datetime import date, datetime
+from decimal import Decimal
+from typing import Any, Final
+
+from sqlglot import exp
+
+from mythos.synthesis.numerals import numerals
+from mythos.synthesis.output.answers import Answer, quotient, rendered
+from mythos.synthesis.output.answers import Row as Labelled
+from mythos.synthesis.output.phrases import Phrases, is_hundred
+from mythos.synthesis.sql.computed import Computed, Row
+from mythos.synthesis.sql.trees import Tables, column_of, is_mixed, origin
+from mythos.synthesis.tables.columns import spoken
+from mythos.synthesis.terms import Column, Language, Table, Value
+
+MAX_SHOWN: Final = 200
+_MONEY: Final = frozenset("JPY USD EUR GBP CNY 円 千円 百万円 ドル $ € ¥ £".split())
+_INEXACT: Final = (
+    exp.Div,
+    exp.Avg,
+    exp.Median,
+    exp.Sqrt,
+    exp.Corr,
+    exp.Stddev,
+    exp.StddevSamp,
+    exp.StddevPop,
+)
+_MONTHS: Final = {"MONTH": 1, "QUARTER": 3, "YEAR": 12}
+_PLAIN: Final = re.compile(r"(?:\b|_)(?:id|no|number|year|code|zip)\b|年$|番号$|コード$", re.IGNORECASE)
+"""Columns whose numbers are names: they are written without separators."""
+
+
+def write(answer: Answer, result: Computed, tables: Sequence[Table], question: str = "") -> None:
+    """Add a result to an answer: a heading, then one line for each row."""
+    outputs = result.tree.selects
+    if result.tree.is_star:
+        outputs = result.tree.select(*map(exp.column, result.columns), append=False).selects
+    columns = [
+        _Shown(output.unalias(), tables, answer.language, _asked(output, question)) for output in outputs
+    ]
+    single = len(result.rows) == 1
+    labels = next((at for at, column in enumerate(columns) if column.is_number), len(columns) - 1)
+    if not single and len(columns) > 1:
+        labels = max(labels, 1)
+    headings = [column.heading for column in columns[labels:]]
+    heading = ", ".join(headings if len(set(headings)) > 1 else headings[:1])  # the reading tells them apart
+    answer.say(f"{heading}: " if single else f"{heading}:")
+    query = {"sql": result.sql, "capture": str(result.capture)}
+    for row in result.rows[:MAX_SHOWN]:
+        if not single:
+            answer.say("\n")
+        refs: list[str] = []
+        for at, column in enumerate(columns):
+            if at:
+                answer.say(": " if at == labels else ", ")
+            text = column.rendered(row.values[at])
+            refs.append(
+                answer.cell(text, query | _provenance(row, at, text) | {"column": result.columns[at]})
+            )
+        if len(refs) == 2 and not single:
+            answer.rows.append(Labelled(refs[0], refs[1], row.values[1], columns[0].position(row.values[0])))
+    if not result.complete or len(result.rows) > MAX_SHOWN:
+        answer.say("\n…")
+
+
+def _asked(output: exp.Expr, question: str) -> str:
+    """A column's alias if the question has all its words, so that they are the person's and no model's."""
+    words = [word for word in spoken(output.alias_or_name).split() if word not in {"percent", "pct"}]
+    own = all(re.search(rf"(?<![a-z]){re.escape(word)}s?(?![a-z])", question.lower()) for word in words)
+    return " ".join(words) if own and not numerals(" ".join(words)) else ""
+
+
+def _provenance(row: Row, at: int, text: str) -> dict[str, Any]:
+    """The rows behind a cell, its unrounded value, and how it was computed."""
+    source: dict[str, Any] = {"rows": list(map(list, row.rows)) if isinstance(row.rows, tuple) else row.rows}
+    if row.keys:
+        source["keys"] = list(row.keys)
+    if (exact := _exact(row.values[at])) not in {text, None}:
+        source["value"] = exact
+    if row.made and row.made[at]:
+        source["expression"] = row.made[at]
+    return source
+
+
+def _column(node: exp.Expr, tables: Tables) -> Column | None:
+    """The catalogue column whose values an expression shows unchanged."""
+    node = origin(node)
+    if isinstance(
+        node, exp.Paren | exp.Cast | exp.Min | exp.Max | exp.AnyValue | exp.Trim | exp.ArgMax | exp.ArgMin
+    ):
+        return _column(node.this, tables)
+    return column_of(node, tables)
+
+
+def _unit(node: exp.Expr, tables: Tables) -> str | None:
+    """The unit of a computed number, if it is certain."""
+    node = origin(node)
+    if column := _column(node, tables):
+        return column.unit
+    if isinstance(node, exp.Count | exp.CountIf | exp.Predicate | exp.Corr | exp.Variance | exp.IntDiv):
+        return None
+    if isinstance(node, exp.Div):
+        over, under = _unit(node.this, tables), _unit(node.expression, tables)
+        if any(map(is_hundred, node.this.find_all(exp.Literal))):
+            return "%" if over == under else None
+        converts = (
+            node.expression.find(exp.Column, exp.Star) is None
+        )  # milliseconds / 1000 are not milliseconds
+        return over if under is None and not converts else None
+    if isinstance(node, exp.Filter | exp.Window):
+        return _unit(node.this, tables)
+    units = {unit for part in node.iter_expressions() if (unit := _unit(part, tables))}
+    if isinstance(node, exp.Mul):
+        if not units and _is_percent(node):
+            return "%"
+        if units & _MONEY or node.this.is_number or node.expression.is_number:
+            units &= _MONEY
+    return units.pop() if len(units) == 1 else None
+
+
+def _exact(value: Value) -> str | None:
+    """A value as the database has it."""
+    return format(value, "f") if isinstance(value, Decimal) else None if value is None else str(value)
+
+
+def _is_percent(one: exp.Mul) -> bool:
+    sides = (one.this, one.expression)
+    return any(map(is_hundred, sides)) and one.find(exp.Div, exp.Avg) is not None
+
+
+class _Shown:
+    """One column of a result, and how its values are written."""
+
+    def __init__(self, output: exp.Expr, tables: Sequence[Table], language: Language, asked: str) -> None:
+        bare, by_name = origin(output), {table.name.lower(): table for table in tables}
+        self._column, self._unit = _column(bare, by_name), _unit(bare, by_name)
+        self._language: Language = language
+        phrases = Phrases(tables, language)
+        self.name = phrases.heading(output)
+        outline = phrases.outline(output)
+        if asked and outline:
+            outline = f"{asked}（{outline}）" if language == "ja" else f"{asked} {outline}"
+        headings = (re.sub(r"(?i)\bid\b", "identifier", one) for one in (self.name, outline))
+        unnamed = asked or ("結果" if language == "ja" else "Result")
+        self.heading = next((one for one in headings if one and not numerals(one)), unnamed)
+        if is_mixed(bare):  # the first part's name and unit would be claimed of all
+            self.heading, self._unit = unnamed, None
+        folds = any(origin(part).find(exp.AggFunc) for part in bare.walk())
+        self._divides = any(origin(part).find(*_INEXACT) for part in bare.walk())
+        self._divides &= not isinstance(bare, exp.Round)  # it has the places that were asked for
+        dated = bare.find(exp.Year, exp.Extract) is not None and not folds
+        self._plain = dated or (not folds and _PLAIN.search(spoken(self.name)) is not None)
+        self._plain |= self._column is not None and self._column.type == "code"
+        self._plain |= isinstance(bare, exp.Literal)  # a label, such as the year of each part of a union
+        numeric = self._column is not None and self._column.type in {"integer", "decimal"}
+        self.is_number = folds or self._unit is not None or (numeric and not self._plain)
+        inner = bare.find(exp.TimestampTrunc, exp.DateTrunc)
+        self._bucket = "" if inner is None or folds else inner.args["unit"].name.upper()
+        if isinstance(bare, exp.Year):
+            self._bucket = "YEAR"
+        elif not self._bucket and self._column is not None and self._column.kind == "month":
+            self._bucket = "MONTH"
+
+    def rendered(self, value: Value) -> str:
+        """A value as a person reads it."""
+        words = self._column.values.get(str(value)) if self._column is not None else None
+        if words is not None and words.of(self._language):
+            return words.of(self._language)
+        if isinstance(value, date) and self._bucket in _MONTHS:
+            return _bucket(value, self._bucket, self._language)
+        if isinstance(value, datetime) and (value.hour, value.minute, value.second) == (0, 0, 0):
+            value = value.date()
+        if isinstance(value, int) and self._plain:
+            return str(value)
+        value = short(value) if self._divides else value
+        return rendered(value, self._unit, self._language)
+
+    def position(self, value: Value) -> int | None:
+        """The ordinal of a month, quarter or year."""
+        if self._bucket == "YEAR" and isinstance(value, int):
+            return value
+        if not isinstance(value, date) or self._bucket not in _MONTHS:
+            return None
+        return (value.year * 12 + value.month - 1) // _MONTHS[self._bucket]
+
+
+def short(value: Value) -> Value:
+    """A quotient with the places that a reader needs."""
+    if not isinstance(value, Decimal):
+        return value
+    wanted = 2 if abs(value) >= 1 else 4
+    return quotient(value, 1, wanted if abs(value) >= Decimal("0.001") else wanted - value.adjusted())
+
+
+def _bucket(day: date, bucket: str, language: Language) -> str:
+    if bucket == "YEAR":
+        return f"{day.year}年" if language == "ja" else str(day.year)
+    if bucket == "QUARTER":
+        quarter = (day.month - 1) // 3 + 1
+        return f"{day.year}年第{quarter}四半期" if language == "ja" else f"{day.year} Q{quarter}"
+    return f"{day.year}年{day.month}月" if language == "ja" else f"{day.year}-{day.month:02d}"

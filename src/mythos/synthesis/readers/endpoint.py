@@ -1,0 +1,84 @@
+"""A model behind any OpenAI-compatible endpoint: messages and a JSON schema in, its text out."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable
+from typing import Any, Final
+
+from mythos.errors import NetworkError
+from mythos.synthesis.readers.prompt import MAX_TOKENS
+
+KEY: Final = "MYTHOS_API_KEY"
+"""The environment variable that holds the endpoint's API key."""
+_PATIENCE: Final = 120.0
+
+Complete = Callable[[list[dict[str, str]], dict[str, Any]], str]
+"""Messages and a JSON schema in, the model's text out."""
+
+
+def endpoint(address: str, model: str | None = None) -> Complete:
+    """The chat completions of an endpoint, with the key in `MYTHOS_API_KEY`.
+
+    Args:
+        address: `http://HOST:PORT`, with or without `/v1`.
+        model: its name there. Default: the first that the endpoint lists, where it lists any.
+    """
+    named: list[str | None] = [model]
+
+    def complete(messages: list[dict[str, str]], schema: dict[str, Any]) -> str:
+        if named == [None]:
+            named[:] = [first_model(address) or ""]
+        body: dict[str, Any] = {"messages": messages} | ({"model": named[0]} if named[0] else {})
+        options = {
+            "temperature": 0, "max_tokens": MAX_TOKENS,
+            "response_format": {"type": "json_schema", "json_schema": {"name": "reply", "schema": schema}},
+        }  # fmt: skip
+        response = _call(address, "chat/completions", body, options)
+        try:
+            return str(response["choices"][0]["message"]["content"] or "")
+        except (KeyError, IndexError, TypeError) as error:
+            raise NetworkError("the model gave no reply", found=str(response)[:200]) from error
+
+    return complete
+
+
+def first_model(address: str) -> str | None:
+    """The first model that an endpoint lists; none where it lists none."""
+    try:
+        return str(_call(address, "models", None)["data"][0]["id"])
+    except (NetworkError, KeyError, IndexError, TypeError):
+        return None
+
+
+def _call(
+    address: str, route: str, body: dict[str, Any] | None, options: dict[str, Any] | None = None
+) -> Any:
+    """One request; again without an option that the endpoint refuses by name, as reasoning models do."""
+    from mythos._base.http import Peer  # a question without a model needs no HTTP client
+
+    options = options or {}
+    headers = {"Content-Type": "application/json"}
+    if key := os.environ.get(KEY):
+        headers["Authorization"] = f"Bearer {key}"
+    method, sent = ("GET", b"") if body is None else ("POST", json.dumps(body | options).encode())
+    try:
+        with Peer(address.rstrip("/").removesuffix("/v1"), timeout=_PATIENCE) as peer:
+            answer = peer.request(method, f"/v1/{route}", sent, headers=headers)
+        payload = None if answer.status != 200 else json.loads(answer.body)
+    except (NetworkError, ValueError) as error:
+        raise NetworkError(
+            "the model's endpoint did not answer",
+            found=str(error)[:200],
+            advice=f"Check the address {address}.",
+        ) from error
+    kept = {name: value for name, value in options.items() if name.encode() not in answer.body}
+    if answer.status in {400, 422} and kept != options:
+        return _call(address, route, body, kept)
+    if answer.status != 200:
+        raise NetworkError(
+            "the model's endpoint refused", found=f"{answer.status} {answer.body[:160]!r}",
+            advice=f"Check the address, and that {KEY} holds a key of it.",
+        )  # fmt: skip
+    return payload

@@ -1,0 +1,208 @@
+"""A model reads the question, and everything that it writes is checked before it is run or shown.
+
+    question + names ─▶ model ─▶ steps ─▶ gate ─▶ catalogue and cells ─▶ rows ─▶ answer
+                          ▲                 │               │
+                          └── one sentence ─┴───────────────┘        `TRIES` times at most
+
+The question is put twice, the second time with tables and columns in reverse order. If the two readings give
+different results, both are returned, and the person who asked chooses.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from sqlglot import exp
+
+from mythos.errors import DataError, NetworkError
+from mythos.synthesis.gate import parse
+from mythos.synthesis.output.steps import Read, fill, final, run
+from mythos.synthesis.readers.endpoint import Complete
+from mythos.synthesis.readers.prompt import Reply, glossary, messages, read_reply, schema
+from mythos.synthesis.sql.checks import Checks
+from mythos.synthesis.sql.constants import check_constants
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.terms import Finding, Language, Passage, Reason, Step, View, literal
+from mythos.synthesis.text.passages import Passages
+
+TRIES: Final = 3
+_UNSURE: Final[dict[Language, str]] = {
+    "en": "Asked again, the model said that the data cannot answer this.",
+    "ja": "もう一度尋ねたところ、モデルはこのデータでは答えられないと判断しました。",
+}
+_LOOKED: Final = (
+    "It has no quote yet. The passages found for it now stand first: give steps and quote together."
+)
+_CLOSED: Final = re.compile(r"\bclosed: ?(\S+)")
+
+
+@dataclass(frozen=True, slots=True)
+class Refused:
+    """Why there is no answer. `final`: no other reader is asked, as this one knows every name."""
+
+    reason: Reason
+    why: str
+    final: bool = False
+
+
+@dataclass(slots=True)
+class Loop:
+    """Asks a model about one person's tables and documents.
+
+    Attributes:
+        like: finds approved questions that are like one.
+        twice: whether the model is known to read well: then a reading is compared with a second one, and what
+            is wrong goes back to it; else it is asked once.
+    """
+
+    view: View
+    cells: Cells
+    checks: Checks
+    documents: Passages
+    complete: Complete
+    like: Callable[[str], Sequence[Mapping[str, str]]] = field(default=lambda _question: ())
+    twice: bool = True
+
+    def read(self, question: str, language: Language) -> Read | tuple[Read, Read] | Refused:
+        """A reading, two that differ, or why there is none."""
+        passages = self.documents.find(question)
+        first = self._ask_model(question, language, passages)
+        if isinstance(first, Refused) or not self.twice or not first.shown:
+            return first
+        second = self._ask_model(question, language, passages, first)
+        if isinstance(second, Refused) and second.reason == "not_in_hub":
+            return replace(first, doubts=(*first.doubts, _UNSURE[language]))
+        if isinstance(second, Refused) or not second.shown or first.includes(second):
+            return first
+        return second if second.includes(first) else (first, second)
+
+    def _ask_model(
+        self, question: str, language: Language, passages: list[Passage], first: Read | None = None
+    ) -> Read | Refused:
+        """One reading; `passages` gains those that the model looks for."""
+        tried: list[tuple[str, str]] = []
+        reported: set[str] = set()
+        seen = self._cells_seen()
+        for attempt in range(TRIES if self.twice else 1):
+            request = messages(
+                question,
+                self.view,
+                language,
+                passages=passages,
+                like=self.like(question),
+                cells=seen,
+                turned=first is not None,
+                tried=tried,
+            )
+            try:
+                text = self.complete(request, schema())
+            except NetworkError as error:
+                return Refused("cannot_plan", str(error))
+            try:
+                reply = read_reply(text)
+                if reply.cannot:
+                    return self._cannot(reply.cannot)
+                if first is not None and reply.steps == first.steps:
+                    return first
+                if reply.look and not reply.quote:
+                    hits = self._more_passages(reply)
+                    if hits and attempt < TRIES - 1:
+                        passages[:] = [*hits, *(one for one in passages if one not in hits)][:12]
+                        tried.append((text, _LOOKED))
+                        continue
+                    if not reply.steps or attempt < TRIES - 1:  # else the numbers stand without a quote
+                        raise DataError(f"No passage holds {reply.look[:80]!r}", code="reply")
+                read, hints = self._run(reply, question, passages)
+                new = [one for one in (*read.doubts, *hints) if one not in reported]
+                if not new or attempt == TRIES - 1:
+                    return _in_language(read, language)
+                reported.update(new)
+                tried.append((text, f"{new[0]} Keep your reply if it is right all the same."))
+            except DataError as error:
+                if error.code == "unread":  # another query would only go round what the question asks about
+                    return Refused("cannot_plan", error.message, final=True)
+                tried.append((text, _feedback(error, text)))
+        return Refused("cannot_plan", tried[-1][1])
+
+    def _cells_seen(self) -> dict[str, Sequence[str]]:
+        """The texts of tables whose catalogue lets a model see them."""
+        return {
+            f"{table.name}.{column.name}": sorted(self.checks.texts(table, column))[:50]
+            for table in self.view.tables
+            if table.cells_to_model
+            for column in table.columns
+            if column.type in {"text", "code"}
+        }
+
+    def _cannot(self, why: str) -> Refused:
+        closed = _CLOSED.search(why)
+        if closed is not None and closed[1].strip(".,") in self.view.closed:
+            return Refused("not_permitted", closed[1].strip(".,"), final=True)
+        return Refused("not_in_hub", why[:300], final=True)
+
+    def _more_passages(self, reply: Reply) -> list[Passage]:
+        look = reply.look
+        if reply.steps and "{{" in look:
+            look = fill(look, run(reply.steps, self.cells, self.view.catalog.today).results)
+        return self.documents.find(look)
+
+    def _run(self, reply: Reply, question: str, passages: Sequence[Passage]) -> tuple[Read, list[str]]:
+        """Check and run a reply; return its reading, and hints for the model.
+
+        Raises:
+            DataError: a fault, to be sent back to the model.
+        """
+        doubts: list[str] = []
+        hints: list[str] = []
+        quotes = tuple(self.documents.quoted(citation, passages) for citation in reply.quote)
+        given = [question, *glossary(self.view, "en"), *(table.name for table in self.view.tables)]
+        given += [*(quote.text for quote in quotes), *(one["sql"] for one in self.like(question))]
+
+        def check(step: Step, tree: exp.Query) -> Step:
+            if step.name.lower() in {table.name.lower() for table in self.view.tables}:
+                raise DataError(f"the step {step.name} has the name of a table", code="reply")
+            unfilled = self.cells.allowed(tree.transform(_without_cell).sql(dialect="duckdb"))
+            check_constants(parse(step.sql), " ".join(given))
+            texts = [(text, text.name) for text in tree.find_all(exp.Literal)]
+            answers_all = final(reply.steps) == [step] and not quotes and "{{" not in unfilled
+            findings = self.checks.of(tree, question if answers_all else "")
+            for fault in findings.faults:
+                if fault not in findings.guessed or not self.twice:
+                    raise DataError(fault, code="check")
+            doubts.extend((*findings.guessed, *findings.doubts, *findings.losses))
+            hints.extend(findings.hints if self.twice else ())
+            for text, before in texts:  # keep the spellings that the checks corrected
+                step = replace(step, sql=step.sql.replace(literal(before), literal(text.name)))
+            return step
+
+        read = run(reply.steps, self.cells, self.view.catalog.today, check)
+        quotes = tuple(
+            quote
+            for quote, citation in zip(quotes, reply.quote, strict=True)
+            if not citation.condition or read.shows(citation.condition)
+        )
+        if (reply.quote or reply.look) and not quotes:
+            read = replace(read, lacks_quote=True)  # for the person alone: it tells something of the rows
+        return replace(read, quotes=quotes, doubts=tuple(dict.fromkeys(doubts))), hints
+
+
+def _in_language(read: Read, language: Language) -> Read:
+    doubts = (one.ja if language == "ja" and isinstance(one, Finding) else one for one in read.doubts)
+    return replace(read, doubts=tuple(doubts))
+
+
+def _without_cell(node: exp.Expr) -> exp.Expr:
+    """Put the placeholder of a filled-in cell back, so that no message for the model quotes the cell."""
+    return exp.Literal.string(node.meta["placeholder"]) if "placeholder" in node.meta else node
+
+
+def _feedback(error: DataError, reply: str) -> str:
+    """An error as the model is told it. The database quotes cells in errors that arise while a query runs."""
+    detail = error.found
+    if error.code in {"query", "overflow"} and ("{{" in reply or not detail.startswith("Binder Error")):
+        detail = detail.partition(":")[0]
+    text = f"{error.message}; found {detail}" if detail else error.message
+    return text if text.endswith((".", "?")) else f"{text}."

@@ -1,0 +1,223 @@
+"""Confirmed questions, which are answered again without a model, even for another period or value.
+
+    "What were sales in Kanto in 2024?"   confirmed
+    "What were sales in Kansai in 2025?"  the same words around another region and another year
+
+What of a confirmed question also stands in its query is a parameter: a period, a text of a cell, a number. In
+its place another of the same kind may stand, and is put into the query as a literal.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import astuple, dataclass, replace
+from datetime import date, timedelta
+from pathlib import Path
+from typing import Any, Final, cast
+
+from sqlglot import exp
+
+from mythos._base.files import write_private
+from mythos.errors import DataError
+from mythos.synthesis.gate import parse
+from mythos.synthesis.sql.trees import text_filters
+from mythos.synthesis.tables.periods import Period, period_at, periods
+from mythos.synthesis.terms import Column, Reviewed, Step, Table, Texts
+from mythos.synthesis.values import fold
+
+MAX_KEPT: Final = 1_000
+_REMEMBERED: Final = 40
+_NEAR: Final = re.compile(r"\b(?:today|yesterday|this|last|past|previous|ago|recent)|今|昨|先|過去|直近|前")
+"""Words by which days are counted from today."""
+_DATE: Final = re.compile(r"(?:19|20)\d\d(?:-.*)?")
+_NUMBER: Final = re.compile(r"(?<![\w.])\d+(?![\w.])", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class _Slot:
+    """A parameter: its place in the question, its kind (none: a number), and its literals in the query."""
+
+    start: int
+    end: int
+    kind: Period | tuple[Table, Column] | None
+    literals: list[exp.Literal]
+
+
+class Shelf:
+    """The confirmed questions of one person, and those that the catalogue lists.
+
+    Args:
+        file: the person's own; none: nothing is kept.
+        listed: the catalogue's.
+        tables: with the texts of their columns, of which a value must be one.
+        today: for periods such as "last month".
+    """
+
+    def __init__(
+        self,
+        file: Path | None,
+        listed: Sequence[Reviewed],
+        tables: Sequence[Table],
+        texts: Texts,
+        today: date,
+    ) -> None:
+        self._file, self._texts, self._today = file, texts, today
+        self._tables = {table.name.lower(): table for table in tables}
+        self._listed = list(listed)
+        self._own = [] if file is None else [_reviewed(line) for line in _lines(file)]
+
+    def find(self, question: str) -> Reviewed | None:
+        """The confirmed question that this one is, with its parameters in its steps."""
+        normalized = _plain(question)
+        for known in (*reversed(self._own), *self._listed):
+            steps = self._fitted(known, normalized)
+            if steps is not None:
+                return Reviewed(known.question, steps, known.by)
+        return None
+
+    def like(self, question: str) -> list[Mapping[str, str]]:
+        """Up to three confirmed questions with most words of this one."""
+        words = set(re.findall(r"\w+", _plain(question)))
+        scored = [
+            (len(words & set(re.findall(r"\w+", _plain(known.question)))), number)
+            for number, known in enumerate((*self._own, *self._listed))
+        ]
+        every = (*self._own, *self._listed)
+        best = [every[number] for score, number in sorted(scored, reverse=True)[:3] if score]
+        return [{"question": one.question, "sql": "; ".join(step.sql for step in one.steps)} for one in best]
+
+    def remember(self, question: str, readings: Sequence[Sequence[Step]]) -> None:
+        """Store a question's latest readings for the person to confirm."""
+        if self._file is None:
+            return
+        path = self._file.with_suffix(".read")
+        line = {"question": question, "readings": [[astuple(s) for s in steps] for steps in readings]}
+        kept = [one for one in _lines(path) if one["question"] != question][-_REMEMBERED:]
+        _write(path, [*kept, line])
+
+    def confirm(self, question: str, number: int, by: str) -> Reviewed:
+        """Confirm the numbered reading stored by `remember`.
+
+        Raises:
+            DataError: the question was not asked lately, or has no such reading.
+        """
+        lines = [] if self._file is None else _lines(self._file.with_suffix(".read"))
+        matches = [line["readings"] for line in lines if line["question"] == question]
+        readings = cast("list[list[tuple[str, str]]]", matches[-1] if matches else [])
+        if self._file is None or not 1 <= number <= len(readings):
+            raise DataError(
+                "there is no such reading to confirm",
+                expected=f"1 to {len(readings)}" if readings else "a question that was just asked",
+                found=str(number),
+                advice="Ask the question first; then confirm how it was read.",
+                code="not_read",
+            )
+        steps = tuple(Step(*step) for step in readings[number - 1])
+        made = Reviewed(question, steps, by, self._today)
+        self._own = [*(one for one in self._own if one.question != question), made][-MAX_KEPT:]
+        _write(self._file, [_line(one) for one in self._own])
+        return made
+
+    def _fitted(self, known: Reviewed, question: str) -> tuple[Step, ...] | None:
+        """The steps with this question's values for their parameters; none if it is another question."""
+        was, then = _plain(known.question), known.on or self._today
+        trees = [parse(step.sql) for step in known.steps]
+        literals = [one for tree in trees for one in tree.find_all(exp.Literal)]
+        slots: list[_Slot] = []
+        pattern, at = "", 0
+        for slot in sorted(self._slots(was, trees, literals, then), key=lambda slot: (slot.start, -slot.end)):
+            if slot.start >= at:
+                pattern, at = pattern + re.escape(was[at : slot.start]) + "(.+?)", slot.end
+                slots.append(slot)
+        match = re.fullmatch(pattern + re.escape(was[at:]), question)
+        if match is None:
+            return None
+        aged = then != self._today and _NEAR.search(was) is not None
+        if question == was and not aged:
+            return known.steps
+        values: dict[int, str] = {}
+        for slot, words in zip(slots, match.groups(), strict=True):
+            for one in slot.literals:
+                value = self._value(slot, words, one)
+                if value is None or values.setdefault(id(one), value) != value:
+                    return None
+        dates = [one for one in literals if _DATE.fullmatch(one.name)]
+        moved = aged or any(values.get(id(one), one.name) != one.name for one in dates)
+        if moved and any(id(one) not in values for one in dates):
+            return None  # "growth in 2024" also reads 2023, which would stay behind
+        for one in literals:
+            one.set("this", values.get(id(one), one.name))
+        return tuple(
+            replace(step, sql=tree.sql("duckdb")) for step, tree in zip(known.steps, trees, strict=True)
+        )
+
+    def _slots(
+        self, was: str, trees: Sequence[exp.Query], literals: Sequence[exp.Literal], then: date
+    ) -> Iterator[_Slot]:
+        """The periods, texts and numbers of a question that also appear in its query."""
+        for at, period in periods(was, then):
+            bounds = _bounds(period)
+            used = [one for one in literals if one.name in bounds]
+            if len({one.name for one in used}) > 1 or any(one.name.isdecimal() for one in used):
+                yield _Slot(at, at + len(period.text), period, used)
+        for table, column, texts in (test for tree in trees for test in text_filters(tree, self._tables)):
+            for text in texts:
+                for word in column.spellings(text.name):
+                    if len(word) > 1 and (at := was.find(word)) >= 0:
+                        yield _Slot(
+                            at, at + len(word), (table, column), [one for one in literals if one == text]
+                        )
+        thresholds = [
+            one for one in literals if isinstance(one.parent, exp.Predicate | exp.Limit | exp.Interval)
+        ]
+        for number in _NUMBER.finditer(was):
+            if len(used := [one for one in thresholds if one.name == number[0]]) == 1:
+                yield _Slot(number.start(), number.end(), None, used)
+
+    def _value(self, slot: _Slot, words: str, old: exp.Literal) -> str | None:
+        """What a literal becomes when a question has these words in its slot; none if they do not fit."""
+        if slot.kind is None:
+            return words if _NUMBER.fullmatch(words) else None
+        if isinstance(slot.kind, Period):
+            new = period_at(words, 0, self._today)
+            return _bounds(new)[_bounds(slot.kind).index(old.name)] if new and new.text == words else None
+        text = next((text for text in self._texts(*slot.kind) if words in slot.kind[1].spellings(text)), None)
+        exact = old.parent is None or old.parent.find(exp.Lower, exp.Upper) is None
+        return text if exact or text is None else text.lower() if old.name.islower() else text.upper()
+
+
+def _bounds(period: Period) -> list[str | None]:
+    """How a query may write a period: its first day, its last, the day after, or its calendar year."""
+    start, end = period.start, period.end
+    is_year = (start, end) == (date(start.year, 1, 1), date(start.year + 1, 1, 1))
+    return [str(start), str(end - timedelta(1)), str(end), str(start.year) if is_year else None]
+
+
+def _plain(question: str) -> str:
+    return re.sub(r"\s+", " ", fold(question).lower()).strip(" ?.!。？！")
+
+
+def _lines(path: Path) -> list[dict[str, Any]]:
+    if not path.is_file():
+        return []
+    return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines() if line]
+
+
+def _write(path: Path, lines: Sequence[Mapping[str, Any]]) -> None:
+    write_private(path, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines).encode())
+
+
+def _line(one: Reviewed) -> dict[str, Any]:
+    return {
+        "question": one.question,
+        "steps": [astuple(s) for s in one.steps],
+        "by": one.by,
+        "on": str(one.on),
+    }
+
+
+def _reviewed(line: Mapping[str, Any]) -> Reviewed:
+    steps = tuple(Step(*step) for step in line["steps"])
+    return Reviewed(line["question"], steps, line["by"], date.fromisoformat(line["on"]))

@@ -1,0 +1,1 @@
+"""Checks a query, and runs it in a sandbox."""

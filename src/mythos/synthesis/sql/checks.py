@@ -1,0 +1,325 @@
+"""Check a query against the catalogue and the data before its results are shown.
+
+    faults   rows counted once for each row of a finer table; prices, and levels over time, added up
+    doubts   a join along no key, a text that matches no cell, `pitfalls`, unused parts of the question
+    hints    words of the question for which nothing stands
+
+A fault is one sentence for the query's author, and blocks the result. A doubt is also reported once; if the
+author keeps the query, it runs and the doubt is shown below the answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import date, timedelta
+from typing import Final
+
+from sqlglot import exp
+from sqlglot.errors import SqlglotError
+from sqlglot.optimizer.merge_subqueries import merge_subqueries
+from sqlglot.optimizer.scope import Scope, traverse_scope
+
+from mythos.errors import DataError
+from mythos.synthesis.gate import qualified
+from mythos.synthesis.sql import omissions
+from mythos.synthesis.sql.joins import Joins, Place
+from mythos.synthesis.sql.pitfalls import Pitfalls, in_any_group
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.sql.trees import Tables, column_of, is_join, operands, text_filters
+from mythos.synthesis.tables.columns import SINCE, adds_up, described, may_be_amount, spoken
+from mythos.synthesis.terms import ROW_ID, Column, Finding, Table, language_of, literal, quote
+from mythos.synthesis.values import fold
+
+MAX_VALUES: Final = 3_000
+"""Different texts of a column that are looked for in a question."""
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """A query's faults and doubts, and hints meant only for its author.
+
+    Attributes:
+        guessed: those of the faults that may be intended. A model that insists gets a warning instead.
+        losses: doubts about the data, not the query: rows that a join finds no partner for.
+    """
+
+    faults: tuple[str, ...] = ()
+    doubts: tuple[str, ...] = ()
+    hints: tuple[str, ...] = ()
+    guessed: tuple[str, ...] = ()
+    losses: tuple[str, ...] = ()
+
+
+class Checks:
+    """Checks queries over one person's tables and cells."""
+
+    def __init__(self, tables: Sequence[Table], cells: Cells) -> None:
+        self._tables, self._cells = {table.name.lower(): table for table in tables}, cells
+        self._joins = Joins(self._tables, cells)
+        self._pitfalls = Pitfalls(self._tables, cells, self.texts)
+        self._texts: dict[Place, frozenset[str]] = {}
+
+    def of(self, tree: exp.Query, question: str = "") -> Found:
+        """Check a query, correcting the case of its string literals in place to match the cells.
+
+        Args:
+            tree: the query.
+            question: what it is to answer; without it nothing is looked for that it may have left out.
+        """
+        faults = dict.fromkeys(self._within_months(tree), True)
+        doubts = self._corrected(tree)
+        try:
+            whole = qualified(tree, list(self._tables.values()))
+            scopes = traverse_scope(merge_subqueries(whole.copy()))  # a step must not hide a join
+        except (DataError, SqlglotError, RecursionError):
+            return Found(doubts=tuple(doubts))  # the gate says what is wrong
+        losses: list[str] = []
+        for scope in scopes:
+            source = {
+                alias: self._tables[named.name.lower()]
+                for alias, (_, named) in scope.selected_sources.items()
+                if isinstance(named, exp.Table) and named.name.lower() in self._tables
+            }
+            grains, keyless = self._joins.of(scope, source)
+            doubts += keyless or self._multiplied(scope, source, grains, question)
+            losses += () if keyless else self._joins.losses(scope)
+            doubts += self._pitfalls.of_filters(scope, source)
+            miscounts = [(fault, True) for fault in self._pitfalls.of_counts(scope, source, grains)]
+            miscounts += [(fault, False) for fault in self._pitfalls.of_wholes(scope, source)]
+            if question and scope.is_root:
+                miscounts += [
+                    (one, False) for one in self._pitfalls.of_question(scope, source, grains, question)
+                ]
+            for fault, certain in (*self._aggregate_faults(scope, source, grains), *miscounts):
+                sentence = next(iter(keyless), fault)  # name the cause
+                faults[sentence] = certain or faults.get(sentence, False)
+        hints: Iterable[str] = ()
+        if question:
+            doubts += omissions.doubts(whole, question, self._tables, self.texts)
+            hints = () if faults or doubts else omissions.hints(tree, question, self._tables, self.texts)
+        guessed = tuple(fault for fault, certain in faults.items() if not certain)
+        return Found(tuple(faults), tuple(dict.fromkeys(doubts)), tuple(hints), guessed, tuple(losses))
+
+    def _within_months(self, tree: exp.Query) -> Iterator[str]:
+        """Report mid-month dates compared with a monthly column."""
+        for test in tree.find_all(exp.GT, exp.GTE, exp.LT, exp.LTE, exp.EQ, exp.Between):
+            column = column_of(test.this, self._tables)
+            if column is not None and column.kind == "month":
+                for text in (text.name for text in test.find_all(exp.Literal) if text.is_string):
+                    with suppress(ValueError):
+                        day = date.fromisoformat(text[:10])
+                        if 1 not in {day.day, (day + timedelta(1)).day}:
+                            yield Finding(
+                                f"{column.name} holds whole months, and no days.",
+                                f"{column.name} は月単位で、日の情報がありません。",
+                            )
+
+    def _aggregate_faults(
+        self, scope: Scope, source: Tables, grains: Sequence[str]
+    ) -> Iterator[tuple[str, bool]]:
+        """Aggregates that count a row twice or add what does not add up, and whether that is surely wrong."""
+        has_steps = len(scope.selected_sources) > len(source)
+        for total in scope.find_all(exp.Sum, exp.Avg, exp.Count, exp.CountIf):
+            adds = isinstance(total, exp.Sum | exp.Avg)
+            for term in total.this.flatten() if isinstance(total.this, exp.Add) else [total.this]:
+                columns = [one for one in operands(term) if isinstance(one, exp.Column)]
+                aliases = {column.table for column in columns}
+                if not source or aliases - source.keys():
+                    continue
+                if not (adds and columns):
+                    if not grains and not isinstance(term, exp.Distinct):
+                        yield from self._count_faults(total, source, aliases or set(source))
+                    continue
+                table = source[columns[0].table]
+                # A price of the coarser table times a quantity of the finer one is a value of the finer one.
+                if (has_steps or aliases.isdisjoint(grains)) and self._repeats(total, aliases):
+                    finer = next((source[one].name for one in grains if one not in aliases), "the join")
+                    weighted = isinstance(total, exp.Avg) and any(
+                        _is_used(scope, one) or _links(scope, one) for one in grains
+                    )
+                    place = f"{table.name}.{columns[0].name}"
+                    fault = Finding(
+                        f"{place} would be counted once for each row of {finer}.",
+                        f"{place} が {finer} の行ごとに重複して数えられます。",
+                    )
+                    yield fault, has_steps or not weighted
+                if isinstance(total, exp.Sum) and len(columns) == 1:
+                    yield from self._additivity_faults(total, table, columns[0])
+
+    def _count_faults(
+        self, count: exp.Expr, source: Tables, counted: Iterable[str]
+    ) -> Iterator[tuple[str, bool]]:
+        """A count over a many-to-many join is wrong if it repeats the rows of all that it may count."""
+        if all(self._repeats(count, [alias]) for alias in counted):
+            names = [table.name for table in source.values()]
+            pairs = len(set(names)) < len(names)  # a self-join may be meant to count pairs
+            yield (
+                Finding(
+                    f"The join of {', '.join(names)} repeats rows: count them in a step of their own.",
+                    f"{'、'.join(names)} の結合で行が重複します。",
+                ),
+                not pairs,
+            )
+
+    def _repeats(self, total: exp.Expr, aliases: Iterable[str]) -> bool:
+        """Whether the same rows of these sources enter an aggregate more than once."""
+        row = " || ' ' || ".join(f"{quote(alias)}.{ROW_ID}" for alias in aliases)
+        return in_any_group(self._cells, total, f"COUNT({row}) > COUNT(DISTINCT {row})")
+
+    def _lists_things(self, table: Table) -> bool:
+        """Whether a table has one row for each account or product, so that its dates mark no snapshots."""
+        name = table.name.lower()
+        names = [
+            c.name.lower()
+            for c in table.columns
+            if spoken(c.name) in {"name", f"{name.removesuffix('s')} name"}
+        ]
+        return self._joins.is_referenced(name) or any(self._joins.is_unique([(name, one)]) for one in names)
+
+    def _additivity_faults(
+        self, total: exp.Sum, table: Table, named: exp.Column
+    ) -> Iterator[tuple[str, bool]]:
+        column = column_of(named, self._tables)
+        if column is None:
+            return
+        kind, place = adds_up(column), f"{table.name}.{named.name}"
+        if kind == "no":
+            certain = self._lists_things(table) or not may_be_amount(column, table)
+            fault = f"{place} does not add up: take its average, lowest or highest."
+            yield Finding(fault, f"{place} は合計できない値です。"), certain
+        elif kind == "not over time" and (times := _time_columns(table)) and not _picks_latest(total, times):
+            added = f"({total.this.sql(dialect='duckdb')}) <> 0"
+            if isinstance(total.parent, exp.Filter):
+                added += f" AND ({total.parent.expression.this.sql(dialect='duckdb')})"
+            counts = [
+                f"COUNT(DISTINCT {quote(named.table)}.{quote(time)}) FILTER (WHERE {added})" for time in times
+            ]
+            if in_any_group(self._cells, total, f"LEAST({', '.join(counts)}) > 1"):
+                fault = f"{place} does not add up over time: take one {' or '.join(times)}, or group by it."
+                yield (
+                    Finding(fault, f"{place} は時点をまたいで合計できません。"),
+                    not self._lists_things(table),
+                )
+
+    def _multiplied(
+        self, scope: Scope, source: Tables, grains: Sequence[str], question: str
+    ) -> Iterator[str]:
+        """A table that is joined and not used counts rows more than once, unless it is what is counted."""
+        select = scope.expression
+        totals = scope.find_all(exp.Count, exp.Sum, exp.Avg)
+        total = next((one for one in totals if not isinstance(one.this, exp.Distinct)), None)
+        merges = select.args.get("distinct") or select.args.get("group") or scope.find(exp.AggFunc)
+        if not question or len(source) == 1 or (total is None and (merges or not scope.is_root)):
+            return
+        for alias, table in source.items():
+            keys = [(table.name.lower(), column.name) for column in scope.columns if column.table == alias]
+            others = {other: source[other] for other in source if other != alias}
+            if not keys or _is_used(scope, alias):
+                continue
+            if omissions.names_one(question, table, list(others.values())):
+                continue
+            if _links(scope, alias):
+                repeats = alias in grains and total and all(self._repeats(total, [other]) for other in others)
+            else:
+                has_key = any(key.column.lower() == keys[0][1] for key in table.foreign_keys)
+                repeats = (has_key and total) or not self._joins.is_unique(keys)
+            if repeats:
+                counted = f"Each row is counted once for each row of {table.name}"
+                yield Finding(
+                    f"{counted}, which the question does not name.",
+                    f"質問にない {table.name} の行ごとに重複して数えています。",
+                )
+
+    def _corrected(self, tree: exp.Query) -> list[str]:
+        """Doubt texts that match no cell, and correct those that differ from a cell in case only."""
+        doubts: list[str] = []
+        for table, column, texts in text_filters(tree, self._tables):
+            missing = [
+                text.meta.get("placeholder", text.name)
+                for text in texts
+                if not self._match(table, column, text)
+            ]
+            japanese = missing and language_of(" ".join(self.texts(table, column))) == "ja"
+            place = f"{table.name}.{column.name}"
+            doubts += [
+                Finding(
+                    f"'{text}' matches no cell of {place}"
+                    + (", whose cells are in Japanese." if japanese and text.isascii() else "."),
+                    f"「{text}」は {place} のどの値とも一致しません。",
+                )
+                for text in missing
+            ]
+        return doubts
+
+    def _match(self, table: Table, column: Column, text: exp.Literal) -> bool:
+        """Whether a text or pattern matches a cell; a text is given the cell's spelling."""
+        if text.name in self._texts.get((table.name.lower(), column.name.lower()), ()):
+            return True
+        test, name = text.parent or text, quote(column.name)
+        operator = "LIKE" if isinstance(test, exp.Like | exp.ILike) else "="
+        condition = f"lower({name}) {operator} lower({literal(fold(text.name))})"
+        with suppress(DataError):
+            rows = self._cells.run(
+                f"SELECT DISTINCT {name} FROM {quote(table.name)} WHERE {condition}", limit=2
+            ).rows
+            if (
+                len(rows) == 1
+                and isinstance(test.this, exp.Column)
+                and not (operator == "LIKE" and "%" in text.name)
+            ):
+                text.set("this", str(rows[0][0]))
+            return bool(rows)
+        return True
+
+    def texts(self, table: Table, column: Column) -> frozenset[str]:
+        """A column's distinct strings, or a date's months as `2024-04`; empty if there are too many."""
+        place = table.name.lower(), column.name.lower()
+        if place not in self._texts:
+            name = quote(column.name)
+            name = f"strftime({name}, '%Y-%m')" if column.type in {"date", "timestamp"} else name
+            sql = f"SELECT {name} FROM {quote(table.name)} WHERE length({name}) BETWEEN 2 AND 60 GROUP BY 1"
+            self._texts[place] = frozenset()
+            with suppress(DataError):
+                result = self._cells.run(sql, limit=MAX_VALUES)
+                if result.complete:
+                    self._texts[place] = frozenset(str(row[0]) for row in result.rows)
+        return self._texts[place]
+
+
+def _time_columns(table: Table) -> list[str]:
+    """The columns that say when a row was valid, excluding start dates."""
+    years = {"year", "年", "年度"}
+    return [
+        c.name
+        for c in table.columns
+        if (c.type in {"date", "timestamp"} or c.kind == "year" or spoken(c.name) in years)
+        and not SINCE.search(described(c))
+    ]
+
+
+def _is_used(scope: Scope, alias: str) -> bool:
+    """Whether a source is needed for more than its own join."""
+    columns = [column for column in scope.columns if column.table == alias]
+    return any(
+        not (
+            is_join(column.parent or column)
+            and isinstance(column.find_ancestor(exp.Join, exp.Select), exp.Join)
+        )
+        for column in columns
+    )
+
+
+def _links(scope: Scope, alias: str) -> bool:
+    """Whether a source connects two others."""
+    return len({column.name for column in scope.columns if column.table == alias}) > 1
+
+
+def _picks_latest(total: exp.Expr, times: Iterable[str]) -> bool:
+    """Whether a time is matched with a computed one, as in "the latest balance of each account"."""
+    names = {time.lower() for time in times}
+    return any(
+        (is_join(test) or test.find(exp.Max, exp.Min)) and names & {c.name for c in test.find_all(exp.Column)}
+        for test in (total.parent_select or total).find_all(exp.EQ, exp.In)
+    )

@@ -1,0 +1,157 @@
+"""Which joins of a query follow keys: by the catalogue, and where it is silent, by names and cells."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import cache
+
+from sqlglot import exp
+from sqlglot.optimizer.scope import Scope
+
+from mythos.errors import DataError
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.sql.trees import Tables, is_join, origin, resolve
+from mythos.synthesis.terms import Finding, quote
+
+Place = tuple[str, str]
+"""A table and a column, in lower case."""
+
+
+class Joins:
+    """Judges joins between one person's tables."""
+
+    def __init__(self, tables: Tables, cells: Cells) -> None:
+        self._tables, self._cells = tables, cells
+        self._keys: dict[Place, Place] = {
+            (name, key.column.lower()): (key.table.lower(), key.references.lower())
+            for name, table in tables.items()
+            for key in table.foreign_keys
+        }
+        self._holds = cache(self._evaluate)
+
+    def of(self, scope: Scope, source: Tables) -> tuple[list[str], list[str]]:
+        """The aliases whose rows the joins cannot repeat, and a sentence for each join without a key."""
+        pairs: dict[tuple[str, str], list[tuple[Place, Place]]] = defaultdict(list)
+        for equal in filter(is_join, scope.find_all(exp.EQ)):
+            left, right = sorted((equal.this, equal.expression), key=lambda column: column.table)
+            if left.table != right.table and {left.table, right.table} <= source.keys():
+                one, other = ((source[c.table].name.lower(), c.name.lower()) for c in (left, right))
+                pairs[left.table, right.table].append((one, other))
+        reached = {alias: {alias} for alias in source}
+        doubts: list[str] = []
+        for (left, right), equalities in pairs.items():
+            # Beside one equality that follows a key, the others are filters.
+            if not any(self._related(*equality) for equality in equalities):
+                doubts.append(self._no_key(*equalities[0]))
+                continue
+            for child, parent, side in ((left, right, 1), (right, left, 0)):
+                if self.is_unique([equality[side] for equality in equalities]):
+                    for aliases in (aliases for aliases in reached.values() if child in aliases):
+                        aliases.update(reached[parent])
+        return [alias for alias in source if len(reached[alias]) == len(source)], doubts
+
+    def losses(self, scope: Scope) -> Iterator[str]:
+        """Joins that drop the few rows whose key is misspelt or unknown, also after these were grouped."""
+        for equal in filter(is_join, scope.find_all(exp.EQ)):
+            join, sides = equal.find_ancestor(exp.Join), (equal.this, equal.expression)
+            for child, parent in (sides, sides[::-1]):
+                joined = {"LEFT": [parent], "RIGHT": [child], "FULL": sides}.get(
+                    join.side if join else "", ()
+                )
+                if join is not None and any(side.table == join.alias_or_name for side in joined):
+                    continue  # the outer join keeps the child's rows
+                one, other = self._place(origin(child)), self._place(parent)
+                if one and other and one[0] != other[0] and self._has_strays(one, other, origin(child)):
+                    yield Finding(
+                        f"Some values of {'.'.join(one)} are not in {other[0]}: their rows are left out.",
+                        f"{'.'.join(one)} の一部の値が {other[0]} にないため、その行は結合で除かれます。",
+                    )
+
+    def _place(self, column: exp.Expr) -> Place | None:
+        place = resolve(column, self._tables)
+        return place and (place[0].name.lower(), place[1].name.lower())
+
+    def _has_strays(self, one: Place, other: Place, child: exp.Expr) -> bool:
+        """Whether a column refers to a key and, in the rows that are asked for, has values that it lacks."""
+        alias, where = child.text("table"), (child.parent_select or child).args.get("where")
+        tests = (
+            [] if where is None else where.this.flatten() if isinstance(where.this, exp.And) else [where.this]
+        )
+        own = [
+            f"({test.sql('duckdb')})"
+            for test in tests
+            if {column.table for column in test.find_all(exp.Column)} == {alias}
+        ]
+        cell, rows = child.sql("duckdb"), f"{quote(one[0])} AS {quote(alias)}"
+        stray = (
+            f"NOT EXISTS (SELECT 1 FROM {quote(other[0])} AS parent WHERE parent.{quote(other[1])} = {cell})"
+        )
+        conditions = " AND ".join([*own, f"{cell} IS NOT NULL", stray])
+        return self._holds(f"SELECT count(*) > 0 FROM {rows} WHERE {conditions}") and (
+            self._keys.get(one) == other or (self._points(one, other) and not self.is_unique([one]))
+        )
+
+    def is_unique(self, places: Sequence[Place]) -> bool:
+        """Whether no two rows of a table agree in these columns."""
+        table, columns = places[0][0], sorted({column for _, column in places})
+        if columns == sorted(name.lower() for name in self._tables[table].primary_key):
+            return True
+        filled = " AND ".join(f"{quote(column)} IS NOT NULL" for column in columns)
+        key = ", ".join(map(quote, columns))
+        return self._holds(f"SELECT count(*) = count(DISTINCT ({key})) FROM {quote(table)} WHERE {filled}")
+
+    def is_referenced(self, table: str) -> bool:
+        """Whether another table has a foreign key to this one."""
+        return any(child != parent == table.lower() for (child, _), (parent, _) in self._keys.items())
+
+    def _related(self, one: Place, other: Place) -> bool:
+        if {one, self._keys.get(one, one)} & {other, self._keys.get(other, other)}:
+            return True
+        if one[1] == other[1]:  # `id` is each table's own, unless one table extends the other
+            return one[1] != "id" or not (self._has_better(one, other) or self._has_better(other, one))
+        if one in self._keys or other in self._keys:
+            return False
+        if self._has_better(one, other) or self._has_better(other, one):
+            return False
+        return self._points(one, other) or self._points(other, one) or _unprefixed(one) == _unprefixed(other)
+
+    def _has_better(self, one: Place, key: Place) -> bool:
+        """Whether another column of a table refers to a key. Cells cannot tell: small ids match any."""
+        named = {f"{key[0].removesuffix('s')}_id", key[1]} - {"id"} if key[1].endswith("id") else set[str]()
+        if one[1] in named or not self.is_unique([key]):
+            return False
+        others = {column.name.lower() for column in self._tables[one[0]].columns} - {one[1]}
+        return one[0] != key[0] and any(
+            name in named or self._keys.get((one[0], name)) == key for name in others
+        )
+
+    def _points(self, one: Place, other: Place) -> bool:
+        """Whether most cells of a column occur exactly once in another."""
+        (table, column), (parent, key) = map(quote, one), map(quote, other)
+        matched = f"count(*) FILTER (WHERE {column} IN (SELECT {key} FROM {parent}))"
+        return self.is_unique([other]) and self._holds(
+            f"SELECT 2 * {matched} >= count({column}) FROM {table}"
+        )
+
+    def _no_key(self, one: Place, other: Place) -> str:
+        known = [
+            f"{'.'.join(at)} points to {'.'.join(self._keys[at])}" for at in (one, other) if at in self._keys
+        ]
+        join = f"{'.'.join(one)} = {'.'.join(other)}"
+        return Finding(
+            ": ".join([f"{join} follows no key", *known[:1]]) + ".", f"{join} はキーに沿わない結合です。"
+        )
+
+    def _evaluate(self, sql: str) -> bool:
+        with suppress(DataError):
+            return self._cells.run(sql, limit=1).rows == (("true",),)
+        return False
+
+
+def _unprefixed(place: Place) -> str:
+    """A column's name without its table's initials: `nationkey` for `customer.c_nationkey`."""
+    table, column = place
+    prefix, _, rest = column.partition("_")
+    return rest if len(prefix) <= 2 < len(rest) and prefix[:1] == table[:1] else column

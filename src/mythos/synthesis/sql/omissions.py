@@ -1,0 +1,293 @@
+"""Find what a query omits from its question: a number, a cell value, a period's end, a word.
+
+A query with a forgotten condition is still valid, so only the question reveals it. Values, numbers and
+periods are doubts: reported to the query's author and, if they remain, to the user. An unmatched word is only
+a hint to the author, since it may be a synonym.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from importlib.resources import files
+from typing import Final
+
+from sqlglot import exp
+
+from mythos.synthesis.sql.trees import column_of, is_join
+from mythos.synthesis.tables.columns import described, spoken
+from mythos.synthesis.terms import Column, Finding, Table, Texts
+from mythos.synthesis.values import fold
+
+_LIST: Final = (files("mythos.synthesis.sql") / "plain_words.txt").read_text(encoding="utf-8")
+PLAIN: Final = frozenset(w for line in _LIST.splitlines() if not line.startswith("#") for w in line.split())
+_PLAIN_JA: Final = re.compile(
+    r"何|件数?|合計|平均|一番|最も|最大|最小|最|上位|下位|数$|別$|ごと|毎|推移|教|見|全|総|各|多|少|高|低|大|小|広|月|年|日|週"
+    r"|人|社|個|軒|円|額|名|今|誰|場合|一覧|順|比較|割合|率|起|売"
+)
+_MANNER: Final = re.compile(
+    r".{2,}est\Z|(?:handl|chang|tak|bring|send|sell|earn|bought|buy|us|hav|redeem|receiv|consider|respect"
+    r"|return|includ|exclud|creat|issu|offer|duration|frequent|expens|cheap|count|result|record|anything|after"
+    r"|staff|id|order|combin|along|same|start|spen[dt]|old|median|mean|answer|final|integer|sorted|preference)"
+)
+"""English words, by how they begin, that tell how something is done, and seldom which rows are meant."""
+_DENIED: Final = frozenset(
+    """not no never without outside except excluding other below above under over longer shorter older newer
+    between late earlier later""".split()
+)
+"""Words for which some comparison stands."""
+_OPEN: Final = {
+    "end": r"\b(?:since|after|from|past|last|latest|on or|or later|within|ago|to date|newer)\b"
+    r"|以降|以後|から|過去|直近|後に",
+    "start": r"\b(?:before|until|till|up to|by the|so far|older|earlier)\b|以前|より|まで|前に",
+}
+"""What a question says of a period without this end."""
+_PERIOD: Final = re.compile(r"\d{4}|今年|去年|昨年|先月|今月|先週|\b(?:this|last|past|previous)\b")
+_DAY: Final = re.compile(
+    r"(?:jan|feb|mar|apr|may|june?|july?|aug|sept?|oct|nov|dec)[a-z]*\.? \d{1,2}(?:st|nd|rd|th)?\b"
+)
+_EXAMPLE: Final = re.compile(
+    r"\((?:e\.?g\b|for example|such as|例)[^)]*\)|\([01] ?[-~〜] ?(?:5|10|100)\)|\w+ decimal(?:s| places?)"
+)
+"""Examples, scales and wishes about rounding name no condition."""
+_RELATIVE: Final = re.compile(
+    r"\b(?:(?:this|last|past|previous) (?:\w+ )?(?:day|week|month|quarter|year)s?|yesterday)\b"
+)
+_MAX_CATEGORIES: Final = 30
+_WORD: Final = re.compile(r"[a-z0-9][a-z0-9'&.-]*|[ァ-ヺー]{2,}|[一-鿿々]+")
+_NUMBER: Final = re.compile(r"(?<![\w.])(?<!\d,)\d[\d,]*(?:\.\d+)?(?![\d.]*\w*-)")
+_COUNTED: Final = {w: str(n) for n, w in enumerate("two three four five six seven eight nine ten".split(), 2)}
+_TESTS: Final = (
+    *(exp.EQ, exp.NEQ, exp.GT, exp.GTE, exp.LT, exp.LTE, exp.In, exp.Like, exp.ILike, exp.Is, exp.Between),
+    exp.Exists,
+)
+
+
+def doubts(tree: exp.Query, question: str, tables: dict[str, Table], texts: Texts) -> Iterator[str]:
+    """Numbers, values and ends of periods that a question names and its query does not use.
+
+    Args:
+        tree: the query.
+        question: as it was asked.
+        tables: by their names in small letters.
+        texts: the different texts of a column.
+    """
+    normalized = _EXAMPLE.sub("", fold(question).lower())
+    parts = tree.find_all(exp.Literal, exp.Boolean, exp.Column, exp.Table)
+    written = fold(" ".join(part.name or part.sql() for part in parts)).lower()
+    used = _used(tree, tables)
+    headings = {column.name for table in used for column in table.columns if column.name.isdigit()}
+    years = [one for one in re.findall(r"\d{4}", normalized) if one in headings]  # the next year will not do
+    for number in dict.fromkeys((*_numbers(normalized), *years)):
+        if not (number in written.split() if number in years else _holds(number, written)):
+            yield Finding(
+                f"The question says {number}, and the query does not use it.",
+                f"質問にある {number} がクエリで使われていません。",
+            )
+    names = called(used)
+    for phrase in sorted(_stood_for(tree, used), key=len, reverse=True):
+        normalized = normalized.replace(phrase, "|")  # `shipped weight` names no orders that are `shipped`
+    for name in (fold(column.name).lower() for table in used for column in table.columns):
+        begun = (name[:end] for end in range(len(name), 5, -1) if name[:end] in normalized)
+        if not name.isascii() and (phrase := next(begun, "")):  # a survey's headings are sentences
+            normalized = normalized.replace(phrase, "|")
+    for table in used:
+        for column in table.columns:
+            if column.type in {"text", "code"}:
+                yield from _values(table, column, texts, (normalized, written, names))
+    yield from _endless(tree, normalized, tables)
+
+
+def _used(tree: exp.Expr, tables: dict[str, Table]) -> list[Table]:
+    named = {table.name.lower() for table in tree.find_all(exp.Table)}
+    return [table for name, table in tables.items() if name in named]
+
+
+def _stood_for(tree: exp.Expr, used: Sequence[Table]) -> Iterator[str]:
+    """The texts of a query and the names of its columns, as a question may write them."""
+    columns = {column.name.lower() for column in tree.find_all(exp.Column)}
+    texts = {text.name for text in tree.find_all(exp.Literal) if text.is_string and len(text.name) > 1}
+    yield from (part for text in texts for part in fold(text).lower().split("%") if len(part) > 1)
+    for column in (column for table in used for column in table.columns):
+        labels = [words for code, words in column.values.items() if code in texts]
+        labels += [column.description] if column.name.lower() in columns else []
+        for words in labels:
+            yield from (phrase for text in (words.en, words.ja) if len(phrase := clause(text)) > 1)
+
+
+def clause(text: str) -> str:
+    """What a description calls a thing, without what explains it."""
+    return re.split(r"[;；。(（,、]", fold(text).lower())[0].strip()
+
+
+def _values(table: Table, column: Column, texts: Texts, context: tuple[str, str, str]) -> Iterator[str]:
+    question, written, names = context
+    description = (
+        called([table]) + f"{spoken(column.name)} {column.description.en} {column.description.ja}".lower()
+    )
+    values = list(texts(table, column))
+    is_prose = len(values) > _MAX_CATEGORIES and any("。" in text for text in values)
+    for text in values if len(values) > 1 and not is_prose else ():  # what every row has is no condition
+        named = any(
+            _stands(way, question) and way not in names and way not in description
+            for way in column.spellings(text)
+        )
+        if named and text.lower() not in written:
+            place = f"{table.name}.{column.name}"
+            yield Finding(
+                f"The question names {text!r}, a value of {place}, and the query does not use it.",
+                f"質問にある「{text}」（{place} の値）がクエリで使われていません。",
+            )
+
+
+def _endless(tree: exp.Query, question: str, tables: dict[str, Table]) -> Iterator[str]:
+    """Periods with one end, where the question names no such."""
+    if not _PERIOD.search(question):
+        return
+    ends: dict[str, set[str]] = defaultdict(set)
+    for test in tree.find_all(exp.GT, exp.GTE, exp.LT, exp.LTE):
+        known = column_of(test.this, tables)
+        dated = known is not None and known.type in {"date", "timestamp"}
+        if dated and not isinstance(test.expression, exp.Column):
+            ends[test.this.name].add("start" if isinstance(test, exp.GT | exp.GTE) else "end")
+    for name, bounds in ends.items():
+        missing = {"start", "end"} - bounds
+        if len(missing) == 1 and not re.search(_OPEN[lacks := missing.pop()], question):
+            yield Finding(
+                f"The period of {name} has no {lacks}.",
+                f"{name} の期間に{'始まり' if lacks == 'start' else '終わり'}がありません。",
+            )
+
+
+def hints(tree: exp.Query, question: str, tables: dict[str, Table], texts: Texts) -> Iterator[str]:
+    """Words that look like a condition, and for which the query has nothing.
+
+    Most unmatched words are synonyms or say how to answer, so a word needs a sign: it is a name, a negation
+    or a time, or it belongs to a column or a category that the query ignores.
+    """
+    asked = re.split(r"(?<=[a-z\d]{3}\.)\s|\?\s", fold(question))[0]
+    words, known = _words(asked), vocabulary(tree, tree, tables)
+    tests = [test for test in tree.find_all(*_TESTS) if not is_join(test)]
+    free = any(not any(near(word, vocabulary(test, tree, tables)) for word in words) for test in tests)
+    compares = tree.find(exp.Not, exp.NEQ, exp.Is, exp.GT, exp.GTE, exp.LT, exp.LTE, exp.Except, exp.Between)
+    denied = compares is not None or any(test.args.get("negate") for test in tests)
+    columns = " ".join(described(column) for table in _used(tree, tables) for column in table.columns)
+    names = " ".join(re.findall(r"""(?<= )[A-Z][a-z]+|["'][^"']+["']""", asked)).lower()
+
+    categories = " ".join(
+        " ".join(text for text in values if len(text) <= 25).lower()
+        for table in _used(tree, tables)
+        for column in table.columns
+        if column.is_text and 1 < len(values := list(texts(table, column))) <= _MAX_CATEGORIES
+    )
+
+    def is_condition(word: str) -> bool:
+        if word in _DENIED:
+            return not denied and not tree.find(exp.Sub, exp.DateDiff, exp.Div)
+        if word in {"youngest", "oldest", "latest", "earliest"}:
+            return not tree.find(exp.Order, exp.Min, exp.Max, exp.ArgMin, exp.ArgMax)
+        if _occurs(word, known) or _MANNER.match(word):
+            return False
+        plain_count = not tests and len(words) <= 3 and not tree.find(exp.Group, exp.Order, exp.Join)
+        if len(word) > 4 and near(word, categories) and not near(word, columns):
+            return True
+        return not free and (not word.isascii() or word in names or near(word, columns) or plain_count)
+
+    unsaid = list(filter(is_condition, dict.fromkeys(words)))
+    if not any(test.find(exp.Cast, exp.Interval, exp.Query) or _PERIOD.search(test.sql()) for test in tests):
+        unsaid += [] if tree.find(exp.Lag, exp.Interval) else _RELATIVE.findall(asked.lower())
+    used = {column.name.lower() for column in tree.find_all(exp.Column)}
+    for output in () if tree.is_star else tree.find_all(exp.Alias):
+        is_inner = isinstance(output.this, exp.Window) and output.find_ancestor(exp.CTE, exp.Subquery)
+        if is_inner and output.alias.lower() not in used:
+            yield f"{output.alias} is computed and never used: is a condition missing?"
+    if unsaid:
+        listed = ", ".join(map(repr, unsaid[:4]))
+        yield f"Nothing in the query stands for {listed}: is a condition missing?"
+
+
+def _occurs(word: str, names: str) -> bool:
+    """Like `near`, but also as a singular or within a compound such as `countrylanguage`."""
+    singular = re.sub(r"ies\Z", "y", word).removesuffix("s")
+    return near(word, names) or near(singular, names) or (len(singular) > 4 and singular in names)
+
+
+def vocabulary(one: exp.Expr, tree: exp.Expr, tables: dict[str, Table]) -> str:
+    """Everything that names, descriptions and texts say of what an expression uses."""
+    columns = {column.name.lower() for column in one.find_all(exp.Column)}
+    texts = {text.name for text in one.find_all(exp.Literal)}
+    terms = [*texts, *columns]
+    for table in _used(tree, tables):
+        terms += [called([table])] if one is tree else []
+        for column in table.columns:
+            if column.name.lower() in columns:
+                terms += [column.name, column.description.en, column.description.ja, *column.also]
+                terms += [f"{words.en} {words.ja}" for code, words in column.values.items() if code in texts]
+    return " ".join(f"{spoken(text)} {text.lower()}" for text in terms)
+
+
+def called(tables: Iterable[Table]) -> str:
+    """Every name of tables."""
+    descriptions = (
+        f"{spoken(t.name)} {t.description.en} {t.description.ja} {' '.join(t.also)}" for t in tables
+    )
+    return " ".join(descriptions).lower()
+
+
+def names_one(question: str, table: Table, others: Sequence[Table]) -> bool:
+    """Whether a question names a table by a word that is not one of the others'."""
+    words = [w for w in _WORD.findall(fold(question).lower()) if len(w) > 2 or not w.isascii()]
+    own, theirs = called([table]), called(others)
+    return any(_occurs(word, own) and not _occurs(word, theirs) for word in words)
+
+
+def _words(question: str) -> list[str]:
+    """The words of a question that may name a condition."""
+    normalized = _DAY.sub(" ", fold(question).lower())
+    words = [word.strip("'.&-").removesuffix("'s") for word in _WORD.findall(normalized)]
+    english = [w for w in words if w.isascii() and len(w) > 2 and w not in PLAIN and not w[0].isdigit()]
+    return english + [w for w in words if not w.isascii() and _PLAIN_JA.sub("", w)]
+
+
+def near(word: str, other: str) -> bool:
+    """Whether a text has a word or one of its kin."""
+    if word.isascii():
+        return re.search(rf"(?<![a-z]){re.escape(word[: max(4, len(word) - 3)])}", other) is not None
+    bare = _PLAIN_JA.sub("", word)
+    return any(bare[at : at + 2] in other for at in range(max(1, len(bare) - 1)))
+
+
+def _numbers(question: str) -> Iterator[str]:
+    bare = _DAY.sub(" ", question)
+    for match in _NUMBER.finditer(bare):
+        yield match[0].replace(",", "")
+    for word in re.findall(r"[a-z]+", bare):
+        if word in _COUNTED:
+            yield _COUNTED[word]
+
+
+def _holds(number: str, written: str) -> bool:
+    """Whether a query has a number: as it is, the one beside it, or in a smaller unit."""
+    if not number.isdigit():
+        return number in written
+    wanted = int(number)
+    if re.search(rf"\b[01]{re.escape(str(Decimal(wanted) / 100)[1:])}0?\b", written) and 0 < wanted < 100:
+        return True  # a percentage as a fraction
+    numbers = {int(one) for one in re.findall(r"\d+", written)[:500]}
+    return bool(numbers & {wanted, wanted + 1, wanted - 1}) or any(
+        n >= 100 * wanted > 0 == n % wanted for n in numbers
+    )
+
+
+def _stands(text: str, question: str) -> bool:
+    """Whether a question contains a text as whole words."""
+    if f"'{text}'" in question or f'"{text}"' in question:
+        return True
+    if text not in question or len(text) < 2 or text in PLAIN or text.isdigit():
+        return False
+    if not text.isascii():
+        return True
+    ending = "(?:s|es)?" if len(text) > 3 else ""
+    return re.search(rf"(?<![a-z0-9]){re.escape(text)}{ending}(?![a-z0-9])", question) is not None

@@ -1,0 +1,94 @@
+"""Rewrite SQL whose meaning is plain, where DuckDB would refuse it or do something else over a capture."""
+
+from __future__ import annotations
+
+import re
+
+from sqlglot import exp
+
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.sql.trees import Tables, group_keys, inputs, resolve, selected
+from mythos.synthesis.terms import quote
+
+
+def rewrite(tree: exp.Query, cells: Cells) -> None:
+    """Change a query in place."""
+    tables = {table.name.lower(): table for table in cells.capture.tables}
+    for select in list(tree.find_all(exp.Select)):
+        _complete_group(select, tables)
+    for column in list(filter(_is_used_as_number, tree.find_all(exp.Column))):
+        place = resolve(column, tables)
+        if place is not None and place[1].type == "code":
+            table, name = quote(place[0].name), quote(place[1].name)
+            other = f"CAST(TRY_CAST({name} AS BIGINT) AS VARCHAR) IS DISTINCT FROM {name}"
+            if not cells.run(f"SELECT 1 FROM {table} WHERE {other} LIMIT 1").rows:
+                column.replace(exp.cast(column, "BIGINT"))
+    for middle in list(tree.find_all(exp.Median, exp.PercentileCont)):
+        _keep_places(middle, tables)
+    for column in list(tree.find_all(exp.Column)):
+        if (place := resolve(column, tables)) is None:
+            continue
+        if place[1].type in {"date", "timestamp"}:
+            _date_as_text(column)
+        elif _is_excluded_list(column):
+            blank = f"SELECT 1 FROM {quote(place[0].name)} WHERE {quote(place[1].name)} IS NULL LIMIT 1"
+            if cells.run(blank).rows and (select := column.parent_select):
+                select.where(column.is_(exp.null()).not_(), copy=False)
+
+
+def _keep_places(middle: exp.Expr, tables: Tables) -> None:
+    """DuckDB cuts a median of decimals to their places: that of 22.5 and 23.0 would be 22.7."""
+    ordered = middle.parent.find(exp.Ordered) if isinstance(middle.parent, exp.WithinGroup) else None
+    value: exp.Expr = (ordered or middle).this
+    value = value.expressions[0] if isinstance(value, exp.Distinct) else value
+    types = {column.type for column in inputs(value, tables)}
+    if types & {"integer", "decimal"} and not types & {"date", "timestamp"}:
+        value.replace(exp.cast(value.copy(), "DOUBLE"))
+
+
+def _date_as_text(column: exp.Column) -> None:
+    """Let a date be used as its file writes it: `LIKE '2024-03%'`, or `= '2024-03'` for that month."""
+    parent = column.parent
+    if isinstance(parent, exp.Like | exp.ILike | exp.Substring | exp.Left | exp.StartsWith):
+        column.replace(exp.cast(column, "VARCHAR"))
+    elif isinstance(parent, exp.Predicate):
+        texts = [one for one in parent.iter_expressions() if not isinstance(one, exp.Column)]
+        if texts and all(one.is_string and re.fullmatch(r"\d{4}-\d\d", one.name) for one in texts):
+            column.replace(exp.TimeToStr(this=column.copy(), format=exp.Literal.string("%Y-%m")))
+
+
+def _is_excluded_list(column: exp.Column) -> bool:
+    """Whether this is the list of `NOT IN (SELECT …)`, in which one blank would exclude every row."""
+    test = column.parent.parent.parent if column.parent and column.parent.parent else None
+    listed = isinstance(column.parent, exp.Select) and isinstance(test, exp.In)
+    return listed and test is not None and bool(test.args.get("negate") or isinstance(test.parent, exp.Not))
+
+
+def _complete_group(select: exp.Select, tables: Tables) -> None:
+    """Standard SQL lets a query grouped by a primary key show the other columns of that table."""
+    keys = [key for key in group_keys(select) if isinstance(key, exp.Column)]
+    if not keys or select.args["group"].args.get("all"):
+        return
+    for column in [column for output in select.selects for column in output.find_all(exp.Column)]:
+        place = resolve(column, tables)
+        if (
+            place
+            and column not in keys
+            and column.find_ancestor(exp.AggFunc, exp.Filter, exp.Select) is select
+        ):
+            grouped = {key.name.lower() for key in keys if key.table == column.table}
+            if place[0].primary_key and grouped.issuperset(map(str.lower, place[0].primary_key)):
+                select.group_by(column.copy(), copy=False)
+
+
+def _is_used_as_number(column: exp.Column) -> bool:
+    """Whether numeric order or value matters: as text, the highest of the ids 1 to 77 is 9."""
+    parent, select = column.parent, column.parent_select
+    if select is None or parent is None:
+        return False
+    if isinstance(parent, exp.Ordered):
+        ranks = bool(select.args.get("limit") or column.find_ancestor(exp.Window))
+        return ranks and selected(column, select) is column
+    if isinstance(parent, exp.GT | exp.GTE | exp.LT | exp.LTE | exp.Between):
+        return any(side.is_number for side in parent.iter_expressions())
+    return isinstance(parent, exp.Min | exp.Max)

@@ -1,0 +1,1 @@
+"""Tables: the files, their catalogue, and the capture of one person's rows."""

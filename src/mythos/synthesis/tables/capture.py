@@ -1,0 +1,492 @@
+"""Bring the caller's rows, and nothing else, into one file of typed, exact values.
+
+A database is no boundary between tenants, so the boundary is what the file holds: rows of other tenants and
+columns closed to the person are not in it. Cells are read once for each distinct text. The file's name is the
+digest of the sources and of every rule, so a second question finds it again, and two people never share one.
+
+What cannot be read costs itself alone: a table is empty, a column blank, and `unread` tells it, so that a
+query of it is refused (`mythos.synthesis.sql.unread`).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, replace
+from decimal import Decimal
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from mythos._base.files import private_folder, write_private
+from mythos.errors import DataError
+from mythos.synthesis.tables.conventions import PLAIN, settled
+from mythos.synthesis.tables.digests import UNREAD, Digests, digest_of, together, used
+from mythos.synthesis.tables.sources import Raw, read_postgresql
+from mythos.synthesis.tables.staging import SPAN, stage
+from mythos.synthesis.tables.view import rows_of
+from mythos.synthesis.terms import (
+    ROW_ID,
+    Capture,
+    Column,
+    ColumnType,
+    Person,
+    Table,
+    Unread,
+    View,
+    literal,
+    quote,
+)
+from mythos.synthesis.values import NOTHING, NULLS, fold, read_cell
+from mythos.units import Digest
+
+if TYPE_CHECKING:
+    import duckdb
+
+FORMAT: Final = "capture/6"
+MEMORY: Final = "400MB"
+CHANGED: Final = "changed"
+"""The code of an error that goes away by asking again."""
+_KINDS: Final[dict[ColumnType, str]] = {
+    "text": "VARCHAR", "code": "VARCHAR", "date": "DATE", "timestamp": "TIMESTAMP", "integer": "BIGINT",
+    "decimal": "DECIMAL(38,2)",
+}  # fmt: skip
+
+
+def fetch(view: View) -> dict[str, Raw]:
+    """The person's rows of the view's tables that lie in a database, by table: all that needs a network.
+
+    Raises:
+        DataError: a server does not answer, or not as it should.
+    """
+    originals = {table.name: table for table in view.catalog.tables}
+    remote = [table.name for table in view.tables if table.format == "postgresql"]
+    return {name: read_postgresql(originals[name], view.person.tenant) for name in remote}
+
+
+def capture(view: View, cache: Path, fetched: Mapping[str, Raw] | None = None) -> Capture:
+    """The person's rows of every table of the view.
+
+    A table or a column that cannot be read is blank in it, and `unread` says why.
+
+    Args:
+        view: whose rows, and of what.
+        cache: a private folder for captures, made when missing.
+        fetched: what `fetch` gave for this view. Default: it is fetched now.
+
+    Raises:
+        DataError: a file changed while it was read.
+    """
+    private_folder(cache)
+    originals = {table.name: table for table in view.catalog.tables}
+    fetched = fetch(view) if fetched is None else fetched
+    root = view.catalog.root
+    with Digests(cache / "digests.json") as digests:
+        sources = {t.name: (t.file, digests.of(root, t, fetched.get(t.name))) for t in view.tables}
+    rules = [_rule(originals[table.name], table, view.person) for table in view.tables]
+    named = json.dumps([FORMAT, {k: str(d) for k, (_, d) in sources.items()}, rules], sort_keys=True)
+    digest = Digest.of(named.encode())
+    path = cache / f"{digest.hex}.duckdb"
+    taken = Capture(digest, path, view.tables, sources)
+    beside = path.with_suffix(UNREAD)
+    if not path.exists() or not beside.exists():
+        _build(view, originals, taken, fetched)
+    used(path)
+    drafted = tuple(one for one in view.catalog.unread if one.what == "column")
+    return replace(taken, unread=(*drafted, *(Unread(**entry) for entry in json.loads(beside.read_bytes()))))
+
+
+def _rule(whole: Table, seen: Table, person: Person) -> list[Any]:
+    """Everything that decides which cells a table has, as JSON."""
+    columns = [
+        [
+            c.name,
+            c.type,
+            c.unit,
+            str(c.scale),
+            sorted(c.missing),
+            c.decimal,
+            c.date_order,
+            c.kind,
+            c.of_file,
+            c in seen.columns,
+        ]
+        for c in whole.columns
+    ]
+    keys = [list(whole.primary_key), repr(whole.duplicates), [list(rule) for rule in rows_of(whole, person)]]
+    layout = [whole.format, whole.encoding, whole.header_row, whole.sheet, whole.several]
+    return [whole.name, *layout, columns, keys]
+
+
+def _build(view: View, originals: dict[str, Table], taken: Capture, fetched: Mapping[str, Raw]) -> None:
+    import duckdb  # slow to import, and a cached capture needs none
+
+    with tempfile.TemporaryDirectory(dir=taken.file.parent) as working:
+        path = Path(working) / "capture.duckdb"
+        with contextlib.closing(duckdb.connect(str(path))) as database:
+            database.execute(f"SET memory_limit='{MEMORY}'; SET temp_directory='{working}/spill'")
+            database.execute("SET preserve_insertion_order=true; SET TimeZone='UTC'")
+            unread: list[Unread] = []
+            for seen in view.tables:
+                read = taken.sources[seen.name][1], fetched.get(seen.name)
+                builder = _Builder(database, originals[seen.name], view, read)
+                try:
+                    unread += builder.build(seen, view.person)
+                except (duckdb.Error, DataError) as error:
+                    if getattr(error, "code", "") == CHANGED:
+                        raise
+                    builder.clear()
+                    kinds = ", ".join(f"{quote(c.name)} {_KINDS[c.type]}" for c in seen.columns)
+                    database.execute(f"CREATE OR REPLACE TABLE {quote(seen.name)} ({ROW_ID} BIGINT, {kinds})")
+                    unread.append(Unread("file", seen.file, seen.name, why=_why(error, seen)))
+            database.execute("CHECKPOINT")
+        unread_json = json.dumps([asdict(one) for one in unread], ensure_ascii=False)
+        write_private(taken.file.with_suffix(UNREAD), unread_json.encode())
+        if path.stat().st_mode & 0o077:
+            path.chmod(0o600)  # where the umask did not see to it; the process of a question may not
+        path.replace(taken.file)
+
+
+def _why(error: duckdb.Error | DataError, seen: Table) -> str:
+    """Describe a table's error without quoting a cell, which the caller may not be allowed to see."""
+    import duckdb
+
+    if isinstance(error, DataError):
+        return str(error)
+    safe_to_quote = isinstance(error, duckdb.IOException | duckdb.CatalogException | duckdb.BinderException)
+    detail = str(error).splitlines()[0][:200] if safe_to_quote else type(error).__name__
+    advice = "Correct the types and scales of its columns, or the file."
+    return str(DataError(f"{seen.file} cannot be read as {seen.name}", found=detail, advice=advice))
+
+
+class _Builder:
+    """One table on its way in: raw columns, then typed ones, then only the caller's rows."""
+
+    def __init__(
+        self, database: duckdb.DuckDBPyConnection, table: Table, view: View, read: tuple[Digest, Raw | None]
+    ) -> None:
+        self._database = database
+        self._table = table
+        self._root = view.catalog.root
+        self._digest, self._fetched = read
+        self._tenants = {*view.catalog.tenants, *(person.tenant for person in view.catalog.people)}
+        self._shown: set[str] = set()
+        self._unread: list[Unread] = []
+        self._left: list[tuple[Column, str, str]] = []
+
+    def build(self, seen: Table, person: Person) -> list[Unread]:
+        run = self._database.execute
+        open_names = {column.name for column in seen.columns}
+        limits = [column for column, _ in rows_of(self._table, person)]
+        unread = self._load(person)
+        if limits or len(open_names) < len(self._table.columns):  # a note may be a row that is not theirs
+            unread = [replace(one, found="") for one in unread]
+        self._of_tenant(person)
+        by = [] if self._table.duplicates is None else [self._table.duplicates.by]
+        deciding = {*limits, *self._table.primary_key, *by}
+        self._shown = open_names if set(limits) <= {self._table.tenant_column} else set()
+        joins: list[str] = []
+        typed: list[str] = []
+        for i, column in enumerate(self._table.columns):
+            if column.name not in open_names | deciding:
+                typed.append("NULL")
+                continue
+            try:
+                typed.append(self._typed(i, column, joins))
+            except DataError as error:
+                if column.name in deciding:  # it says whose a row is, or which of two counts
+                    raise
+                typed.append(f"CAST(NULL AS {_KINDS[column.type]})")
+                self._unread.append(
+                    Unread("column", self._table.file, seen.name, column.name, why=str(error))
+                )
+        columns = ", ".join(
+            f"{sql} AS {quote(c.name)}" for sql, c in zip(typed, self._table.columns, strict=True)
+        )
+        run(f"CREATE TEMP VIEW typed AS SELECT mine.rid AS {ROW_ID}, {columns} FROM mine {' '.join(joins)}")
+        kept = self._deduplicated()
+        conditions: list[str] = []
+        values: list[str] = []
+        for column, allowed in rows_of(self._table, person):
+            marks = ", ".join("?" for _ in allowed)
+            conditions.append(f"CAST({quote(column)} AS VARCHAR) IN ({marks})" if allowed else "false")
+            values += allowed
+        where = f" WHERE {' AND '.join(conditions)}" if conditions else ""
+        shown = ", ".join(quote(column.name) for column in seen.columns)
+        order = f" ORDER BY {ROW_ID}" if joins or "QUALIFY" in kept else ""
+        run(
+            f"CREATE TABLE {quote(seen.name)} AS SELECT {ROW_ID}, {shown} FROM ({kept}){where}{order}",
+            values,
+        )
+        if self._table.format != "parquet":
+            apart = deciding | {key.column for key in self._table.foreign_keys}
+            for column in seen.columns:
+                if column.type == "text" and not column.values and column.name not in apart:
+                    self._one_spelling(quote(seen.name), quote(column.name))
+        if self._table.format == "parquet":
+            self._same(digest_of(self._root, self._table))
+        unread += [*self._unread, *self._left_out(seen)]
+        self.clear()
+        return unread
+
+    def _one_spelling(self, table: str, cell: str) -> None:
+        """Normalise case variants to the most frequent spelling: `usa` becomes `USA`."""
+        counts = f"SELECT {cell} AS text, count(*) AS n FROM {table} WHERE {cell} IS NOT NULL GROUP BY 1"
+        twins = (
+            f"SELECT lower(text) AS low, arg_min(text, (-n, text)) AS most FROM ({counts}) "
+            "GROUP BY 1 HAVING count(*) > 1"
+        )
+        self._database.execute(
+            f"UPDATE {table} AS own SET {cell} = twins.most FROM ({twins}) AS twins "
+            f"WHERE lower(own.{cell}) = twins.low AND own.{cell} <> twins.most"
+        )
+
+    def _left_out(self, seen: Table) -> Iterator[Unread]:
+        """The cells without a value that stand in the person's rows and columns."""
+        for column, text, condition in self._left:
+            if any(column.name == open_.name for open_ in seen.columns):
+                theirs = f"SELECT {ROW_ID} FROM {quote(seen.name)}"
+                count, row = self._row(
+                    f"SELECT count(*), min(rid) FROM mine WHERE {condition} AND rid IN ({theirs})"
+                )
+                if count:
+                    place = (self._table.file, seen.name, column.name, row % SPAN)
+                    yield Unread("cells", *place, text, count)
+
+    def clear(self) -> None:
+        """Drop all intermediate data."""
+        made = self._database.execute(
+            "SELECT table_name, table_type FROM information_schema.tables WHERE table_catalog = 'temp' "
+            "ORDER BY table_type = 'VIEW' DESC, table_name = 'mine'"
+        )
+        for name, kind in made.fetchall():  # what reads another first
+            self._database.execute(f"DROP {'VIEW' if kind == 'VIEW' else 'TABLE'} temp.{quote(name)}")
+
+    def _of_tenant(self, person: Person) -> None:
+        """Keep only the rows of the person's tenant, so that no error can quote another's."""
+        condition = "true"
+        if self._table.tenant_column is not None:
+            names = [column.name for column in self._table.columns]
+            cell = f"CAST({quote(str(names.index(self._table.tenant_column)))} AS VARCHAR)"
+            texts = self._database.execute(
+                f"SELECT DISTINCT {cell} FROM raw WHERE {cell} IS NOT NULL"
+            ).fetchall()
+            own = ", ".join(literal(text) for (text,) in texts if fold(text) == person.tenant)
+            condition = f"{cell} IN ({own})" if own else "false"
+        self._database.execute(f"CREATE TEMP VIEW mine AS SELECT * FROM raw WHERE {condition}")
+
+    def _load(self, person: Person) -> list[Unread]:
+        """Bring the raw rows in, and refuse the rows of the person that do not fit the header."""
+        read: list[Digest] = []
+        staged = stage(
+            self._database,
+            "raw",
+            self._root,
+            self._table,
+            self._fetched,
+            lambda data: read.append(Digest.of(data)),
+        )
+        if read:
+            self._same(together(read))
+        for whose, error in staged.ragged.items():
+            tenant = None if whose is None else fold(whose)
+            if tenant is None or tenant == person.tenant or tenant not in self._tenants:
+                raise error
+        return staged.unread
+
+    def _same(self, read: Digest) -> None:
+        if read != self._digest:
+            raise DataError(
+                f"{self._table.file} changed while it was read", advice="Ask again.", code=CHANGED
+            )
+
+    def _typed(self, index: int, column: Column, joins: list[str]) -> str:
+        """An SQL expression for the column's value.
+
+        Texts as programs write them are read by the database, others in Python, once for each distinct one.
+        """
+        name = f"mine.{quote(str(index))}"
+        kind = str(self._one(f"SELECT typeof({quote(str(index))}) FROM raw LIMIT 1") or "VARCHAR")
+        if kind != "VARCHAR":
+            if column.missing:
+                listed = ", ".join(map(literal, column.missing))
+                name = f"CASE WHEN CAST({name} AS VARCHAR) IN ({listed}) THEN NULL ELSE {name} END"
+            return self._native(name, kind, column)
+        special = ", ".join(map(literal, (*column.missing, *NULLS)))
+        plain = f"{PLAIN[column.type].format(name)} AND {name} NOT IN ({special})"
+        resolved = settled(column, texts := self._texts(name, plain))
+        if resolved.decimal == ",":  # then 1.234 is no plain number
+            plain = f"{PLAIN['integer'].format(name)} AND {name} NOT IN ({special})"
+            texts = self._texts(name, plain)
+        read = [(text, self._cell(text, resolved, name)) for text in texts]
+        kind, values = _column_type(column, [value for _, value in read])
+        value = name
+        if column.type in {"integer", "decimal"}:
+            value, kind = self._number(name, plain, column, kind)
+        elif column.type in {"date", "timestamp"}:
+            value = f"CAST({name} AS {kind})"
+        if not read:
+            return value
+        mapping = f"map{index}"
+        self._mapping(mapping, [text for text, _ in read], values, kind)
+        joins.append(f"LEFT JOIN {mapping} ON {mapping}.raw = {name}")
+        return f"CASE WHEN {mapping}.raw IS NULL THEN {value} ELSE {mapping}.value END"
+
+    def _texts(self, name: str, plain: str) -> list[str]:
+        """The distinct texts of a column that are not plain."""
+        result = self._database.execute(
+            f"SELECT DISTINCT {name} FROM mine WHERE {name} IS NOT NULL AND NOT ({plain})"
+        )
+        return [text for (text,) in result.fetchall()]
+
+    def _number(self, name: str, plain: str, column: Column, kind: str) -> tuple[str, str]:
+        """A plain number times the column's scale, and a type that holds it and the others (`kind`)."""
+        places = self._one(f"SELECT max(length(split_part({name}, '.', 2))) FROM mine WHERE {plain}") or 0
+        scale = max(0, -int(column.scale.normalize().as_tuple().exponent))
+        others = 0 if kind == "BIGINT" else int(kind.rpartition(",")[2].strip(" )"))
+        whole = kind == "BIGINT" and places + scale == 0 and column.scale <= 10**6
+        kind = "BIGINT" if whole else f"DECIMAL(38,{max(places + scale, others)})"
+        value = f"TRY_CAST({name} AS DECIMAL(20,{places}))"  # of other texts the value is not taken
+        if column.scale != 1:
+            value = f"{value} * CAST('{column.scale:f}' AS DECIMAL(18,{scale}))"
+        return f"CAST({value} AS {kind})", kind
+
+    def _cell(self, text: str, column: Column, name: str) -> Any:
+        """Parse a cell; a missing-value marker gives None and is reported."""
+        if text.strip() in NULLS:
+            return None
+        try:
+            return read_cell(text, column)
+        except DataError as error:
+            if fold(text).lower() in NOTHING:
+                self._left.append((column, text.strip(), f"{name} = {literal(text)}"))
+                return None
+            row = self._one(f"SELECT min(rid) FROM mine WHERE {name} = ?", [text])
+            raise DataError(
+                f"{self._table.file}: row {row % SPAN}, column {column.name}: {error.message}",
+                expected=error.expected, advice=error.advice,
+                found=error.found if column.name in self._shown else "",
+            ) from None  # fmt: skip
+
+    def _mapping(self, mapping: str, texts: Sequence[str], values: Sequence[str | None], kind: str) -> None:
+        arrow: Any = import_module("pyarrow")
+        self._database.register(
+            "arriving",
+            arrow.table(
+                {"raw": arrow.array(texts, arrow.string()), "value": arrow.array(values, arrow.string())}
+            ),
+        )
+        self._database.execute(
+            f"CREATE OR REPLACE TEMP TABLE {mapping} AS "
+            f"SELECT raw, CAST(value AS {kind}) AS value FROM arriving"
+        )
+        self._database.unregister("arriving")
+
+    def _native(self, name: str, kind: str, column: Column) -> str:
+        """A column that Parquet types itself."""
+        if column.type not in {"integer", "decimal"}:
+            return f"CAST({name} AS {_KINDS[column.type]})"
+        if kind in {"DOUBLE", "FLOAT"}:
+            name, places = self._decimal_places(name, column)
+        elif kind.startswith("DECIMAL"):
+            places = int(kind.rpartition(",")[2].strip(" )"))
+        elif "INT" in kind:
+            if column.scale == 1:
+                return name
+            places = 0
+        else:
+            raise DataError(f"{self._table.file}: column {column.name} holds no numbers", found=kind)
+        if column.scale == 1:
+            return f"CAST({name} AS DECIMAL(38,{places}))"
+        scale = max(0, -int(column.scale.normalize().as_tuple().exponent))
+        factor = f"CAST('{column.scale:f}' AS DECIMAL(18,{scale}))"
+        return f"CAST(CAST({name} AS DECIMAL(20,{places})) * {factor} AS DECIMAL(38,{places + scale}))"
+
+    def _decimal_places(self, name: str, column: Column) -> tuple[str, int]:
+        """Binary fractions as the decimals that were meant: the fewest places that change no value."""
+        if self._one(f"SELECT count(*) FROM mine WHERE isinf({name})"):
+            raise DataError(f"{self._table.file}: column {column.name} holds an infinity")
+        if self._one(f"SELECT count(*) FROM mine WHERE isnan({name})"):
+            self._left.append((column, "NaN", f"isnan({name})"))
+            name = f"CASE WHEN isnan({name}) THEN NULL ELSE {name} END"
+        for places in range(10):
+            if not self._one(f"SELECT count(*) FROM mine WHERE {name} <> round({name}, {places})"):
+                return f"round({name}, {places})", places
+        raise DataError(
+            f"{self._table.file}: column {column.name} holds binary fractions", expected="at most 9 places",
+            advice="Store it as DECIMAL.",
+        )  # fmt: skip
+
+    def _deduplicated(self) -> str:
+        """The typed rows after the table's rule for rows that share a primary key."""
+        rule, keys = self._table.duplicates, ", ".join(map(quote, self._table.primary_key))
+        if not keys:
+            return "SELECT * FROM typed"
+        if rule is None:
+            self._refuse_twice(keys)
+            return "SELECT * FROM typed"
+        if rule.rule == "latest":
+            order = f"{quote(rule.by or '')} DESC NULLS LAST, {ROW_ID} DESC"
+        else:
+            self._refuse_different(keys)
+            order = ROW_ID
+        return f"SELECT * FROM typed QUALIFY row_number() OVER (PARTITION BY {keys} ORDER BY {order}) = 1"
+
+    def _refuse_different(self, keys: str) -> None:
+        others = ", ".join(quote(c.name) for c in self._table.columns)
+        conflict = self._row(
+            f"SELECT {keys} FROM (SELECT DISTINCT {others} FROM typed) "
+            f"GROUP BY {keys} HAVING count(*) > 1 LIMIT 1"
+        )
+        if conflict:
+            raise self._of_key("rows with one key differ", "identical rows", conflict)
+
+    def _refuse_twice(self, keys: str) -> None:
+        """Refuse duplicate keys: they double-count a row and every row that refers to it."""
+        filled = " AND ".join(f"{quote(key)} IS NOT NULL" for key in self._table.primary_key)
+        duplicate = self._row(
+            f"SELECT {keys} FROM typed WHERE {filled} GROUP BY {keys} HAVING count(*) > 1 LIMIT 1"
+        )
+        if duplicate:
+            raise self._of_key("two rows have one key", "a key of its own for each row", duplicate)
+
+    def _of_key(self, message: str, expected: str, key: Sequence[Any]) -> DataError:
+        """An error that names a key only to who sees all rows, and the key of each."""
+        keys = self._table.primary_key
+        named = f"{', '.join(keys)} = {', '.join(map(str, key))}" if self._shown.issuperset(keys) else ""
+        return DataError(
+            f"{self._table.file}: {message}", expected=expected, found=named,
+            advice="Correct the file, or say in `duplicates` which row counts.",
+        )  # fmt: skip
+
+    def _one(self, sql: str, values: Sequence[Any] = ()) -> Any:
+        return next(iter(self._row(sql, values)), None)
+
+    def _row(self, sql: str, values: Sequence[Any] = ()) -> Sequence[Any]:
+        return next(iter(self._database.execute(sql, list(values)).fetchall()), ())
+
+
+def _column_type(column: Column, values: Sequence[Any]) -> tuple[str, list[str | None]]:
+    """The DuckDB type that holds these values exactly, and their texts."""
+    match column.type:
+        case "date" | "timestamp":
+            return _KINDS[column.type], [None if v is None else str(v) for v in values]
+        case "integer" | "decimal":
+            numbers = [Decimal(v) for v in values if v is not None]
+            places = max((-int(n.as_tuple().exponent) for n in numbers), default=0)
+            kind = (
+                "BIGINT"
+                if places <= 0 and all(abs(n) < 1 << 62 for n in numbers)
+                else f"DECIMAL(38,{max(places, 0)})"
+            )
+            return kind, [None if v is None else format(Decimal(v), "f") for v in values]
+        case "text" | "code":
+            return "VARCHAR", [None if v is None else fold(v) for v in values]
+
+
+def tables_of(taken: Capture) -> Iterator[Table]:
+    """The captured tables with the hidden row column first."""
+    for table in taken.tables:
+        yield replace(table, columns=(Column(ROW_ID, "integer"), *table.columns))

@@ -1,0 +1,307 @@
+"""`catalog.yaml`: what a folder's tables and documents mean, and who may see what of them.
+
+Read strictly: a key that nobody knows is refused, because a misspelt `roles` would open what it should close.
+Anchors are allowed, since other programs write them. A folder without a catalogue is read as it is
+(`mythos.synthesis.tables.infer_catalog.load_catalog`), for one person who may see all.
+"""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, is_dataclass, replace
+from datetime import date
+from decimal import Decimal
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from mythos._base import strict_yaml
+from mythos._base.records import MisreadError, Read, Reader, exactly, misread
+from mythos.errors import DataError
+from mythos.synthesis.terms import (
+    ROW_ID,
+    Catalog,
+    Column,
+    Document,
+    Duplicates,
+    ForeignKey,
+    Metric,
+    Person,
+    Reviewed,
+    Step,
+    Table,
+    Term,
+    Words,
+)
+from mythos.synthesis.values import fold, read_date, read_number
+
+NAME: Final = "catalog.yaml"
+MAX_BYTES: Final = 4 << 20
+MAX_TABLES: Final = 500
+
+_ACCESS_RULES: Final = {"roles", "limits", "limit_columns"}
+"""Keys for which an empty text must not count as "not given": that would open what they close."""
+_text: Final = exactly(str, "a text")
+
+
+@dataclass(frozen=True)
+class _Covers:
+    OPEN: ClassVar = True
+    from_: date
+    to: date
+
+
+@dataclass(frozen=True)
+class _Tenant:
+    OPEN: ClassVar = True
+    id: str
+    name: Words | None = None
+
+
+@dataclass(frozen=True)
+class _Question:
+    question: str
+    sql: str
+    reviewed_by: str
+
+
+@dataclass(frozen=True)
+class _File:
+    today: date | None = None
+    covers: _Covers | None = None
+    tenants: tuple[_Tenant, ...] = ()
+    terms: tuple[Term, ...] = ()
+    people: tuple[Person, ...] = ()
+    tables: tuple[Table, ...] = ()
+    documents: tuple[Document, ...] = ()
+    metrics: tuple[Metric, ...] = ()
+    questions: tuple[_Question, ...] = ()
+
+
+def read_catalog(folder: Path, *, today: date) -> Catalog:
+    """Read `folder/catalog.yaml`.
+
+    Args:
+        folder: where the files of the catalogue lie.
+        today: the day to take where the catalogue names none.
+
+    Raises:
+        DataError: what is wrong, and where.
+    """
+    path = folder / NAME
+    try:
+        if path.stat().st_size > MAX_BYTES:
+            raise DataError("the catalogue is too large", expected=f"at most {MAX_BYTES} bytes")
+        text = path.read_bytes()
+    except OSError as error:
+        raise DataError(
+            f"{path} cannot be read", found=error.strerror or str(error), advice="Run: mythos data catalog"
+        ) from error
+    return parse_catalog(text, folder, today=today)
+
+
+def parse_catalog(text: str | bytes, folder: Path, *, today: date) -> Catalog:
+    """Read a catalogue's text; its files lie in `folder`.
+
+    Raises:
+        DataError: what is wrong, and where.
+        FormatError: not YAML.
+    """
+    file: _File = _READER.read(
+        _File, strict_yaml.loads(text, where=NAME, limit=MAX_BYTES, anchors=True), NAME
+    )
+    catalog = Catalog(
+        root=folder,
+        today=file.today or today,
+        covers=file.covers and (file.covers.from_, file.covers.to),
+        tenants={fold(tenant.id): tenant.name or Words() for tenant in file.tenants},
+        terms=file.terms,
+        people=file.people,
+        tables=file.tables,
+        documents=file.documents,
+        metrics=file.metrics,
+        questions=tuple(
+            Reviewed(q.question, (Step("answer", q.sql),), q.reviewed_by) for q in file.questions
+        ),
+    )
+    _check(catalog)
+    return catalog
+
+
+class _CatalogReader(Reader):
+    """Accepts the catalogue's short forms, and names the table or column that is wrong."""
+
+    def reads(self, kind: Any) -> Read:
+        read = super().reads(kind)
+
+        def read_record(value: Any) -> Any:
+            if kind is Words and (value is None or isinstance(value, str)):
+                return Words(value or "", value or "")
+            given = {
+                key: fold(one) if key == "tenant" and isinstance(one, str) else one
+                for key, one in exactly(dict, "a mapping")(value).items()
+                if one is not None and (one != "" or key in _ACCESS_RULES)
+            }
+            try:
+                return _RECORDS[kind](read, given) if kind in _RECORDS else read(given)
+            except MisreadError as error:
+                if name := given.get("name") or given.get("id") or given.get("file"):
+                    error.path = f"({str(name)[:60]}){error.path}"
+                raise
+
+        return read_record if is_dataclass(kind) else read
+
+
+def _table(read: Read, given: dict[str, Any]) -> Table:
+    several = "files" in given
+    if several:
+        if "file" in given:
+            raise MisreadError("one of them", "", why="has both file and files")
+        given["file"] = given.pop("files")
+    return replace(read({"format": "csv", "columns": []} | given), several=several)
+
+
+def _column(read: Read, given: dict[str, Any]) -> Column:
+    column: Column = read(given)
+    if column.unit is None:
+        return column
+    unit = fold(column.unit)  # it must not read as a part of the number before it
+    is_digit = unicodedata.numeric(unit[:1] or "0", None) is not None and unit[:1] not in "千百万億十"
+    if is_digit or unit[:1] in "+-−△▲.,'" or len(unit) > 20 or not unit.isprintable():
+        raise misread("a unit of at most 20 characters that starts with no digit or sign", unit)
+    return replace(column, unit=unit)
+
+
+def _foreign_key(read: Read, given: dict[str, Any]) -> ForeignKey:
+    table, dot, column = _text(given.get("references", "")).rpartition(".")
+    if not dot or "table" in given:
+        raise misread("column, and references: TABLE.COLUMN", given)
+    return read(given | {"table": table, "references": column})
+
+
+def _duplicates(read: Read, given: dict[str, Any]) -> Duplicates:
+    if given.get("rule") == "latest" and "by" not in given:
+        raise MisreadError("the column that says which row is the latest", "", why="is wrong: by is missing")
+    words = {language: given.pop(language, None) for language in ("ja", "en")}
+    return read({"words": words} | given)
+
+
+def _document(read: Read, given: dict[str, Any]) -> Document:
+    title = _READER.reads(Words)(given.get("title")).of("ja")
+    document = read(
+        given | {"title": title, "lang": given["lang"] if given.get("lang") in ("ja", "en") else None}
+    )
+    return replace(document, limits={name: fold(value) for name, value in document.limits.items()})
+
+
+def _texts(value: Any) -> tuple[str, ...]:
+    values = () if value is None else [value] if isinstance(value, str) else exactly(list, "a list")(value)
+    return tuple(str(one).lower() if isinstance(one, bool) else _text(one) for one in values)
+
+
+def _scalar(parse: Read, expected: str, valid: Read = bool) -> Read:
+    def read(value: Any) -> Any:
+        with suppress(DataError, ValueError, ArithmeticError):
+            if valid(parsed := parse(_text(value))):
+                return parsed
+        raise MisreadError(expected, repr(value), why="cannot be read")
+
+    return read
+
+
+def _mapping(key: Read, value: Read) -> Read:
+    return lambda given: {key(name): value(one) for name, one in exactly(dict, "a mapping")(given).items()}
+
+
+_RECORDS: Final[dict[Any, Callable[[Read, dict[str, Any]], Any]]] = {
+    Table: _table,
+    Column: _column,
+    ForeignKey: _foreign_key,
+    Duplicates: _duplicates,
+    Document: _document,
+    Person: lambda read, given: read({key: value for key, value in given.items() if key != "name"}),
+    Metric: lambda read, given: read({"name": None, "unit": None} | given),
+}
+_READER: Final[Reader] = _CatalogReader(
+    {
+        str: _text,
+        bool: _scalar({"yes": True, "no": False}.get, "yes or no", lambda value: value is not None),
+        int: _scalar(int, "1 to 1000000", lambda row: 1 <= row <= 1_000_000),
+        Decimal: _scalar(read_number, "a number over 0", lambda scale: scale > 0),
+        date: _scalar(read_date, "a date"),
+        tuple[str, ...]: _texts,
+        frozenset[str]: lambda value: frozenset(_texts(value)),
+        Mapping[str, str]: _mapping(str, str),
+        Mapping[str, Words]: _mapping(fold, lambda value: _READER.reads(Words)(value)),
+        Mapping[str, tuple[str, ...]]: _mapping(str, lambda value: tuple(map(fold, _texts(value)))),
+    },
+    DataError,
+)
+
+
+def _check(catalog: Catalog) -> None:  # noqa: C901
+    """Check cross-references: every name used exists, and none is defined twice."""
+    tables = {table.name: table for table in catalog.tables}
+    _no_twins("table", [table.name for table in catalog.tables])
+    _no_twins("person", [person.id for person in catalog.people])
+    _no_twins("document", [document.file for document in catalog.documents])
+    if len(tables) > MAX_TABLES:
+        raise DataError("the catalogue has too many tables", expected=f"at most {MAX_TABLES}")
+    for table in catalog.tables:
+        names = [column.name for column in table.columns]
+        _no_twins(f"column of {table.name}", [*names, ROW_ID])
+        used = [
+            *table.primary_key,
+            *(key.column for key in table.foreign_keys),
+            *table.limit_columns.values(),
+        ]
+        used += [name for name in (table.tenant_column, table.duplicates and table.duplicates.by) if name]
+        for name in used:
+            if name not in names:
+                raise DataError(
+                    f"{NAME}: {table.name} has no column {name!r}", expected=", ".join(names)[:300]
+                )
+        for key in table.foreign_keys:
+            other = tables.get(key.table)
+            if other is None or key.references not in {column.name for column in other.columns}:
+                raise DataError(
+                    f"{NAME}: {table.name}.{key.column} references what is not there",
+                    found=f"{key.table}.{key.references}",
+                )
+    limits = {n for t in catalog.tables for n in t.limit_columns} | {
+        n for d in catalog.documents for n in d.limits
+    }
+    for person in catalog.people:
+        if unknown := sorted(set(person.limits) - limits):
+            raise DataError(  # misspelt, it would open what it should close
+                f"{NAME}: the limit {unknown[0]!r} of {person.id} limits no table and no document",
+                expected=", ".join(sorted(limits))[:300] or "no limit",
+            )
+    reviewed = [(f"metric {metric.name.of('en')!r}", metric.sql) for metric in catalog.metrics]
+    reviewed += [(f"question {one.question!r}", one.steps[0].sql) for one in catalog.questions]
+    for named, sql in reviewed:
+        from mythos.synthesis.gate import check
+
+        try:
+            check(sql, catalog.tables)
+        except DataError as error:
+            raise DataError(
+                f"{NAME}: the {named}: {error.message}",
+                expected=error.expected, found=error.found, advice=error.advice,
+            ) from error  # fmt: skip
+    for file in [
+        *(t.file for t in catalog.tables if t.format != "postgresql"),
+        *(d.file for d in catalog.documents),
+    ]:
+        if not (catalog.root / file).resolve().is_relative_to(catalog.root.resolve()):
+            raise DataError(f"{NAME}: a file lies outside the folder", found=file[:80])
+
+
+def _no_twins(what: str, names: list[str]) -> None:
+    folded = str if what in {"person", "document"} else str.lower  # a database knows no upper case
+    seen: set[str] = set()
+    for name in names:
+        if folded(name) in seen:
+            raise DataError(f"{NAME}: the {what} {name!r} stands twice")
+        seen.add(folded(name))

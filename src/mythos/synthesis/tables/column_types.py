@@ -1,0 +1,213 @@
+"""Infer an undescribed column's type from its name and all its cells.
+
+One `n/a` or word does not turn a numeric column into text, which would be counted instead of summed. Such a
+cell is reported, or refused, when the column is read.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import time
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any, Final
+
+from mythos.errors import DataError
+from mythos.synthesis.tables.conventions import PLAIN, UNITS_OF_SIGNS, decimal_mark, settled
+from mythos.synthesis.tables.header import spelled_out
+from mythos.synthesis.tables.sources import UNITS
+from mythos.synthesis.terms import Column, ColumnType, quote
+from mythos.synthesis.values import MONTH_CELL, NOTHING, NULLS, fold, read_cell
+
+if TYPE_CHECKING:
+    import duckdb
+
+_UNIT: Final = re.compile(rf"[(（\[]\s*({UNITS})\s*[)）\]]", re.IGNORECASE)
+_CURRENCIES: Final = frozenset("jpy usd eur gbp cny krw".split())
+_SCALED: Final = {"千円": 1000, "百万円": 10**6, "億円": 10**8}
+_CODE: Final = re.compile(
+    r"(?:^|_|\b)(?:id|code|cd|no|number|key|zip|phone|tel|fax|mobile|isbn|ean|sku|iban)\.?$|zip.?code|post(?:al)?.?code"
+    r"|phone|コード$|番号$|電話|(?<=[^\x00-\x7f])(?:id|cd|no)\.?$"
+    r"|(?-i:(?<=[a-z])(?:ID|Id|No|Code|Key)$|(?<=[a-zD])Number$)",
+    re.IGNORECASE,
+)
+_DATED: Final = re.compile(r"date|day|time|_(?:at|on)$|datum|fecha|日", re.IGNORECASE)
+_MONTHLY: Final = re.compile(r"month|period|monat|^ym$|年月|月度?$|期間", re.IGNORECASE)
+_YEARLY: Final = re.compile(r"(?:^|_|\b)(?:year|fy)$|(?<=[a-z])Year$|年度?[)）]?$", re.IGNORECASE)
+_YEAR_CELL: Final = (
+    "(?:1[89]|2[01])[0-9][0-9] ?年度?|FY ?(?:1[89]|2[01])[0-9][0-9]|(?:昭和|平成|令和)(?:[0-9]+|元)年度?"
+)
+"""`2024年`, `FY2024`, `令和6年度`: a year and nothing else, whatever the column is called."""
+_SHORT: Final = re.compile(r"\d{1,2}([-/.])\d{1,2}\1\d\d(?!\d)", re.ASCII)
+_FEW: Final = 200
+_MOST: Final = 200_000
+"""Distinct texts of a column that are read to judge it."""
+_NATIVE: Final[tuple[tuple[str, ColumnType], ...]] = (
+    ("TIMESTAMP", "timestamp"), ("DATE", "date"), ("DECIMAL", "decimal"), ("DOUBLE", "decimal"),
+    ("FLOAT", "decimal"), ("INT", "integer"),
+)  # fmt: skip
+_BLANK: Final = ", ".join(f"'{text}'" for text in ("", "-", *NULLS))
+_DAY_NUMBERS: Final = (
+    "TRY_CAST({0} AS INTEGER) BETWEEN 20000 AND 60000 "
+    "OR (length({0}) = 8 AND TRY_CAST({0} AS INTEGER) IS NOT NULL"
+    " AND TRY_STRPTIME({0}, '%Y%m%d') BETWEEN '1900-01-01' AND '2199-12-31')"
+)
+"""A spreadsheet's numbers of the days from 1954 to 2064; and days as `20240401`."""
+
+
+def judge(database: duckdb.DuckDBPyConnection, rows: str, index: int, name: str) -> Column:
+    """A column with the type, the unit and the conventions that its name and all of its cells show.
+
+    Args:
+        database: where the raw rows are.
+        rows: their relation there.
+        index: the column's number in it.
+        name: what its header says.
+    """
+    cells = _Cells(database, rows, quote(str(index)))
+    coded = _CODE.search(fold(name)) is not None or _CODE.search(spelled_out(name)) is not None
+    stored = cells.kind()
+    if stored != "VARCHAR":
+        native: list[ColumnType] = [column_type for mark, column_type in _NATIVE if mark in stored]
+        return Column(name, "code" if coded and "INT" in stored else native[0] if native else "text")
+    if coded or cells.any("regexp_full_match(trim({0}), '0[0-9]+')"):
+        return Column(name, "code")
+    if not cells.any("true"):
+        return Column(name)
+    if not cells.any(f"NOT regexp_full_match(trim({{0}}), '{_YEAR_CELL}')"):
+        return Column(name, "integer", kind="year")
+    dated = _DATED.search(name) is not None
+    months = f"{MONTH_CELL}|[0-9]{{4}}(?:0[1-9]|1[0-2])" if _MONTHLY.search(name) else MONTH_CELL
+    if (dated or _MONTHLY.search(name)) and not cells.any(
+        f"NOT regexp_full_match(trim({{0}}), '(?i){months.replace('{', '{{').replace('}', '}}')}')"
+    ):
+        return Column(name, "date", kind="month")
+    if dated and not cells.any(f"({_DAY_NUMBERS}) IS NOT TRUE"):
+        return Column(name, "date")
+    return _number(cells, name) or _moment(cells, name, dated=dated) or Column(name)
+
+
+def one_mark(
+    database: duckdb.DuckDBPyConnection, rows: str, columns: Sequence[Column]
+) -> tuple[list[Column], dict[str, str]]:
+    """The columns of a file with the decimal mark that others of it show, where their own cells do not tell.
+
+    Returns:
+        The columns; and by name a cell of those that no other tells: `1.234` could be a thousand and more.
+    """
+    open_: dict[str, str] = {}
+    shown: set[str] = set()
+    for at, column in enumerate(columns):
+        if column.type in {"integer", "decimal"}:
+            cells = _Cells(database, rows, quote(str(at)))
+            texts = [
+                text for (text,) in cells.select("DISTINCT {0}", "regexp_matches({0}, '[.,]')", "LIMIT 9999")
+            ]
+            marks = {mark for text in texts if (mark := decimal_mark(fold(text))) is not None}
+            shown |= marks
+            if texts and not marks:
+                open_[column.name] = min(texts)
+    if shown == {","}:
+        updated = [replace(c, type="decimal", decimal=",") if c.name in open_ else c for c in columns]
+        return updated, {}
+    return list(columns), {} if shown else open_
+
+
+class _Cells:
+    """The cells of a column that are not blank; `{0}` stands for one of them."""
+
+    def __init__(self, database: duckdb.DuckDBPyConnection, rows: str, cell: str) -> None:
+        self._database, self._rows, self._cell = database, rows, cell
+
+    def select(self, what: str, condition: str, after: str = "") -> list[Any]:
+        template = (
+            f"SELECT {what} FROM {self._rows} WHERE trim({{0}}) NOT IN ({_BLANK}) AND {condition} {after}"
+        )
+        return self._database.execute(template.format(self._cell)).fetchall()
+
+    def any(self, condition: str) -> bool:
+        return bool(self.select("1", condition, "LIMIT 1"))
+
+    def kind(self) -> str:
+        rows = self._database.execute(f"SELECT typeof({self._cell}) FROM {self._rows} LIMIT 1").fetchall()
+        return str(rows[0][0]) if rows else "VARCHAR"
+
+
+def _number(cells: _Cells, name: str) -> Column | None:
+    """Infer a numeric column if most cells are numbers."""
+    unit_match = _UNIT.search(fold(name))
+    unit = None if unit_match is None else UNITS_OF_SIGNS.get(fold(unit_match[1]), unit_match[1])
+    scale = Decimal(_SCALED.get(unit or "", 1))
+    if unit in {*_SCALED, "円"}:
+        unit = "JPY"
+    elif unit is not None and unit.isascii():
+        unit = unit.upper() if unit.lower() in _CURRENCIES else unit.lower()
+    read = _read(cells, Column(name, "decimal", unit))
+    if read is None:
+        return None
+    column, values = read
+    parts = f"{PLAIN['decimal']} AND NOT regexp_full_match({{0}}, '-?[0-9]+')"
+    whole = all(value == int(value) for value in values) and not cells.any(parts)
+    kind = "integer" if whole else "decimal"
+    column = replace(column, type=kind, scale=scale, decimal="," if column.decimal == "," else None)
+    other = "coalesce(TRY_CAST({0} AS INTEGER), 0) NOT BETWEEN 1800 AND 2200"
+    if whole and column.unit is None and _YEARLY.search(name) and not cells.any(other):
+        return replace(column, kind="year")
+    return column
+
+
+def _moment(cells: _Cells, name: str, *, dated: bool) -> Column | None:
+    """Infer a date or time column if most cells fit one."""
+    read = _read(cells, Column(name, "timestamp"))
+    if read is None:
+        return None
+    column, values = read
+    short = cells.select("{0}", "length({0}) < 9", "LIMIT 1")
+    if not dated and short and _SHORT.match(short[0][0]):
+        return None  # 12-34-56 is a code as well as a day of two digits each
+    clock = f"{PLAIN['timestamp']} AND NOT regexp_matches({{0}}, ' 00:00(:00)?$')"
+    if any(value.time() != time() for value in values) or cells.any(clock):
+        return column
+    return replace(column, type="date")
+
+
+def _read(cells: _Cells, column: Column) -> tuple[Column, list[Any]] | None:
+    """The column as its cells settle it, and the values of those that the database does not read itself.
+
+    None where the cells are of another kind. A few may be words, or one word many: that is no reason to count
+    what should be added up.
+    """
+    plain = f"({PLAIN[column.type]})"
+    clean = int(cells.select("count(*)", plain)[0][0])
+    values: list[Any] = []
+    for most in (_FEW, _MOST):
+        frequencies = cells.select(
+            "{0}, count(*)", f"NOT {plain}", f"GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT {most}"
+        )
+        counts = {text: count for text, count in frequencies if fold(text).lower() not in NOTHING}
+        column, values, wrong = _values(column, counts)
+        good, bad = clean + sum(counts.values()) - sum(wrong), sum(wrong)
+        if not good or (bad > 0.1 * good and (len(wrong) > 1 or bad >= good)):
+            return None
+        if len(frequencies) < most:
+            break
+    return column, values
+
+
+def _values(column: Column, texts: Mapping[str, int]) -> tuple[Column, list[Any], list[int]]:
+    """The inferred column, its parsed values, and the count of each unparsable text."""
+    inferred: Column | None = None
+    with suppress(DataError):
+        inferred = settled(column, texts)
+    values: list[Any] = []
+    wrong: list[int] = []
+    for text, count in texts.items():
+        try:
+            # Two readings of all are told when the column is asked about; here each text stands alone.
+            values.append(read_cell(text, inferred or replace(settled(column, [text]), date_order="dmy")))
+        except DataError as error:
+            if inferred is not None or not error.message.startswith(column.name):
+                wrong.append(count)
+    return inferred or column, [value for value in values if value is not None], wrong

@@ -1,0 +1,502 @@
+"""The files of a catalogue's tables, read as they lie: raw columns, nothing interpreted.
+
+Every reader gives the columns that the catalogue names, in that order, and the number of the source row that
+each value came from, some thousands of rows at a time. Sizes are bounded before anything is unpacked.
+"""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import csv
+import io
+import math
+import os
+import re
+import stat
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+from itertools import chain, islice
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.extras import install_command
+from mythos.errors import DataError
+from mythos.synthesis.tables.workbook import workbook
+from mythos.synthesis.terms import Table
+from mythos.synthesis.values import fold
+
+MAX_TEXT_BYTES: Final = 512 << 20
+"""Of what is read by cells: a CSV or Excel file, a database. Larger data belongs into Parquet."""
+STATEMENT_SECONDS: Final = 60
+"""The longest that a database may take for one statement, and for each fetch of rows."""
+MAX_TENANTS: Final = 100_000
+_FLOATS: Final = (700, 701)
+"""PostgreSQL's numbers of its two binary types, which it may write with an exponent."""
+_JAPANESE: Final = ("cp932", "euc_jp")
+_NO_TEXT: Final = frozenset(("idna", "punycode", "undefined", "unicode-escape", "raw-unicode-escape"))
+"""Codecs of Python that are no encodings of files."""
+_HALF_WIDTH: Final = re.compile("[\uff61-\uff9f\ue000-\uf8ff\x80-\x9f]")
+_ALONE: Final = re.compile(
+    r"(?<=[A-Za-z])[^\x00-\x7f](?![^\x00-\x7f])|(?<![^\x00-\x7f])[^\x00-\x7f](?=[A-Za-z])"
+)
+"""One letter of another script within a word: an accented letter of Europe, read as Japanese."""
+_COMMON: Final = frozenset(
+    "日月年度期時时分金額额円元価价格数數量合計计總总名称稱番号號编編姓性別别齢龄男女生入出社会會員员客户戶顧顾製产產品商店部門门課科地區区域市"
+    "县縣省州町村住所址電电話话郵邮件仕販销銷售買购購単单單位重長长高大小中上下東东西南北京都海江新本田山川国國外内公司株式有限業业務务工場场学學校院"
+    "事故状狀態态備备注考類类型種种率比費费用收収支払付庫库在受订訂文書书報报告発发送運运輸输便税利益損损职職部人口岁歳第一二三四五六七八九十百千万"
+)
+"""Letters of Chinese and Japanese that stand in most tables."""
+_ALIASES: Final = {
+    "shift_jis": "cp932",
+    "sjis": "cp932",
+    "shift-jis": "cp932",
+    "utf-8": "utf-8-sig",
+    "utf8": "utf-8-sig",
+}
+_WIDE: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+UNITS: Final = (
+    "千円|百万円|億円|円|jpy|usd|eur|gbp|cny|krw|%|個|件|人|名|時間|日|台|本|kg|g|t|km|m2|m|cm|mm|l|h|hours|days"
+    r"|units|pcs|pieces|persons|people|\$|€|£|¥|￥"
+)
+UNIT: Final = re.compile(rf"[(（\[]?\s*(?:{UNITS})\s*[)）\]]?", re.IGNORECASE)
+"""What a row of units holds, below the names of a header."""
+_DELIMITERS: Final = (",", "\t", ";", "|")
+BATCH: Final = 20_000
+"""Rows that are held at once."""
+HEAD: Final = 60
+"""Rows of a file in which its header and its delimiter are looked for."""
+
+
+@dataclass(frozen=True, slots=True)
+class Raw:
+    """Raw columns of one table of a database: the catalogue's in its order, each the texts of its cells."""
+
+    columns: list[list[str | None]]
+
+
+class Below:
+    """The rows below a table's header: batches of their numbers and of the catalogue's columns.
+
+    Attributes:
+        ragged: rows of another length than the header, which are left out: the text of the tenant's cell,
+            None where it cannot be told, and what is wrong with the first of those rows.
+    """
+
+    def __init__(self, rows: Iterable[Sequence[Any]], table: Table, file: str) -> None:
+        self._rows = iter(rows)
+        self._table = table
+        self._file = file
+        self._alone: list[tuple[int, Sequence[Any]]] = []
+        self.ragged: dict[str | None, DataError] = {}
+
+    @property
+    def notes(self) -> list[tuple[int, str]]:
+        """The numbers and texts of the last rows, where they have one cell and so belong to no table."""
+        return [(line, str(row[0])) for line, row in self._alone]
+
+    def __iter__(self) -> Iterator[tuple[Sequence[int], list[list[str | None]]]]:
+        """Read on; `ragged` and `notes` are whole after the last batch.
+
+        Raises:
+            DataError: the header is not there.
+        """
+        head = list(islice(self._rows, self._table.header_row + 1))
+        header = _header_at(head, self._table)
+        if header is None:
+            raise _no_header(self._table, self._file)
+        number, places = header
+        names, width = head[number], len(head[number])
+        rows, line = chain(head[number + 1 :], self._rows), number + 2
+        while batch := list(islice(rows, BATCH)):
+            numbers: Sequence[int] = range(line, line + len(batch))
+            line += len(batch)
+            if self._alone or any(len(row) != width or row[-1] == names[-1] for row in batch):
+                numbers, batch = self._even(numbers, batch, names, places)
+            if batch:
+                turned = list(zip(*batch, strict=True))
+                yield numbers, [self._texts(turned[place]) for place in places]
+
+    def _texts(self, cells: Sequence[Any]) -> list[str | None]:
+        if self._table.format == "csv":
+            return [cell or None for cell in cells]
+        return [cell_text(cell) for cell in cells]
+
+    def _even(
+        self, numbers: Sequence[int], batch: list[Sequence[Any]], names: Sequence[Any], places: list[int]
+    ) -> tuple[list[int], list[Sequence[Any]]]:
+        """The rows that fit the header, all of its width; without the header that merged exports repeat."""
+        kept: list[tuple[int, Sequence[Any]]] = []
+        width = len(names)
+        for line, row in zip(numbers, batch, strict=True):
+            if width > 1 and row[1:] == names[1:] and _name(row[0]) == _name(names[0]):
+                continue
+            filled = max((i for i, cell in enumerate(row, 1) if _is_filled(cell)), default=0)
+            if filled == 1 and len(row) == 1 and width > 2 and self._table.tenant_column is None:
+                self._alone.append((line, row))  # a note, unless a row of the table follows
+            elif filled:
+                for alone in self._alone:
+                    self._refuse(*alone, width, places)
+                self._alone.clear()
+                if filled <= width and len(row) > max(places):
+                    kept.append((line, [*row[:width], *[None] * (width - len(row))]))
+                else:
+                    self._refuse(line, row, width, places)
+        return [line for line, _ in kept], [row for _, row in kept]
+
+    def _refuse(self, line: int, row: Sequence[Any], width: int, places: list[int]) -> None:
+        error = DataError(
+            f"{self._file}: row {line} has {len(row)} cell{'s' * (len(row) > 1)}, the header {width}",
+            advice="Correct the row: a text that holds a separator needs quotation marks.",
+        )
+        table = self._table
+        names = [column.name for column in table.columns]
+        owner = None if table.tenant_column is None else places[names.index(table.tenant_column)]
+        # A line break in such a row may be the end of a row of somebody else: then it is nobody's own.
+        broken = any(mark in str(cell) for cell in row for mark in "\r\n")
+        owner_known = owner is not None and owner < len(row) and not broken
+        self.ragged.setdefault(cell_text(row[owner]) if owner is not None and owner_known else None, error)
+
+
+def table_rows(data: bytes, table: Table, file: str) -> Iterable[Sequence[Any]]:
+    """All rows of the sheet or text that holds a table, from the first.
+
+    Args:
+        data: of the file.
+        table: what of it is read, and how.
+        file: its name in an error; of a pattern the one file that is meant.
+
+    Raises:
+        DataError: no workbook, no such sheet, not readable in its encoding, or without the table's header.
+    """
+    if table.format == "xlsx":
+        book = workbook(data, file)
+        for name in book.sheets if table.sheet is None else [table.sheet]:
+            if table.sheet is not None or _header_at(
+                list(islice(book.rows(name), table.header_row + 1)), table
+            ):
+                return book.rows(name)
+        raise _no_header(table, file)
+    encoding = encoding_of(data, table.encoding, file)
+    head = _head(data, encoding, table.header_row + 1)
+    for delimiter in _DELIMITERS:
+        if _header_at(list(_reader(io.StringIO(head, newline=""), delimiter)), table) is not None:
+            return text_rows(data, encoding, delimiter, file)
+    raise _no_header(table, file)
+
+
+def text_rows(data: bytes, encoding: str, delimiter: str, file: str) -> Iterator[list[str]]:
+    """The rows of a delimited text.
+
+    Raises:
+        DataError: a quotation mark out of place, or no text at all.
+    """
+    if b"\0" in data[:1_000_000] and not encoding.startswith("utf-16"):
+        raise DataError(f"{file} is no text", found="a zero byte")
+    # Strict: a quotation mark that nobody closes would swallow the rows below it, and nobody would know.
+    lines = io.TextIOWrapper(io.BytesIO(data), encoding, newline="")
+    reader = _reader(lines, delimiter, strict=True)
+    try:
+        yield from reader
+    except csv.Error as error:
+        raise DataError(
+            f"{file} is no table of text", found=f"{error} in line {reader.line_num}",
+            advice="Correct its quotation marks.",
+        ) from error  # fmt: skip
+
+
+def delimiter_of(data: bytes, encoding: str) -> str:
+    """The delimiter that splits the first rows most consistently, into the most cells."""
+
+    def even(delimiter: str) -> tuple[float, int]:
+        rows = _reader(io.StringIO(head, newline=""), delimiter)
+        widths = Counter(len(row) for row in rows if any(map(str.strip, row)))
+        width, count = max(widths.items(), key=lambda item: (item[1], item[0]), default=(0, 0))
+        return (count / widths.total(), width) if width > 1 else (0, 0)
+
+    head = _head(data, encoding, HEAD)
+    return max(_DELIMITERS, key=even)
+
+
+def _reader(lines: Iterable[str], delimiter: str, *, strict: bool = False) -> Any:
+    return csv.reader(lines, delimiter=delimiter, strict=strict, skipinitialspace=True)
+
+
+def _head(data: bytes, encoding: str, lines: int) -> str:
+    text = io.TextIOWrapper(io.BytesIO(data[: 1 << 20]), encoding, "replace", newline="")
+    return "".join(islice(text, lines))
+
+
+def read_postgresql(table: Table, tenant: str | None) -> Raw:
+    """Read `postgresql:SERVICE/SCHEMA.TABLE` with the role of a libpq service that can only read.
+
+    The catalogue holds no secret: where the server is and who the role is stands in `pg_service.conf`. Cells
+    are the text that PostgreSQL writes for them, times in UTC; rows come in the order of the primary key.
+
+    Args:
+        table: its columns and its place.
+        tenant: whose rows are fetched, where the table has a tenant column; no other row leaves the server.
+
+    Raises:
+        DataError: the role could write, the table is not there or too large, or the server does not answer.
+    """
+    try:
+        import psycopg
+    except ImportError as error:
+        raise DataError("PostgreSQL needs an extra", advice=f"Run: {install_command('postgres')}") from error
+    service, _, place = table.file.removeprefix("postgresql:").partition("/")
+    schema, _, name = place.rpartition(".")
+    if not service or not name:
+        raise DataError(f"{table.file} names no table", expected="postgresql:SERVICE/SCHEMA.TABLE")
+    try:
+        with psycopg.connect(service=service, connect_timeout=10, client_encoding="UTF8") as connection:
+            return Raw(_fetched(connection, table, (schema or "public", name), tenant))
+    except (psycopg.Error, UnicodeError) as error:
+        # A server's words are told only where they cannot hold a cell, which may be another tenant's.
+        state, detail = getattr(error, "sqlstate", None) or "", str(error).strip().partition("\n")[0][:200]
+        if isinstance(error, psycopg.errors.QueryCanceled):
+            advice = f"It took over {STATEMENT_SECONDS} s: name a smaller view, or export it to Parquet."
+        elif isinstance(error, psycopg.OperationalError):
+            advice = f"Check that pg_service.conf describes [{service}] and that its server runs."
+        elif state[:2] in {"42", "3F"}:
+            advice = "Correct `file` and `columns` in the catalogue, or grant SELECT on it to the role."
+        else:
+            detail, advice = f"SQLSTATE {state}", "Read the table with psql as the same role."
+        raise DataError(f"{table.file} cannot be read", found=detail, advice=advice) from error
+
+
+def _fetched(
+    connection: Any, table: Table, place: tuple[str, str], tenant: str | None
+) -> list[list[str | None]]:
+    """Fetch a tenant's columns from one snapshot with a server-side cursor."""
+    from psycopg import sql
+
+    relation, names = sql.Identifier(*place), [sql.Identifier(column.name) for column in table.columns]
+    where, own = sql.SQL(""), list[str]()
+    with connection.cursor() as cursor:
+        cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY")
+        cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_SECONDS}s'")
+        cursor.execute("SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'")
+        cursor.execute(
+            "SELECT has_table_privilege(%(it)s, 'DELETE, TRUNCATE')"
+            " OR has_any_column_privilege(%(it)s, 'INSERT, UPDATE')",
+            {"it": relation.as_string(connection)},
+        )
+        if cursor.fetchone() != (False,):
+            raise DataError(
+                f"the role of {table.file} may write to it", expected="a role with SELECT alone",
+                advice="Make one: CREATE ROLE reader LOGIN; GRANT SELECT ON … TO reader;",
+            )  # fmt: skip
+        cursor.execute(sql.SQL("SELECT {} FROM {} LIMIT 0").format(sql.SQL(", ").join(names), relation))
+        floats = {i for i, column in enumerate(cursor.description) if column.type_code in _FLOATS}
+        if table.tenant_column is not None:
+            cell = sql.SQL("{}::text").format(sql.Identifier(table.tenant_column))
+            cursor.execute(sql.SQL("SELECT DISTINCT {} FROM {} LIMIT {}").format(cell, relation, MAX_TENANTS))
+            own = [text for (text,) in cursor if text is not None and fold(text) == tenant]
+            if cursor.rowcount == MAX_TENANTS:
+                raise DataError(f"{table.file}: {table.tenant_column} names no tenants", found="too many")
+            where = sql.SQL(" WHERE {} = ANY(%s)").format(cell)
+    order = sql.SQL(", ").join(sql.Identifier(*place, key) for key in table.primary_key)
+    cells = sql.SQL(", ").join(sql.SQL("{}::text").format(name) for name in names)
+    query = sql.SQL("SELECT {} FROM {}{}{}{}").format(
+        cells, relation, where, sql.SQL(" ORDER BY " if table.primary_key else ""), order
+    )
+    columns: list[list[str | None]] = [[] for _ in names]
+    size = 0
+    with connection.cursor(name="rows") as cursor:
+        cursor.itersize = 10_000
+        for row in cursor.execute(query, [own] if table.tenant_column is not None else None):
+            size += sum(1 if cell is None else len(cell) + 1 for cell in row)
+            if size > MAX_TEXT_BYTES:
+                raise DataError(
+                    f"{table.file} is too large to be read by cells", advice="Export it to Parquet.",
+                    expected=f"at most {MAX_TEXT_BYTES} characters",
+                )  # fmt: skip
+            for i, cell in enumerate(row):
+                columns[i].append(
+                    cell_text(float(cell)) if i in floats and cell is not None else cell_text(cell)
+                )
+    return columns
+
+
+def cell_text(value: object) -> str | None:
+    """What a workbook or a database stored, as it is written: no exponent, no `.0` after an integer."""
+    if isinstance(value, str):
+        return value or None
+    if isinstance(value, float) and math.isfinite(value):
+        text = repr(value)
+        return text.removesuffix(".0") if "e" not in text else format(Decimal(text), "f")
+    return None if value is None else str(value)
+
+
+def _is_filled(cell: object) -> bool:
+    return cell is not None and bool(str(cell).strip())
+
+
+def encoding_of(data: bytes, encoding: str | None, file: str) -> str:
+    """The codec of a text: the one that is named, else the only one that gives words.
+
+    Text of EUC-JP is often readable as Shift_JIS too, as half-width katakana: what has less of them counts.
+    Where letters of another script stand alone within words, they are accented ones of Western Europe.
+
+    Raises:
+        DataError: in none throughout.
+    """
+    if encoding is not None:
+        return _named(data, encoding, file)
+    if data.startswith(_WIDE):
+        return _named(data, "utf-16", file)
+    with contextlib.suppress(UnicodeDecodeError):
+        data.decode()
+        return "utf-8-sig"
+    as_utf8 = data.decode(errors="replace")
+    broken = as_utf8.count("\ufffd")
+    if sum(not c.isascii() for c in as_utf8) < 2 * broken:  # else it is UTF-8 with a few bytes of another
+        decoded: dict[str, str] = {}
+        for name in (*_JAPANESE, "cp1252"):
+            with contextlib.suppress(UnicodeDecodeError):
+                decoded[name] = data.decode(name)
+        western = decoded.pop("cp1252", None)
+        if (chinese := _chinese(data, decoded)) is not None:
+            return chinese
+        best = min(decoded, key=lambda name: len(_HALF_WIDTH.findall(decoded[name])), default=None)
+        if best is not None and (western is None or not _is_western(decoded[best])):
+            return best
+        if western is not None:
+            return "cp1252"
+    raise DataError(
+        f"{file} is in no one encoding",
+        expected="UTF-8, Shift_JIS, EUC-JP, GBK, Big5 or Windows-1252 throughout",
+        advice="Name it under `encoding`, or save the file in one encoding.",
+    )  # fmt: skip
+
+
+def _chinese(data: bytes, others: Mapping[str, str]) -> str | None:
+    """The codec of a Chinese text: bytes that are words in it, and seldom in any other."""
+    texts = dict(others)
+    for name in ("gb18030", "big5"):
+        with contextlib.suppress(UnicodeDecodeError):
+            texts[name] = data.decode(name)
+    share = {name: _common(text) for name, text in texts.items()}
+    best = max(share, key=lambda name: share[name], default="")
+    is_chinese = best not in others and share.get(best, 0) > 0.15
+    return best if is_chinese and share[best] > 2 * max((share[name] for name in others), default=0) else None
+
+
+def _common(text: str) -> float:
+    """The share of non-ASCII letters that are common; kana count as common."""
+    letters = [c for c in text if not c.isascii()]
+    common = sum(c in _COMMON or "\u3041" <= c <= "\u30ff" for c in letters)
+    return common / len(letters) if letters else 0
+
+
+def _is_western(text: str) -> bool:
+    others = sum(not c.isascii() for c in text)
+    return len(_ALONE.findall(text)) > 0.8 * others
+
+
+def _named(data: bytes, encoding: str, file: str) -> str:
+    name = _ALIASES.get(encoding.lower().replace(" ", ""), encoding)
+    try:
+        codec = codecs.lookup(name).name if name != "utf-8-sig" else name
+        data.decode("no text" if codec in _NO_TEXT else codec)
+    except UnicodeDecodeError as error:
+        raise DataError(
+            f"{file} is not {encoding} throughout",
+            found=f"byte 0x{data[error.start]:02x} in line {1 + data.count(10, 0, error.start)}",
+            advice="Correct `encoding`, or save the file in one encoding.",
+        ) from error
+    except LookupError as error:
+        raise DataError(f"{file}: no encoding is called {encoding!r}") from error
+    return codec
+
+
+def guessed(data: bytes, file: str) -> str:
+    """A document's text, in the encoding that gives words.
+
+    Raises:
+        DataError: in none throughout.
+    """
+    return data.decode(encoding_of(data, None, file))
+
+
+def names_at(rows: Sequence[Sequence[Any]], number: int) -> list[list[str]]:
+    """The names that a header gives its columns: alone, with the groups of the row above, and of two rows.
+
+    A group stands over its first column and holds until the next one. With groups there are two ways: a name
+    that stands under one group alone needs no group, or each has its own.
+    """
+    candidates = [list(map(_name, rows[number]))]
+    for above in range(number - 1, max(number - 3, -1), -1):
+        groups = list(map(_name, rows[above]))
+        names = candidates[-1]
+        twins = {name for name in names if names.count(name) > 1}
+        candidates += [_grouped(groups, names, twins), _grouped(groups, names, set(names))]
+    return candidates
+
+
+def _name(cell: object) -> str:
+    """A header's cell, without the byte-order mark that a file saved twice, or appended, has in it."""
+    return (cell_text(cell) or "").lstrip("\ufeff").strip()
+
+
+def _grouped(groups: Sequence[str], names: Sequence[str], under: set[str]) -> list[str]:
+    """Names with their groups, where they are among these; what stands below a name may be its unit."""
+    made, group = list[str](), ""
+    for above, name in zip([*groups, *[""] * len(names)], names, strict=False):
+        group = above or group
+        if above and re.fullmatch("[-ymdYMD/.年月日 ]+", name):
+            made.append(above)  # how its days are written
+        elif above and UNIT.fullmatch(name):
+            made.append(f"{above} ({name.strip('()（）[]')})")
+        elif name in under and name and name != group:
+            made.append(f"{group} {name}".strip())
+        else:
+            made.append(name or above)
+    return made
+
+
+def _header_at(rows: Sequence[Sequence[Any]], table: Table) -> tuple[int, list[int]] | None:
+    """The row that holds every column's name, at `header_row` or (counted from 0) the next; where each is."""
+    wanted = [fold(_name(column.name)) for column in table.columns]
+    for number in (table.header_row - 1, table.header_row):
+        if 0 <= number < len(rows):
+            for candidate in names_at(rows, number):
+                names = list(map(fold, candidate))
+                if set(wanted) <= set(names):
+                    return number, [names.index(name) for name in wanted]
+    return None
+
+
+def _no_header(table: Table, file: str) -> DataError:
+    return DataError(
+        f"{file}: the header of {table.name} is not at row {table.header_row}",
+        expected=", ".join(column.name for column in table.columns)[:300],
+        advice="Correct `header_row`, the column names or `encoding`.",
+    )
+
+
+def bounded_bytes(path: Path) -> bytes:
+    """The bytes of a file that is read by cells.
+
+    Raises:
+        DataError: too large, gone, or no file: a pipe would never end.
+    """
+    try:
+        # O_NONBLOCK: opening a pipe that nobody writes to must not wait
+        with open(path, "rb", opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)) as opened:
+            if not stat.S_ISREG(os.fstat(opened.fileno()).st_mode):
+                raise DataError(f"{path.name} is no file")
+            data = opened.read(MAX_TEXT_BYTES + 1)
+    except (OSError, ValueError) as error:
+        raise DataError(
+            f"{path.name} cannot be read", found=str(getattr(error, "strerror", error))
+        ) from error
+    if len(data) > MAX_TEXT_BYTES:
+        raise DataError(
+            f"{path.name} is too large to be read by cells", expected=f"at most {MAX_TEXT_BYTES} bytes",
+            advice="Convert it to Parquet.",
+        )  # fmt: skip
+    return data

@@ -1,0 +1,240 @@
+"""Excel workbooks that may be hostile: measured before a reader that trusts them lays out their cells.
+
+A workbook is a ZIP of XML. One kilobyte of it can hold a cell at the far corner of a sheet, for which a
+reader makes room for all cells before it, and the process ends. So every part is unpacked once as a stream,
+counted, and searched for the farthest cell it names. The binary workbooks of before 2007 cannot be measured
+so: a process of its own reads each, `python -m mythos.synthesis.tables.workbook`, with a bound on its memory.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import re
+import resource
+import subprocess
+import sys
+import zipfile
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
+from html import unescape
+from typing import IO, Any, Final
+
+from mythos.errors import DataError
+
+MAX_UNPACKED: Final = 1 << 30
+MAX_RATIO: Final = 200
+MAX_CELLS: Final = 20_000_000
+"""Of one sheet from its first cell to its farthest; more belongs into Parquet."""
+_CHUNK: Final = 1 << 20
+_OVERLAP: Final = 1_024
+MAX_MERGED: Final = 5_000_000
+"""Cells that stand in merged ones."""
+MAX_ERRORS: Final = 100_000
+_CELL: Final = re.compile(rb"""\br\s*=\s*["']([A-Za-z]{1,3}[0-9]{1,7})["']""")
+_ERROR: Final = re.compile(
+    rb"""<(?:\w+:)?c\b(?=[^>]*\bt="e")[^>]*\br="([A-Z]{1,3})([0-9]{1,7})"[^>]*>(?:<f\b[^<]*(?:</f>)?)?<v>([^<]{1,20})</v>"""
+)
+_ATTRIBUTE: Final = re.compile(rb"""([\w:]+)\s*=\s*["']([^"']*)["']""")
+_DIGITS, _LETTERS = b"0123456789", b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+_OLE: Final = bytes.fromhex("d0cf11e0a1b11ae1")
+_MEMORY: Final = 3 << 30
+_SECONDS: Final = 60
+_WIDE_XML: Final = (b"\xff\xfe", b"\xfe\xff", b"<\x00", b"\x00<", b"\x00\x00")
+
+
+_Range = tuple[tuple[int, int], tuple[int, int]]
+"""The first and the last cell of a merged one: row and column from 0."""
+
+
+class Workbook:
+    """The worksheets of a workbook, once it is known to unpack to no more than may be read.
+
+    Raises:
+        DataError: no workbook, one that unpacks to too much, or one whose sheet reaches too far.
+    """
+
+    def __init__(self, data: bytes, file: str) -> None:
+        from python_calamine import CalamineError, CalamineWorkbook, SheetTypeEnum
+
+        self._file = file
+        self._errors = {} if data.startswith(_OLE) else _measured(data, file)
+        try:
+            book: Any = CalamineWorkbook.from_filelike(io.BytesIO(data))  # pyright: ignore[reportUnknownMemberType]
+        except (CalamineError, OSError, ValueError) as error:
+            raise _no_workbook(file, str(error)) from error
+        self._book = book
+        self._opened: dict[str, Any] = {}
+        self.sheets = [m.name for m in book.sheets_metadata if m.typ == SheetTypeEnum.WorkSheet]
+
+    def rows(self, name: str) -> Iterator[list[Any]]:
+        """The rows of a sheet from its first; a merged cell's value stands in all of its cells.
+
+        Raises:
+            DataError: no such sheet, or one that merges too many cells.
+        """
+        from python_calamine import CalamineError
+
+        if name not in self.sheets:
+            raise DataError(
+                f"{self._file} has no sheet {name!r}", expected=", ".join(map(repr, self.sheets))[:300]
+            )
+        try:
+            sheet = self._opened.get(name) or self._opened.setdefault(
+                name, self._book.get_sheet_by_name(name)
+            )
+            merged: list[_Range] = sorted(sheet.merged_cell_ranges or ())
+            if sum((b - t + 1) * (r - x + 1) for (t, x), (b, r) in merged) > MAX_MERGED:
+                raise DataError(f"{self._file} merges too many cells", expected=f"at most {MAX_MERGED}")
+            before = [""] * (sheet.start or (0, 0))[1]  # columns without a cell, which the reader leaves out
+            yield from _spread(
+                (before + row for row in sheet.iter_rows()), merged, self._errors.get(name, {})
+            )
+        except (CalamineError, OSError, ValueError, IndexError) as error:
+            raise _no_workbook(self._file, str(error)) from error
+
+
+@lru_cache(maxsize=1)
+def workbook(data: bytes, file: str) -> Workbook:
+    """The workbook of these bytes; the last one stays open, since a draft and a capture read the same.
+
+    Raises:
+        DataError: no workbook, or one that is broken or too large.
+    """
+    return _IsolatedWorkbook(data, file) if data.startswith(_OLE) else Workbook(data, file)
+
+
+class _IsolatedWorkbook(Workbook):
+    """A binary workbook, read in a subprocess: a corrupt one can demand unbounded memory."""
+
+    def __init__(self, data: bytes, file: str) -> None:
+        command = [sys.executable, "-I", "-m", "mythos.synthesis.tables.workbook"]
+        environment = {name: os.environ[name] for name in ("LD_LIBRARY_PATH", "PATH") if name in os.environ}
+        try:
+            done = subprocess.run(command, input=data, capture_output=True, timeout=_SECONDS, env=environment)
+            self._rows: dict[str, list[list[Any]]] = json.loads(done.stdout)
+        except (subprocess.TimeoutExpired, ValueError) as error:
+            raise _no_workbook(file, "it is damaged, or too large") from error
+        self.sheets = list(self._rows)
+
+    def rows(self, name: str) -> Iterator[list[Any]]:
+        return iter(self._rows[name])
+
+
+def main() -> None:
+    """Print the cells of the binary workbook on standard input, within a bound of memory and time."""
+    resource.setrlimit(resource.RLIMIT_AS, (_MEMORY, _MEMORY))
+    resource.setrlimit(resource.RLIMIT_CPU, (_SECONDS, _SECONDS))
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    book = Workbook(sys.stdin.buffer.read(), "workbook")
+    json.dump({name: list(book.rows(name)) for name in book.sheets}, sys.stdout, default=str)
+
+
+def _spread(
+    rows: Iterable[list[Any]], merged: list[_Range], errors: dict[tuple[int, int], str]
+) -> Iterator[list[Any]]:
+    """Rows with the values of merged cells in all of them, and with errors as a person sees them."""
+    waiting, open_ranges = iter(merged), list[tuple[int, int, int, Any]]()
+    following = next(waiting, None)
+    wrong = {row for row, _ in errors}
+    for number, row in enumerate(rows):
+        if number in wrong:
+            row = [errors.get((number, at), cell) for at, cell in enumerate(row)]
+        while following is not None and following[0][0] == number:
+            (_, left), (bottom, right) = following
+            open_ranges.append((left, bottom, right, row[left] if left < len(row) else ""))
+            following = next(waiting, None)
+        if open_ranges:
+            for left, _, right, value in open_ranges:
+                row[left : right + 1] = [value] * (min(right + 1, len(row)) - left)
+            open_ranges = [cell_range for cell_range in open_ranges if cell_range[1] > number]
+        yield row
+
+
+def _measured(data: bytes, file: str) -> dict[str, dict[tuple[int, int], str]]:
+    """Bound what a ZIP of XML unpacks to; the cells of each sheet that hold an error, which readers blank."""
+    try:
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            unpacked = sum(info.file_size for info in archive.infolist())
+            if unpacked > min(MAX_UNPACKED, MAX_RATIO * max(len(data), 1 << 16)):
+                raise _too_much(file, unpacked)
+            names = set(archive.namelist())
+            if "xl/workbook.xml" not in names or {"xl/workbook.bin", "content.xml"} & names:
+                raise DataError(f"{file} is not an Excel workbook", expected=".xlsx")
+            errors: dict[str, dict[tuple[int, int], str]] = {}
+            for info in archive.infolist():
+                with archive.open(info) as part:
+                    errors[info.filename] = _measure(part, file)
+            return (
+                {name: errors.get(part, {}) for name, part in _parts(archive).items()}
+                if any(errors.values())
+                else {}
+            )
+    except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError) as error:
+        raise _no_workbook(file, str(error)) from error
+
+
+def _parts(archive: zipfile.ZipFile) -> dict[str, str]:
+    """The part of the archive that holds each sheet."""
+    targets: dict[bytes, bytes] = {}
+    for element in re.findall(rb"<(?:\w+:)?Relationship\b[^>]*>", archive.read("xl/_rels/workbook.xml.rels")):
+        attributes = dict(_ATTRIBUTE.findall(element))
+        targets[attributes.get(b"Id", b"")] = attributes.get(b"Target", b"")
+    parts: dict[str, str] = {}
+    for element in re.findall(rb"<(?:\w+:)?sheet\b[^>]*>", archive.read("xl/workbook.xml")):
+        attributes = {name.rpartition(b":")[2]: value for name, value in _ATTRIBUTE.findall(element)}
+        target = targets.get(attributes.get(b"id", b""), b"").decode(errors="replace")
+        part = target.removeprefix("/") if target.startswith("/") else f"xl/{target}"
+        parts[unescape(attributes.get(b"name", b"").decode(errors="replace"))] = part
+    return parts
+
+
+def _measure(part: IO[bytes], file: str) -> dict[tuple[int, int], str]:
+    pending, read, row, column, wide = b"", 0, 0, 0, False
+    errors: dict[tuple[int, int], str] = {}
+    while chunk := part.read(_CHUNK):
+        wide = wide if read else chunk.startswith(_WIDE_XML)  # as Power Query and Power Pivot write theirs
+        read += len(chunk)
+        if read > MAX_UNPACKED:
+            raise _too_much(file, read)
+        text = pending + (chunk.replace(b"\0", b"") if wide else chunk)
+        cells = b" ".join(_CELL.findall(text))
+        if cells:
+            column = max(column, *map(_ordinal, set(cells.translate(None, _DIGITS).split())))
+            row = max(row, *map(int, set(cells.translate(None, _LETTERS).split())))
+        if b'"e"' in text and len(errors) < MAX_ERRORS:
+            for letters, digits, error_text in _ERROR.findall(text):
+                errors[int(digits) - 1, _ordinal(letters) - 1] = error_text.decode(errors="replace")
+        pending = text[-_OVERLAP:]
+    if row * column > MAX_CELLS:
+        raise _too_far(file, row, column)
+    return errors
+
+
+def _ordinal(letters: bytes) -> int:
+    number = 0
+    for letter in letters.upper():
+        number = number * 26 + letter - 64
+    return number
+
+
+def _too_far(file: str, row: int, column: int) -> DataError:
+    return DataError(
+        f"{file} has a cell too far from its first", expected=f"at most {MAX_CELLS} cells in a sheet",
+        found=f"row {row}, column {column}", advice="Delete it, or convert the table to CSV or Parquet.",
+    )  # fmt: skip
+
+
+def _no_workbook(file: str, found: str) -> DataError:
+    return DataError(f"{file} is not an Excel workbook", found=found[:100])
+
+
+def _too_much(file: str, found: int) -> DataError:
+    return DataError(
+        f"{file} unpacks to too much", expected=f"at most {MAX_UNPACKED} bytes", found=str(found)
+    )
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,89 @@
+"""One person's documents, as a model is shown and quotes them; every quote is compared byte by byte."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final, Literal
+
+from mythos.errors import DataError
+from mythos.synthesis.terms import Citation, Document, Passage, View
+from mythos.synthesis.text.search import Index, build_index, kept_text
+from mythos.units import Digest
+
+FOUND: Final = 6
+"""Passages for one search."""
+_LINE_BREAK: Final = r"(?: ?\n ?)?"
+Decide = Callable[[Document, Literal["retrieve", "quote"]], bool]
+"""The decision of `mythos.data` for one document and purpose."""
+
+
+@dataclass(frozen=True, slots=True)
+class Quoted:
+    """Words as they stand in a document, and where."""
+
+    text: str
+    source: dict[str, Any]
+
+
+class Passages:
+    """What one person may have searched and quoted."""
+
+    def __init__(self, view: View, cache: Path, decide: Decide) -> None:
+        self._view, self._cache, self._decide = view, cache, decide
+
+    @cached_property
+    def index(self) -> Index | None:
+        """Over the documents that may be retrieved; none where there is no document."""
+        if not self._view.documents:
+            return None
+        return build_index(self._view, self._cache, lambda document: self._decide(document, "retrieve"))
+
+    def find(self, words: str) -> list[Passage]:
+        """The passages that best match these words; if few do, also those that follow them."""
+        hits = [] if self.index is None else [hit.passage for hit in self.index.search(words, limit=FOUND)]
+        following = (
+            one for hit in hits for one in self._all() if one.file == hit.file and one.start > hit.start
+        )
+        return list(dict.fromkeys([*hits, *islice(following, FOUND)]))[:FOUND]
+
+    def quoted(self, citation: Citation, passages: Sequence[Passage]) -> Quoted:
+        """What is to be quoted, as its document has it now.
+
+        Raises:
+            DataError: it stands in no passage, or may not be quoted; `code` says which.
+        """
+        numbered = citation.passage is not None and 1 <= citation.passage <= len(passages)
+        places = (
+            [passages[citation.passage - 1]] if numbered and citation.passage else [*passages, *self._all()]
+        )
+        # A PDF breaks its lines anywhere, in Japanese within words too.
+        words = (_LINE_BREAK.join(map(re.escape, word)) for word in citation.text.split())
+        pattern = re.compile(r"\s+".join(words))
+        for passage in places:
+            if (match := pattern.search(passage.text)) is not None:
+                return self._checked(passage, match[0], match.start())
+        raise DataError(
+            f"These words stand in no passage: {citation.text[:120]!r}; copy them exactly", code="quote"
+        )
+
+    def _all(self) -> Sequence[Passage]:
+        return () if self.index is None else self.index.passages
+
+    def _checked(self, passage: Passage, text: str, at: int) -> Quoted:
+        document = next(one for one in self._view.documents if one.file == passage.file)
+        if not self._decide(document, "quote"):
+            raise DataError(f"{document.file} may not be quoted", code="not_permitted")
+        start = passage.start + len(passage.text[:at].encode())
+        span = [start, start + len(text.encode())]
+        data = kept_text(self._view, self._cache, document).encode()
+        if Digest.of(data) != passage.document or data[span[0] : span[1]] != text.encode():
+            raise DataError(f"{document.file} changed while it was read", advice="Ask again.", code="recheck")
+        return Quoted(
+            text,
+            {"file": passage.file, "capture": str(passage.document), "span": span, "title": passage.title},
+        )

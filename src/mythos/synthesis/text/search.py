@@ -1,0 +1,237 @@
+"""Search the documents one person may read: BM25 over words, Japanese by dictionary or character pairs.
+
+Each person's view has an index of its own, named by the digest of the texts and of the way they are cut into
+words, so no word of a document closed to the caller weighs on a result. Whether a document may be retrieved
+is decided before it is read.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import tempfile
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache as once
+from itertools import pairwise
+from math import log
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import private_folder
+from mythos.errors import DataError
+from mythos.synthesis.tables.digests import prune, used
+from mythos.synthesis.terms import Document, Hit, Passage, Unread, View
+from mythos.synthesis.text.documents import passages, text_of
+from mythos.synthesis.values import fold
+from mythos.units import Digest
+
+FORMAT: Final = "search/2"
+MAX_TEXTS: Final = 2_000
+"""Texts of documents that a private folder keeps."""
+Decide = Callable[[Document], bool]
+_BESIDE: Final = 0.3
+"""What two words count for that stand beside each other in question and passage, against the two alone."""
+_FIELDS: Final = {"words": 1.0, "pairs": 0.2}
+"""The fields of an index and their weights. Without Sudachi `words` holds pairs, and `pairs` nothing."""
+_WORD: Final = re.compile(r"[a-z0-9]+", re.ASCII)
+_JAPANESE: Final = re.compile(r"[ぁ-ヿ一-鿿々ー]+")
+_STOP: Final = frozenset(
+    "the a an of in on at to for and or is are was were be by with as it this that".split()
+)
+_SILENT: Final = frozenset(("助詞", "助動詞", "補助記号", "空白", "代名詞", "接続詞", "連体詞"))
+_ASKING: Final = frozenset(
+    "何 誰 何時 何処 言う 為る 居る 有る 成る 呼ぶ 就く 付く 必要 教える 下さる".split()
+)
+"""Words of nearly every question, in Sudachi's normal form."""
+
+
+@once
+def sudachi() -> Any:
+    """Sudachi's tokenizer, or none where it is not installed."""
+    try:
+        from sudachipy import Dictionary
+    except ImportError:
+        return None
+    return Dictionary().tokenizer()
+
+
+def words(text: str, *, dictionary: bool | None = None) -> list[str]:
+    """What a text is searched by: English words, Japanese words or pairs of characters.
+
+    Args:
+        text: any text.
+        dictionary: cut Japanese with Sudachi's shortest units in normal form; None: where it is installed.
+    """
+    folded = fold(text).lower()
+    tokens = [word for word in _WORD.findall(folded) if word not in _STOP]
+    tokenizer = sudachi() if dictionary in {None, True} else None
+    if tokenizer is not None and _JAPANESE.search(folded):
+        return tokens + list(_cut(folded, tokenizer))
+    for run in _JAPANESE.findall(folded):
+        tokens += _pairs(run)
+    return tokens
+
+
+def _cut(text: str, tokenizer: Any) -> Iterator[str]:
+    from sudachipy import SplitMode
+
+    for start in range(0, len(text), 10_000):
+        for morpheme in tokenizer.tokenize(text[start : start + 10_000], SplitMode.A):
+            if morpheme.part_of_speech()[0] in _SILENT:
+                continue
+            form = morpheme.normalized_form().lower().replace(" ", "")
+            if not form.isascii() and form not in _ASKING:
+                yield form
+
+
+def _pairs(run: str) -> Iterator[str]:
+    yield from (run[i : i + 2] for i in range(max(1, len(run) - 1)))
+
+
+def _fields(text: str, dictionary: bool | None) -> dict[str, list[str]]:
+    """A text's tokens; with Sudachi also bigrams, which match words it segments inconsistently."""
+    fields = {"words": words(text, dictionary=dictionary)}
+    if dictionary is not False and sudachi() is not None:
+        fields["pairs"] = words(text, dictionary=False)
+    return fields
+
+
+class Index:
+    """An index over passages; `search` gives the best of them, in an order that does not vary."""
+
+    def __init__(self, index: Any, indexed: Sequence[Passage], *, dictionary: bool | None) -> None:
+        self._index = index
+        self._passages = indexed
+        self._dictionary = dictionary
+
+    @classmethod
+    def of(
+        cls,
+        indexed: Sequence[Passage],
+        folder: Path | None = None,
+        *,
+        dictionary: bool | None = None,
+    ) -> Index:
+        """Index passages, in memory or in an empty folder."""
+        import tantivy
+
+        schema = tantivy.SchemaBuilder()
+        for field in _FIELDS:
+            schema.add_text_field(field, stored=False, tokenizer_name="whitespace")
+        schema.add_integer_field("number", stored=True)
+        index = tantivy.Index(schema.build(), path=None if folder is None else str(folder))
+        writer = index.writer(heap_size=30_000_000, num_threads=1)
+        for number, passage in enumerate(indexed):
+            document = tantivy.Document()
+            for field, cut in _fields(f"{passage.title} {passage.text}", dictionary).items():
+                document.add_text(field, " ".join(cut))
+            document.add_integer("number", number)
+            writer.add_document(document)
+        writer.commit()
+        writer.wait_merging_threads()
+        index.reload()
+        return cls(index, indexed, dictionary=dictionary)
+
+    @property
+    def passages(self) -> Sequence[Passage]:
+        """Every passage."""
+        return self._passages
+
+    def search(self, question: str, *, limit: int = 10) -> tuple[Hit, ...]:
+        """The passages that answer best."""
+        query_fields = _fields(question, self._dictionary)
+        if not query_fields["words"] or not self._passages:
+            return ()
+        searcher = self._index.searcher()
+        query = self._query(query_fields, searcher)
+        results = [
+            (score, int(searcher.doc(at)["number"][0]))
+            for score, at in searcher.search(query, limit + 20).hits
+        ]
+        results.sort(key=lambda hit: (-hit[0], hit[1]))
+        return tuple(Hit(self._passages[number], score) for score, number in results[:limit])
+
+    def _query(self, query_fields: dict[str, list[str]], searcher: Any) -> Any:
+        """BM25, with a word's rarity added once for standing in a passage at all, and words side by side.
+
+        The first keeps a passage that repeats its subject from passing one that holds every word asked: BM25+
+        with its delta of 1 (Lv and Zhai, CIKM 2011). The second is the ordered part of sequential dependence
+        (Metzler and Croft, SIGIR 2005).
+        """
+        from tantivy import Occur, Query
+
+        schema, size = self._index.schema, searcher.num_docs
+        fields: list[Any] = []
+        for field, cut in query_fields.items():
+            parts: list[Any] = []
+            for word in dict.fromkeys(cut[:200]):
+                frequency = searcher.doc_freq(field, word)
+                term = Query.term_query(schema, field, word)
+                parts += [
+                    term,
+                    Query.const_score_query(term, log(1 + (size - frequency + 0.5) / (frequency + 0.5))),
+                ]
+            for two in dict.fromkeys(pairwise(cut[:200])):
+                parts.append(Query.boost_query(Query.phrase_query(schema, field, list(two)), _BESIDE))
+            either = Query.boolean_query([(Occur.Should, part) for part in parts])
+            fields.append(Query.boost_query(either, _FIELDS[field]))
+        return Query.boolean_query([(Occur.Should, field) for field in fields])
+
+
+def kept_text(view: View, cache: Path, document: Document) -> str:
+    """A document's text; the same bytes are parsed once for each person."""
+    return text_of(
+        view.catalog.root, document, private_folder(private_folder(cache) / "texts"), view.person.id
+    )
+
+
+def read_documents(
+    view: View, cache: Path, may_retrieve: Decide
+) -> tuple[list[tuple[Document, str]], list[Unread]]:
+    """The texts of the documents that may be retrieved, and those that cannot be read."""
+    texts: list[tuple[Document, str]] = []
+    unread: list[Unread] = []
+    kept = private_folder(private_folder(cache) / "texts")
+    for document in filter(may_retrieve, view.documents):
+        try:
+            texts.append((document, kept_text(view, cache, document)))
+        except DataError as error:
+            unread.append(Unread("file", document.file, why=error.message))
+    prune(kept, ".text", MAX_TEXTS)
+    return texts, unread
+
+
+def build_index(view: View, cache: Path, may_retrieve: Decide) -> Index:
+    """The index of what a view's person may read and what may be retrieved.
+
+    A document that cannot be read is left out: it must not keep the others from being searched.
+
+    Args:
+        view: whose documents.
+        cache: a private folder, made when missing.
+        may_retrieve: the decision for `retrieve` of each document.
+    """
+    import tantivy
+
+    texts, _ = read_documents(view, cache, may_retrieve)
+    all_passages = [passage for document, text in texts for passage in passages(document, text)]
+    named = [
+        FORMAT,
+        sudachi() is not None,
+        [[p.file, p.title, str(p.document), p.start] for p in all_passages],
+    ]
+    path = private_folder(cache) / f"{Digest.of(json.dumps(named).encode()).hex}.index"
+    if path.exists():
+        used(path)
+        with suppress(ValueError):
+            return Index(tantivy.Index.open(str(path)), all_passages, dictionary=None)
+        shutil.rmtree(path, ignore_errors=True)
+    working = Path(tempfile.mkdtemp(dir=cache))
+    index = Index.of(all_passages, working)
+    with suppress(OSError):
+        working.rename(path)
+        return index
+    shutil.rmtree(working, ignore_errors=True)
+    return index
