@@ -23,13 +23,15 @@ from mythos.cli import cli
 GOLDEN = Path(__file__).parents[1] / "golden" / "released"
 _FIELD = re.compile(r"[a-z][A-Za-z0-9_]*")
 """Other keys are data: digests, countries, names of files."""
+_DATA = (".metadata", ".refs", ".bits_per_byte", ".terms", ".removed", ".registers", ".firmware")
+"""Objects whose keys depend on the input."""
 
 
 def keys(value: Any, path: str = "") -> Iterator[str]:
     """The keys of a document, two levels deep."""
     if isinstance(value, list) and value:
         yield from set.intersection(*(set(keys(item, f"{path}[]")) for item in value))
-    elif isinstance(value, dict) and path.count(".") < 2:
+    elif isinstance(value, dict) and path.count(".") < 2 and not path.endswith(_DATA):
         for name, inner in value.items():
             if _FIELD.fullmatch(name):
                 yield f"{path}.{name}"
