@@ -27,7 +27,6 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from mythos.cli._shared import Home
 from mythos.drills.disk import fill, small_disk
 from mythos.errors import LogError, MachineError, NetworkError
 from mythos.evidence.client import LogClient
@@ -36,6 +35,7 @@ from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import Usage
 from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.verify import verify
+from mythos.home.layout import Home
 from mythos.units import Digest, Instant
 
 DAY = 86_400

@@ -22,7 +22,6 @@ import uvicorn
 from tests.waiting import wait_until
 
 from mythos._base.files import write_private
-from mythos.cli._shared import Home
 from mythos.custody.keys import HPKE_SUITE, HpkePrivateKey
 from mythos.errors import LogError, NetworkError
 from mythos.evidence.client import Appended, LogClient
@@ -37,6 +36,7 @@ from mythos.evidence.publish import Publisher
 from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
 from mythos.evidence.witness import Witness
+from mythos.home.layout import Home
 from mythos.services.log import News, log_app
 from mythos.services.witness import witness_app
 from mythos.units import Digest, Instant

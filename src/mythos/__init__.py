@@ -6,7 +6,7 @@ tlog-tiles); a model's passport is computed from that log, and its dossier is th
 
 The packages, from the ground up; each may import only from those before it:
 
-    errors, units, files, databases, …  exceptions, quantities, durable files, SQLite files, guarded YAML
+    errors, units, _base                exceptions, quantities, durable files, SQLite files, guarded YAML
     evidence                            Merkle tree, notes, statements, log, witnesses, verifier
     regimes                             law as dated data, and the evaluator
     weights                             what a model is: its OMS manifest and root digest
@@ -16,8 +16,9 @@ The packages, from the ground up; each may import only from those before it:
     engines                             the confined process that alone holds plain weights
     synthesis                           answers over a tenant's tables where every number is bound
     hub, services, place                the API front; the other parties' servers; the choice of sites
+    home                                what a party has on its machine
     marks, watch                        marked copies of weights; audits of what a hub answered
-    console, cli, drills                pages, commands, rehearsals
+    console, operations, cli, drills    pages; what a party does; commands; rehearsals
 
 Two commands tell the whole story: `mythos up` and `mythos verify dossier.json`. As a library:
 

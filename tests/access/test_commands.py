@@ -11,12 +11,12 @@ from click.testing import CliRunner
 from tests.estate import settled
 
 from mythos.cli import access, directive
-from mythos.cli._shared import Home
 from mythos.errors import AccessError, InputError, MythosError, NoTrustError
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import DirectiveAcknowledgement
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
 from mythos.units import Digest, Instant
 
 from . import population

@@ -12,7 +12,6 @@ from tests.estate import KEYS, ROOT, settled, signed
 
 from mythos.access.countries import COUNTRIES
 from mythos.cli import access
-from mythos.cli._shared import Home
 from mythos.cli.access.served import _notice_lines
 from mythos.cli.access.site import Place, Span
 from mythos.cli.serve.site import watching
@@ -20,6 +19,7 @@ from mythos.errors import AccessError, ClockError, InputError, MythosError, NotT
 from mythos.evidence.estate import DATA_CENTRE, next_root
 from mythos.evidence.predicates import ScreeningDisposition, Served
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
 from mythos.hub.storage.store import Store
 from mythos.units import Digest, Instant
 

@@ -12,11 +12,11 @@ import pytest
 from click.testing import CliRunner, Result
 
 from mythos.cli import cli
-from mythos.cli._shared import Home, state_folder
 from mythos.cli.log import _lost_keys
 from mythos.errors import MythosError
 from mythos.evidence.log import Log
 from mythos.evidence.note import SigningKey
+from mythos.home.layout import Home, state_folder
 from mythos.hub import open_store
 from mythos.units import Instant
 

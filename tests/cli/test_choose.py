@@ -8,10 +8,10 @@ import pytest
 from rich.console import Console
 from tests.weights.hub import Hub, running
 
-from mythos.cli._shared import Home
 from mythos.cli.up import choose
 from mythos.cli.up.journal import Life
 from mythos.errors import ProcessError
+from mythos.home.layout import Home
 from mythos.weights import SMOLLM2
 
 QWEN3 = {"Qwen3-1.7B-Q8_0.gguf": b"GGUF" * 1000}

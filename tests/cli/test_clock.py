@@ -10,12 +10,12 @@ from click.testing import CliRunner
 
 from mythos._base.files import write_private
 from mythos.cli import cli
-from mythos.cli._shared import Home
 from mythos.cli.clock import check_clock
 from mythos.errors import ClockError
 from mythos.evidence.log import Log
 from mythos.evidence.note import Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
+from mythos.home.layout import Home
 
 DAY = 86_400
 

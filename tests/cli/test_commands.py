@@ -13,7 +13,7 @@ import pytest
 from click.testing import CliRunner
 
 from mythos.cli import COMMANDS, cli
-from mythos.cli._shared import plain
+from mythos.cli._output import plain
 from mythos.cli.doctor import examine_law
 from mythos.engines import machine
 from mythos.evidence.statement import canonical

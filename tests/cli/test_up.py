@@ -12,9 +12,9 @@ from rich.console import Console
 from tests.estate import free_port
 
 from mythos.cli import cli, up
-from mythos.cli._shared import Home
 from mythos.cli.up.journal import Life
 from mythos.errors import ProcessError, WeightsError
+from mythos.home.layout import Home
 from mythos.units import Instant
 
 WEIGHTS = f"sha256:{'4d' * 32}"

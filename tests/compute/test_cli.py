@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from mythos.cli import _session as session
 from mythos.cli import compute
 from mythos.compute import Counts, Ledger, Work
 from mythos.errors import InputError, MythosError
@@ -113,7 +112,7 @@ def sent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, byt
         found.append((key, make()))
         return Appended(len(found) - 1, b"", len(found))
 
-    monkeypatch.setattr(session, "act_once", act_once)
+    monkeypatch.setattr("mythos.home.party.act_once", act_once)
     return found
 
 

@@ -8,11 +8,11 @@ import httpx
 import pytest
 from tests.estate import POLICY_TEXT
 
-from mythos.cli._shared import Home
 from mythos.cli.serve.site import reporting, watching
 from mythos.console import console
 from mythos.console.page import Visitor
 from mythos.console.served_page import served_page
+from mythos.home.layout import Home
 from mythos.hub.storage.store import Store
 from mythos.units import Instant
 

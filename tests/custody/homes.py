@@ -20,8 +20,8 @@ from click.testing import CliRunner
 from tests.estate import free_port
 
 from mythos.cli import cli
-from mythos.cli._shared import Home
 from mythos.evidence.client import LogClient
+from mythos.home.layout import Home
 from mythos.home.supervisor import Supervisor
 
 LOG = "--log http://developer.example:7000"

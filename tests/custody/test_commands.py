@@ -12,7 +12,6 @@ from mythos._base import http as peer
 from mythos._base.files import write_private
 from mythos._base.http import Reply
 from mythos.cli import cli
-from mythos.cli._shared import Home
 from mythos.custody.approver import Approver, Follower
 from mythos.custody.hardware import SHOW, snp
 from mythos.errors import GrantError, InputError, NetworkError, NoTrustError
@@ -20,6 +19,7 @@ from mythos.evidence import client as client_module
 from mythos.evidence.client import refusal
 from mythos.evidence.estate import policy_text
 from mythos.evidence.predicates import Approval, Grant, ModelIdentity, Revocation, Seal, TrustRoot
+from mythos.home.layout import Home
 from mythos.units import Digest, Instant
 from mythos.weights import identify
 

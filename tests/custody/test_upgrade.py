@@ -13,7 +13,7 @@ from tests.estate import free_port
 from tests.waiting import wait_until
 
 from mythos.cli import cli
-from mythos.cli._shared import Home
+from mythos.home.layout import Home
 from mythos.home.supervisor import Supervisor
 
 from .homes import engines_of

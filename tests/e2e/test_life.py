@@ -22,8 +22,8 @@ from tests.estate import free_port
 from tests.searching import contents
 
 from mythos.cli import cli
-from mythos.cli._shared import Home
 from mythos.cli.up.client import ask
+from mythos.home.layout import Home
 
 pytestmark = pytest.mark.e2e
 

@@ -14,12 +14,12 @@ from click.testing import CliRunner
 from tests.waiting import wait_until
 
 from mythos.cli import keys, log, trust, verify, witness
-from mythos.cli._shared import Home
 from mythos.errors import InputError, MythosError, NoTrustError
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import COSIGNATURE, NOTE, SigningKey, VerifyKey
 from mythos.evidence.policy import Policy
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
 from mythos.units import Digest
 
 from . import samples
@@ -236,6 +236,6 @@ def test_keys_of_parties_with_custom_names_are_listed(home):
 def test_a_witness_is_not_taken_for_a_signing_key(home, monkeypatch, change):
     _all_keys(home)
     signed = Path(_run(trust.command, "init", home=home)["path"]).read_bytes()
-    monkeypatch.setattr("mythos.cli._parties.acts_of", lambda *_: [Envelope.parse(signed)])
+    monkeypatch.setattr("mythos.home.party.acts_of", lambda *_: [Envelope.parse(signed)])
     with pytest.raises(InputError, match=r"is a witness.*mythos trust remove"):
         _run(trust.command, change, "witness", "--out", home / "next.json", home=home)

@@ -22,7 +22,7 @@ from tests.estate import KEYS, POLICY_TEXT
 from tests.waiting import EVER, wait_until
 
 from mythos._base.files import write_private
-from mythos.cli._shared import Home
+from mythos.home.layout import Home
 from mythos.hub import open_store
 from mythos.units import Instant
 

@@ -15,7 +15,7 @@ from tests.hub.test_release import estate  # noqa: F401 (a fixture)
 from tests.waiting import EVER, wait_until
 
 from mythos import __version__
-from mythos.cli._shared import Home
+from mythos.home.layout import Home
 
 pytestmark = pytest.mark.slow
 FIRST, SECOND = certificate(1), certificate(2)

@@ -29,8 +29,6 @@ from tests.searching import contents, descriptors
 from tests.waiting import wait_until
 
 from mythos.cli import cli, sandbox
-from mythos.cli._parties import hpke_key
-from mythos.cli._shared import Home
 from mythos.cli.up import ORGANISATIONS, PARTY_KEYS, PRESETS
 from mythos.custody.inside import Kept
 from mythos.custody.keys import Keyring, combine
@@ -40,6 +38,8 @@ from mythos.custody.sealed import read_manifest
 from mythos.errors import DataError, DigestError, EngineError, MythosError, ProcessError
 from mythos.evidence.client import LogClient
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
+from mythos.home.party import hpke_key
 from mythos.home.supervisor import Supervisor
 from mythos.hub import adaptation as front
 from mythos.train import load_config, run_config

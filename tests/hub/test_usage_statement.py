@@ -9,9 +9,9 @@ from tests.estate import KEYS
 
 from mythos._base.files import write_private
 from mythos.cli import cli
-from mythos.cli._shared import Home
 from mythos.errors import EvidenceError, InputError, MythosError
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
 from mythos.hub import open_store
 from mythos.hub.storage.usage_statement import Amounts, sign, verify
 from mythos.units import Digest, Instant

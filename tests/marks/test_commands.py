@@ -14,11 +14,11 @@ from tests.watch.models import write_model
 
 from mythos.access.lineage import Lineage
 from mythos.cli import cli, up
-from mythos.cli._shared import Home
 from mythos.cli.up.journal import Life, sealed_folder
 from mythos.custody import read_manifest
 from mythos.errors import FormatError, InputError
 from mythos.evidence.statement import Envelope
+from mythos.home.layout import Home
 from mythos.marks.registry import Registry
 from mythos.units import Instant
 from mythos.weights import identify

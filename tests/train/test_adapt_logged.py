@@ -16,11 +16,11 @@ pytest.importorskip("gguf", reason="extra missing: pip install 'mythos-hub[train
 from tests.estate import settled
 
 from mythos.cli import adapt, compute, model, train
-from mythos.cli._parties import log_client
-from mythos.cli._shared import Home
+from mythos.cli._session import log_client
 from mythos.compute.lineage import Graph
 from mythos.evidence import Envelope
 from mythos.evidence.predicates import Derivation
+from mythos.home.layout import Home
 from mythos.train import Corpus
 from mythos.units import Digest
 from mythos.weights import identify

@@ -20,15 +20,14 @@ from tests.waiting import EVER
 pytest.importorskip("torch", reason="extra missing: pip install 'mythos-hub[torch]'")
 
 from mythos._base.files import write_private
-from mythos.cli import _session as session
 from mythos.cli import cli
 from mythos.cli import train as train_command
-from mythos.cli._shared import Home
 from mythos.compute import read
 from mythos.engines.client import Engine
 from mythos.errors import InputError, NetworkError, TrainError
 from mythos.evidence import Appended, Envelope, SigningKey
 from mythos.evidence.predicates import Derivation, TrainingCompute, TrainingRun
+from mythos.home.layout import Home
 from mythos.train import Config, TrainedModel, load_config, run_config, train_tiny
 from mythos.train.config import read_config
 from mythos.train.loop import Listener, Saved
@@ -309,8 +308,8 @@ def test_statements_are_appended_and_wait_for_a_log_that_is_away(
     def client(*_: object) -> Client:
         return Client()
 
-    monkeypatch.setattr("mythos.cli._parties.log_client", client)
-    monkeypatch.setattr(session, "act_once", act_once)
+    monkeypatch.setattr("mythos.home.party.Party.client", client)
+    monkeypatch.setattr("mythos.home.party.act_once", act_once)
     key = SigningKey.generate("owner")
     write_private(Home(tmp_path / "h").key("owner"), key.to_text().encode())
     done = invoke(str(SMALL), "--out", str(tmp_path / "o"), "--home", str(tmp_path / "h"), "--json")

@@ -16,7 +16,7 @@ pytest.importorskip("gguf", reason="extra missing: pip install 'mythos-hub[train
 from tests.estate import settled
 
 from mythos.cli import evaluate as command
-from mythos.cli._parties import log_client
+from mythos.cli._session import log_client
 from mythos.errors import InputError
 from mythos.evidence import Envelope
 from mythos.evidence.predicates import Evaluation

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos.cli._shared import END_USES
+from mythos.cli._options import END_USES
 from mythos.cli.serve.embeddings import embedding_model
 from mythos.console.page import WORDS
 from mythos.errors import FormatError, InputError, NetworkError

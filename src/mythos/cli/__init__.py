@@ -1,4 +1,4 @@
-"""The `mythos` command. Each file parses arguments, calls one package and prints the result.
+"""The `mythos` command. Each file parses arguments, calls one operation and prints the result.
 
 Exit status everywhere: 0 done, whatever was decided; 1 not verified, a case failed, a release refused;
 2 the call or its input is wrong; 3 something broke.
@@ -18,7 +18,7 @@ import click
 from mythos import __version__
 from mythos._base import extras
 from mythos.cli._late import keep_examples
-from mythos.cli._shared import say
+from mythos.cli._output import say
 from mythos.errors import MythosError
 
 __all__ = ["cli", "main"]

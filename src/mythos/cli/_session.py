@@ -1,11 +1,11 @@
-"""The context of a running command: its party, home, log and output format.
+"""The context of a running command: its party and its output format.
 
 @command.command()
 @click.argument("grant")
 @acting("owner")                                   # adds --home, --as, --log and --json
 def revoke(session: Session, grant: str) -> None:
-    place = session.act(f"revocation:{leaf}", act.statement(subject))
-    session.emit({"index": place.index}, "revoked")
+    done = grants.revoke(session.party, grant)
+    session.emit({"index": done.index}, "revoked")
 """
 
 from __future__ import annotations
@@ -13,61 +13,28 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from mythos.cli._shared import Home, act_once, as_option, emit, home_option, json_option, log_option
+import click
 
-if TYPE_CHECKING:
-    from mythos.custody.approver import Follower
-    from mythos.evidence.client import Appended, LogClient
-    from mythos.evidence.note import SigningKey
-    from mythos.evidence.statement import Statement
+from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.cli._output import emit
+from mythos.evidence.client import LogClient
+from mythos.home.layout import Home
+from mythos.home.party import Party
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """The context of a command that writes to the log. `log` is None for the home's own log."""
+    """Who a command acts as, and how it prints."""
 
-    home: Home
-    party: str
-    log: str | None
+    party: Party
     as_json: bool
 
     @property
-    def key(self) -> SigningKey:
-        """The party's signing key."""
-        from mythos.cli._parties import signing_key
-
-        return signing_key(self.home, self.party)
-
-    def client(self) -> LogClient:
-        """The log service; the connection is closed when the command ends."""
-        from mythos.cli._parties import log_client
-
-        return log_client(self.home, self.log)
-
-    def follower(self, client: LogClient | None = None, *, own: bool = True) -> Follower:
-        """Follow the log under this home's policy, saving progress per party if `own`, else per home."""
-        from mythos.cli._parties import follower
-
-        return follower(self.home, client or self.client(), self.party if own else None)
-
-    def act(self, name: str, statement: Statement | Callable[[], Statement]) -> Appended:
-        """Sign a statement and append it exactly once, even if the command is killed and run again.
-
-        Args:
-            name: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
-            statement: the statement, or a function that builds it. The function is not called on a retry.
-        """
-        from mythos.evidence.statement import Envelope
-
-        key = self.key
-
-        def make() -> bytes:
-            unsigned = statement() if callable(statement) else statement
-            return Envelope.sign(unsigned, key).to_bytes()
-
-        return act_once(self.home, self.party, self.log, name, make)
+    def home(self) -> Home:
+        """The party's home."""
+        return self.party.home
 
     def emit(self, document: Any, line: str = "") -> None:
         """Print the result: `document` as JSON, or the human-readable `line`."""
@@ -80,8 +47,17 @@ def acting(party: str = "owner") -> Callable[[Callable[..., None]], Callable[...
     def decorate(function: Callable[..., None]) -> Callable[..., None]:
         @functools.wraps(function)
         def wrapper(*, home: Home, party: str, log: str | None, as_json: bool, **options: Any) -> None:
-            function(Session(home, party, log, as_json), **options)
+            with Party(home, party, log) as acting_party:
+                function(Session(acting_party, as_json), **options)
 
         return home_option(as_option(party)(log_option(json_option(wrapper))))
 
     return decorate
+
+
+def log_client(home: Home, log: str | None) -> LogClient:
+    """Connect to the log service until the command ends."""
+    client = LogClient(log or home.address("log"))
+    if context := click.get_current_context(silent=True):
+        context.call_on_close(client.close)
+    return client

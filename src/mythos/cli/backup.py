@@ -16,8 +16,10 @@ from typing import Final, Self
 import click
 
 from mythos import __version__
-from mythos.cli._shared import Home, emit, home_option, json_option
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit
 from mythos.errors import FormatError, InputError
+from mythos.home.layout import Home
 from mythos.units import Bytes, Instant
 
 FORMAT: Final = 1

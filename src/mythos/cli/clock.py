@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit
 from mythos.errors import ClockError, InputError
+from mythos.home.layout import Home
 from mythos.units import Instant
 
 if TYPE_CHECKING:

@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, emit, home_option, json_option, log_option, say
 from mythos.errors import InputError, MalformedError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.compute.logs import LoggedRun
@@ -195,7 +197,7 @@ def declare(
     if logs:  # the same logs give another figure with other options
         record = f"{record}:{figure.model_flop}:{figure.complete}"
     act = f"training-compute:{subject}:{figure.method}:{record}"
-    index = session.act(act, figure.statement(Subject(name, subject))).index
+    index = session.party.act(act, figure.statement(Subject(name, subject))).index
     answer |= {
         "flop": str(figure.model_flop),
         "method": figure.method,
@@ -440,9 +442,9 @@ def _json(path: Path) -> Any:
 
 def _envelopes(file: Path | None, home: Home, log: str | None) -> list[Envelope]:
     """The acts of a dossier or of the log, in order."""
-    from mythos.cli._parties import acts_of
     from mythos.evidence import Envelope
     from mythos.evidence.note import decode64
+    from mythos.home.party import acts_of
 
     if file is not None:
         try:

@@ -14,8 +14,10 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from mythos._base import extras
-from mythos.cli._shared import PARTIES, Home, emit, home_option, json_option, say
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.errors import ClockError, HomeError, MythosError
+from mythos.home.layout import PARTIES, Home
 
 if TYPE_CHECKING:
     from mythos.engines.machine import Finding

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option, log_option, say
+from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._output import emit, say
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.dossier.build import Capture, Dossier
@@ -177,11 +179,11 @@ def _capture_log(
     releases: Sequence[str],
 ) -> Capture:
     """Capture the log's entries about a model. If completeness cannot be proven, print why."""
-    from mythos.cli._parties import JUDGED, read_log, release_services
     from mythos.dossier.build import Capture, find
     from mythos.dossier.take import take_with_warning
     from mythos.evidence.client import LogClient
     from mythos.evidence.monitor import Monitor
+    from mythos.home.party import JUDGED, read_log, release_services
 
     if weights is None and model:
         weights = find([entry for _, entry in read_log(home, log).acts], model)

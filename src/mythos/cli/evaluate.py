@@ -128,13 +128,13 @@ def _append(session: Session, statement: Statement) -> int:
         f"{statement.act}:{statement.subjects[0].digest}",
         canonical(statement.predicate["results"]),
     )
-    index = session.act(key, statement).index
-    with session.client() as client:
+    index = session.party.act(key, statement).index
+    with session.party.client() as client:
         [entry] = client.entries(index, index + 1)
     if canonical(Envelope.parse(entry).statement().predicate["results"]) == results:
         return index
     # The plain key belongs to the first evaluation of these weights, such as the one that `adapt` logs.
-    return session.act(f"{key}:{Digest.of(results)}", statement).index
+    return session.party.act(f"{key}:{Digest.of(results)}", statement).index
 
 
 def _lines(document: dict[str, Any]) -> str:

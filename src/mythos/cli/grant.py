@@ -11,20 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli._shared import (
-    END_USES,
-    Home,
-    act_once,
-    as_option,
-    emit,
-    home_option,
-    hub_folder,
-    hub_option,
-    json_option,
-    log_option,
-    say,
-)
+from mythos.cli._options import END_USES, as_option, home_option, hub_option, json_option, log_option
+from mythos.cli._output import emit, say
 from mythos.errors import GrantError, HubError, InputError, NetworkError
+from mythos.home.layout import Home, hub_folder
+from mythos.home.party import act_once
 
 if TYPE_CHECKING:
     from mythos.custody import Record, Refused
@@ -183,11 +174,12 @@ def request(
     from dataclasses import replace
 
     from mythos._base.files import write_atomic
-    from mythos.cli._parties import follower, log_client
+    from mythos.cli._session import log_client
     from mythos.custody import read_manifest, read_request, request_digest
     from mythos.custody.approval import SOFTWARE_ONLY, check_new, check_request, request_bytes
     from mythos.custody.sealed import ANY_HUB
     from mythos.evidence.predicates import Determination, GrantRequest, Seal
+    from mythos.home.party import follower
     from mythos.units import Digest, Instant
 
     client = log_client(home, log)
@@ -297,11 +289,12 @@ def approve(
     \b
     mythos grant approve request.json --as approver-a
     """
-    from mythos.cli._parties import follower, log_client, signing_key
+    from mythos.cli._session import log_client
     from mythos.custody import read_request
     from mythos.custody.approval import check_new, check_request, describe
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import Approval
+    from mythos.home.party import follower, signing_key
     from mythos.units import Digest, Instant
 
     data = file.read_bytes()
@@ -402,12 +395,13 @@ def issue(
     mythos grant issue request.json --shares ./carry   # then: mythos release deposit carry/approver-b.share
     """
     from mythos._base.files import private_folder, write_atomic
-    from mythos.cli._parties import follower, log_client, signing_key
+    from mythos.cli._session import log_client
     from mythos.custody import Refused, owner, read_request, request_digest
     from mythos.custody.grant import approvals_of, check, check_approvals
     from mythos.custody.inside import Kept
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import Grant
+    from mythos.home.party import follower, signing_key
     from mythos.units import Digest, Instant
 
     grant_request, key, folder = read_request(file.read_bytes()), signing_key(home, party), home.party(party)
@@ -462,10 +456,11 @@ def issue(
 @json_option
 def show(target: str, home: Home, log: str | None, as_json: bool) -> None:
     """Show a request file, or a grant and whether it is valid now."""
-    from mythos.cli._parties import follower, log_client
+    from mythos.cli._session import log_client
     from mythos.custody import Refused
     from mythos.custody.approval import describe
     from mythos.custody.grant import check
+    from mythos.home.party import follower
     from mythos.units import Digest, Instant
 
     record = follower(home, log_client(home, log)).update()
@@ -550,9 +545,10 @@ def revoke(grant: str, reason: str, home: Home, party: str, log: str | None, as_
 
 def revoke_grant(home: Home, party: str, log: str | None, grant: str, reason: str) -> dict[str, Any]:
     """Sign and log a revocation; return its index and until when the weights can still be read."""
-    from mythos.cli._parties import follower, log_client, signing_key
+    from mythos.cli._session import log_client
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import Grant, Revocation
+    from mythos.home.party import follower, signing_key
     from mythos.units import Digest, Instant
 
     leaf, key = Digest.parse(grant), signing_key(home, party)

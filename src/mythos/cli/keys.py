@@ -7,8 +7,10 @@ from typing import Any
 
 import click
 
-from mythos.cli._shared import PARTIES, Home, as_option, check_party, emit, home_option, json_option
+from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._output import emit
 from mythos.errors import InputError
+from mythos.home.layout import PARTIES, Home, check_party
 
 
 @click.group()
@@ -90,8 +92,8 @@ def rotate(home: Home, party: str, name: str | None, as_json: bool) -> None:
     mythos trust rotate approver-b --out next.json
     """
     from mythos._base.files import write_atomic, write_private
-    from mythos.cli._parties import own_keys
     from mythos.evidence.note import SigningKey
+    from mythos.home.party import own_keys
 
     former, path = own_keys(home, party, name), home.key(party, name)
     archived = path.with_name(f"{path.stem}.former-{len(former):03}.key")

@@ -9,17 +9,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from mythos.cli._late import LateGroup
-from mythos.cli._shared import (
-    Home,
-    as_option,
-    emit,
-    home_option,
-    json_option,
-    log_option,
-    replica_option,
-    say,
-)
+from mythos.cli._options import as_option, home_option, json_option, log_option, replica_option
+from mythos.cli._output import emit, say
 from mythos.errors import EvidenceError, FormatError, InputError, NoTrustError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.evidence.log import Log

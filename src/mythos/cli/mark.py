@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option, say
+from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.cli.model import progress
 from mythos.errors import InputError, WeightsError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.marks.code import Code

@@ -8,8 +8,10 @@ from typing import Any
 
 import click
 
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, emit, home_option, json_option, say
+from mythos.home.layout import Home
 
 _PATH = click.Path(path_type=Path, exists=True)
 
@@ -85,7 +87,7 @@ def identify(session: Session, path: Path, name: str, version: str, licence: str
         architecture=str(metadata["general.architecture"]) if "general.architecture" in metadata else None,
         identified_at=Instant.now(),
     )
-    place = session.act(
+    place = session.party.act(
         f"model-identity:{manifest.root}:{name}:{version}", act.statement(Subject(name, manifest.root))
     )
     document = {

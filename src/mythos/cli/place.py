@@ -12,7 +12,8 @@ from typing import TypeVar
 import click
 
 from mythos._base.extras import require
-from mythos.cli._shared import emit, json_option
+from mythos.cli._options import json_option
+from mythos.cli._output import emit
 from mythos.cli.regimes import load_pack, regimes_option
 
 _T = TypeVar("_T")

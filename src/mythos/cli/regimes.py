@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from mythos.cli._options import json_option
+from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import emit, json_option, say
 
 if TYPE_CHECKING:
     from mythos.regimes import Leg, Pack
@@ -175,10 +176,10 @@ def _append(
     route = legs or ([Leg(leg_fields[0], leg_fields[1], leg_fields[2])] if all(leg_fields) else [])
     text = canonical(body)
     digest = Digest.of(text)
-    path = private_folder(session.home.party(session.party) / "documents") / f"{digest.hex}.json"
+    path = private_folder(session.home.party(session.party.name) / "documents") / f"{digest.hex}.json"
     if not path.exists():
         write_private(path, text)
-    appended = session.act(
+    appended = session.party.act(
         f"determination:{weights}:{digest}", lambda: act(body, route, Instant.now()).statement(subject)
     )
     leaf = f"sha256:{appended.leaf_hash.hex()}"

@@ -9,18 +9,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli._shared import (
-    Home,
-    as_option,
-    emit,
-    hardware_folder,
-    home_option,
-    json_option,
-    log_option,
-    mirror_option,
-    say,
-)
+from mythos.cli._options import as_option, home_option, json_option, log_option, mirror_option
+from mythos.cli._output import emit, say
 from mythos.errors import MythosError
+from mythos.home.layout import Home, hardware_folder
 
 if TYPE_CHECKING:
     from mythos.custody import Approver
@@ -72,9 +64,10 @@ def deposit(file: Path, home: Home, party: str, log: str | None, as_json: bool) 
 
 
 def _approver(home: Home, party: str, log: str | None, mirrors: Sequence[str] = ()) -> Approver:
-    from mythos.cli._parties import follower, hpke_key, key_pairs, log_client, signing_key
+    from mythos.cli._session import log_client
     from mythos.custody import Approver
     from mythos.custody.hardware import Examiner
+    from mythos.home.party import follower, hpke_key, key_pairs, signing_key
 
     client = log_client(home, log)
     return Approver(

@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING
 import click
 
 from mythos._base.extras import install_command
-from mythos.cli._shared import Home, emit, home_option, json_option, say
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.cli.ask.rights import decision, model_options, place_option, reader
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.synthesis.readers.endpoint import Complete

@@ -9,9 +9,11 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option, replica_option, state_folder
+from mythos.cli._options import home_option, json_option, replica_option
+from mythos.cli._output import emit
 from mythos.cli.backup import Backup, backups, digest_of, make_folders
 from mythos.errors import FormatError, HomeError, InputError
+from mythos.home.layout import Home, state_folder
 from mythos.units import Instant
 
 

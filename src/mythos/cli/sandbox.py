@@ -13,16 +13,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from mythos.cli._output import say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import (
-    Home,
-    hardware_folder,
-    say,
-)
 from mythos.cli.adapt import known_graph, limit_lines, limits_as_json
 from mythos.cli.adapt.options import training_options
 from mythos.cli.data._options import pack_of, pack_option, region_option, store_of
 from mythos.cli.train import limit_spinning
+from mythos.home.layout import Home, hardware_folder
 
 if TYPE_CHECKING:
     from mythos.custody import Follower
@@ -100,7 +97,6 @@ def adapt(
     \b
     mythos sandbox adapt sealed/base --grant sha256:… --run sha256:… --region JP --minutes 10 --out adapted
     """
-    from mythos.cli._parties import follower
     from mythos.custody import Refused, read_manifest
     from mythos.custody.grant import check
     from mythos.custody.inside import place_of
@@ -108,6 +104,7 @@ def adapt(
     from mythos.errors import DataError, GrantError
     from mythos.evidence.note import encode64
     from mythos.evidence.predicates import DatasetAdmitted, TrainingCompute
+    from mythos.home.party import follower
     from mythos.hub.adaptation import act_about
     from mythos.train.adapt import Adaptation
     from mythos.train.config import RunConfig
@@ -118,7 +115,9 @@ def adapt(
     settings = Adaptation(
         run=RunConfig(steps=steps, rows=rows, seconds=minutes * 60, threads=threads), **options
     )
-    view = follower(session.home, click.get_current_context().with_resource(session.client()), session.party)
+    view = follower(
+        session.home, click.get_current_context().with_resource(session.party.client()), session.party.name
+    )
     record, base = view.update(), read_manifest(sealed).weights.root
     granted = check(Digest.parse(grant), record, Instant.now())
     if isinstance(granted, Refused):
@@ -149,7 +148,7 @@ def adapt(
     if decided.refused:
         session.emit({"refused": decided.refused}, f"training refused: {decided.refused}")
         sys.exit(1)
-    known = known_graph(session.home, session.log, str(base))
+    known = known_graph(session.home, session.party.log, str(base))
     for name, entries in modification_limits(settings.digest, base, None, known).items():
         for one in entries:
             say(f"before: {name}: {one.words}: limit {one.limit} operations ({one.cite})")
@@ -164,13 +163,13 @@ def adapt(
         "grant": encode64((record.acts or {})[granted.leaf].data),
         "admitted": encode64(act_about(record, DatasetAdmitted, decided.dataset.digest)),
     }
-    site = _site(session.home, session.party, grant, sealed, releases, "adapt", message)
+    site = _site(session.home, session.party.name, grant, sealed, releases, "adapt", message)
     done = _work(
         session.home,
-        session.party,
-        session.log,
+        session.party.name,
+        session.party.log,
         site,
-        session.key,
+        session.party.key,
         view,
         out,
         renew=not no_renew,
@@ -203,20 +202,22 @@ def export(session: Session, sealed: Path, grant: str, out: Path, releases: Sequ
     mythos grant request --purpose export:hub-b --hub host --sealed adapted/sealed …
     mythos sandbox export adapted/sealed --grant sha256:… --out moved
     """
-    from mythos.cli._parties import follower
+    from mythos.home.party import follower
 
-    view = follower(session.home, click.get_current_context().with_resource(session.client()), session.party)
+    view = follower(
+        session.home, click.get_current_context().with_resource(session.party.client()), session.party.name
+    )
     root = view.update().root
     site = _site(
         session.home,
-        session.party,
+        session.party.name,
         grant,
         sealed,
         releases,
         "export",
         {"trustRoot": root.to_dict() if root else {}},
     )
-    done = _work(session.home, session.party, session.log, site, session.key, view, out)
+    done = _work(session.home, session.party.name, session.party.log, site, session.party.key, view, out)
     document = _document(done, out)
     session.emit(document, f"{document['adapter']}: sealed for {document['hub']}")
 
@@ -230,8 +231,8 @@ def _site(
     purpose: str,
     message: dict[str, Any],
 ) -> Site:
-    from mythos.cli._parties import release_services
     from mythos.custody.hardware.machine import Machine
+    from mythos.home.party import release_services
     from mythos.hub.backends.sealed import Site
     from mythos.units import Digest
 

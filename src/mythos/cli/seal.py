@@ -61,7 +61,7 @@ def command(
     """
     from mythos.evidence import Subject
 
-    _ = session.key  # without a key nothing is sealed
+    _ = session.party.key  # without a key nothing is sealed
     began, name = time.monotonic(), name or model.resolve().name
     target, original = _Target(out, release, hub), None
     if mark:
@@ -69,7 +69,7 @@ def command(
     else:
         manifest = _seal(session, model, _digest(model, weights, out), target)
     root = manifest.weights.root
-    place = session.act(f"seal:{manifest.digest}", manifest.predicate().statement(Subject(name, root)))
+    place = session.party.act(f"seal:{manifest.digest}", manifest.predicate().statement(Subject(name, root)))
     document = {
         "manifest": str(out / "seal.json"),
         "manifestDigest": str(manifest.digest),
@@ -110,17 +110,17 @@ def _seal_marked(
     session: Session, model: Path, name: str, stated: str | None, target: _Target
 ) -> tuple[SealManifest, Digest]:
     """Seal the hub's copy and log its derivation. Return the seal and the original's digest."""
-    from mythos.cli._parties import acts_of
     from mythos.cli.mark import make_copy, open_original, refuse_inside
     from mythos.custody.sealed import ANY_HUB
+    from mythos.home.party import acts_of
     from mythos.marks.registry import Copy, Registry, key_id
     from mythos.marks.statements import statements_about
 
     if target.hub in {ANY_HUB, ""}:
         raise InputError("a marked copy is for one hub", advice="Add --hub with the name of the hub's key.")
     refuse_inside(target.out, model)
-    log = [envelope.statement() for envelope in acts_of(session.home, session.log)]
-    original, registry = open_original(model), Registry(session.home.party(session.party))
+    log = [envelope.statement() for envelope in acts_of(session.home, session.party.log)]
+    original, registry = open_original(model), Registry(session.home.party(session.party.name))
     _check_digest(model, stated, original.root)
     for other in registry.copies():
         if other.weights == original.root:
@@ -135,7 +135,7 @@ def _seal_marked(
     copy = Copy(target.hub, name, files.root, original.root, original.tensors, key_id(code))
     registry.add(copy)  # before the log has the seal, without which there is no grant
     for statement in statements_about(copy, files, log, Instant.now()):
-        session.act(f"{statement.act}:{copy.weights}", statement)
+        session.party.act(f"{statement.act}:{copy.weights}", statement)
     return manifest, original.root
 
 
@@ -145,7 +145,7 @@ def _seal(session: Session, model: Path, root: Digest, target: _Target) -> SealM
     from mythos.custody.sealed import ANY_HUB
 
     out, release, hub = target
-    folder = session.home.party(session.party)
+    folder = session.home.party(session.party.name)
     manifest = finished(out, root, release)
     if manifest is None:
         with progress("sealing") as report:

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option, say
+from mythos.cli._options import as_option, home_option, hub_option, json_option
+from mythos.cli._output import emit, say
 from mythos.errors import InputError, MythosError
+from mythos.home.layout import Home, hub_folder
 
 if TYPE_CHECKING:
     from mythos.hub.storage.store import Scope, Store

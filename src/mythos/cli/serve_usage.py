@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, hub_folder, hub_option, json_option
+from mythos.cli._options import as_option, home_option, hub_option, json_option
+from mythos.cli._output import emit
 from mythos.cli.serve.options import FILE
 from mythos.errors import InputError, MythosError
+from mythos.home.layout import Home, hub_folder
 
 if TYPE_CHECKING:
     from mythos.hub.storage.usage_statement import Amounts, TenantUsage
@@ -59,7 +61,7 @@ def sign(
     mythos serve-usage sign --month 2026-11 --tenant acme --out acme.dsse
     """
     from mythos._base.files import write_atomic
-    from mythos.cli._parties import signing_key
+    from mythos.home.party import signing_key
     from mythos.hub.storage import usage_statement
     from mythos.units import Instant
 

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING, Any, Self
 
 import click
 
+from mythos.cli._options import json_option
+from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import emit, json_option, say
 
 if TYPE_CHECKING:
     from mythos.evidence.note import SigningKey
@@ -369,8 +370,8 @@ class RunLogger:
     @classmethod
     def of(cls, session: Session) -> RunLogger:
         """Load the key and check that the log is reachable, before any training time is spent."""
-        logger = cls(session, session.key)
-        with session.client() as client:
+        logger = cls(session, session.party.key)
+        with session.party.client() as client:
             client.checkpoint()
         return logger
 
@@ -388,11 +389,13 @@ class RunLogger:
     def finish(self, weights: Digest, statements: Sequence[Statement]) -> list[int]:
         """Log pending statements, then those about the final weights. Return the indexes of the latter."""
         self._append_pending()
-        return [self._session.act(f"{statement.act}:{weights}", statement).index for statement in statements]
+        return [
+            self._session.party.act(f"{statement.act}:{weights}", statement).index for statement in statements
+        ]
 
     def _append_pending(self) -> None:
         while self._pending:
-            self._session.act(*self._pending[0])
+            self._session.party.act(*self._pending[0])
             self._pending.pop(0)
 
 

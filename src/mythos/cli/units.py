@@ -8,7 +8,8 @@ from typing import Final
 
 import click
 
-from mythos.cli._shared import emit, json_option
+from mythos.cli._options import json_option
+from mythos.cli._output import emit
 
 _UNITS: Final = Path(__file__).parent / "systemd"
 _PROGRAM: Final = "/usr/local/bin/mythos"

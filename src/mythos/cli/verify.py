@@ -10,7 +10,9 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option, say
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit, say
+from mythos.home.layout import Home
 
 
 @click.command()

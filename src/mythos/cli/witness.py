@@ -7,8 +7,10 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import Home, as_option, home_option, say
+from mythos.cli._options import as_option, home_option
+from mythos.cli._output import say
 from mythos.errors import NoTrustError
+from mythos.home.layout import Home
 
 
 @click.group()

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -216,7 +216,7 @@ class _Console:
             return sign_in_for("/console/ask")
         from mythos.console.ask_page import ask_page
 
-        data = {} if self._parts.desk is None else self._parts.desk.data
+        data: Mapping[str, Any] = {} if self._parts.desk is None else self._parts.desk.data
         examples = {
             name: await run_in_threadpool(_examples, one.folder, visitor) for name, one in data.items()
         }

@@ -30,8 +30,6 @@ import numpy as np
 
 from mythos._base.files import private_folder, read_private
 from mythos._base.http import Peer, Reply
-from mythos.cli._parties import signing_key
-from mythos.cli._shared import Home
 from mythos.cli.up.journal import APPROVERS
 from mythos.custody import ReleaseRequest, RenewalRequest, sign_message
 from mythos.engines.client import Engine
@@ -41,6 +39,8 @@ from mythos.evidence.client import Appended, LogClient
 from mythos.evidence.note import Checkpoint, Note, SigningKey, encode64
 from mythos.evidence.predicates import Determination, Leg, Predicate, Usage
 from mythos.evidence.statement import Envelope, Subject
+from mythos.home.layout import Home
+from mythos.home.party import signing_key
 from mythos.home.supervisor import Supervisor
 from mythos.model.gguf import write_gguf
 from mythos.units import Digest, Instant

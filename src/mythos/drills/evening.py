@@ -27,13 +27,13 @@ from typing import Any, Final
 
 from mythos._base.files import private_folder, write_private
 from mythos._base.http import Peer
-from mythos.cli._shared import Home
 from mythos.errors import ProcessError
 from mythos.evidence.client import LogClient
 from mythos.evidence.estate import ROLES, Holder, first_root, policy_text
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Directive, Grant, GrantRequest, HubIdentity, ModelIdentity
 from mythos.evidence.statement import Envelope, Subject
+from mythos.home.layout import Home
 from mythos.home.supervisor import Supervisor
 from mythos.units import Digest, Instant
 

@@ -6,7 +6,8 @@ import sys
 
 import click
 
-from mythos.cli._shared import emit, json_option, say
+from mythos.cli._options import json_option
+from mythos.cli._output import emit, say
 from mythos.drills import DRILLS, drill
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from typing import Final
 
-from mythos.cli._parties import follower, hpke_key, log_client
+from mythos.cli._session import log_client
 from mythos.custody import Approver, Live, RenewalRequest, sign_message
 from mythos.custody.lease import Clock, Lease, Term
 from mythos.drills.estate import (
@@ -31,6 +31,7 @@ from mythos.evidence.merkle import leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.predicates import Grant, Revocation
 from mythos.evidence.statement import Envelope
+from mythos.home.party import follower, hpke_key
 from mythos.home.supervisor import run
 from mythos.units import Digest, Instant
 

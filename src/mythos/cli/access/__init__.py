@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option, log_option, say
+from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._output import emit, say
 from mythos.cli.access.directory import directory, employers_option, read_employers
 from mythos.cli.access.screening import dispose, ownership, screen
 from mythos.cli.access.served import served
 from mythos.cli.access.tokens import accept
 from mythos.errors import AccessError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.access.decide import Plan
@@ -281,7 +283,7 @@ def fetch_ledger(home: Home, log: str | None, *, decisions: bool = False) -> Led
     With `decisions` the ledger also has the roots of the hubs' decision records.
     """
     from mythos.access.ledger import Ledger
-    from mythos.cli._parties import policy_of, read_log
+    from mythos.home.party import policy_of, read_log
     from mythos.units import Digest
 
     policy = policy_of(home)

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option, say
+from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.errors import AccessError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.access.identity.directory import Member, Tenant

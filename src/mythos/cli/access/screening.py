@@ -12,8 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli._shared import Home, act_once, as_option, emit, home_option, json_option, log_option, say
+from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.cli._output import emit, say
 from mythos.errors import AccessError, InputError
+from mythos.home.layout import Home
+from mythos.home.party import act_once
 
 if TYPE_CHECKING:
     from mythos.evidence.client import Appended
@@ -143,9 +146,9 @@ def dispose(case: Path, disposition: str, home: Home, party: str, log: str | Non
 def sign_case(case: Path, disposition: str, home: Home, party: str, log: str | None) -> Appended:
     """Sign an officer's disposition of a case and append it to the log."""
     from mythos.access.screening.cases import check_disposition
-    from mythos.cli._parties import signing_key
     from mythos.evidence import Envelope, Subject
     from mythos.evidence.predicates import ScreeningDisposition
+    from mythos.home.party import signing_key
     from mythos.units import Instant
 
     word = check_disposition(disposition)

@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option, log_option
+from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.cli._output import emit
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.cli.access.site import Look

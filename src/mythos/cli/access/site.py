@@ -16,8 +16,10 @@ from mythos._base.files import private_folder, write_private
 from mythos.access.owners import PRESUMED, Owners, read_owners
 from mythos.access.served import Flag, Judgement, Notice, Rule, Tally, Use, count, judge, percent, rule_on
 from mythos.access.site import Site, read_site
-from mythos.cli._shared import Home, act_once, say
+from mythos.cli._output import say
 from mythos.errors import ClockError, InputError, MythosError, NotTrustedError
+from mythos.home.layout import Home
+from mythos.home.party import act_once
 from mythos.regimes.facts import plain
 from mythos.units import Digest, Instant
 
@@ -272,10 +274,11 @@ class Place:
 
     def _dispositions(self) -> Iterator[tuple[Digest, str, Instant]]:
         """Yield the log's dispositions that have an authorised signer, in order."""
-        from mythos.cli._parties import follower, log_client, policy_of
+        from mythos.cli._session import log_client
         from mythos.evidence.monitor import act_of
         from mythos.evidence.policy import admit
         from mythos.evidence.predicates import ScreeningDisposition, TrustRoot
+        from mythos.home.party import follower, policy_of
 
         policy, trust = policy_of(self.home), None
         with log_client(self.home, self.log) as client:
@@ -321,9 +324,10 @@ class Place:
             ClockError: it is over by this machine's clock, and not by the witnesses'.
             NotTrustedError: the trust root does not let this key say it.
         """
-        from mythos.cli._parties import follower, log_client, signing_key
+        from mythos.cli._session import log_client
         from mythos.evidence import Envelope
         from mythos.evidence.predicates import Served
+        from mythos.home.party import follower, signing_key
 
         key, (since, until) = signing_key(self.home, self.party), span.times
         if now < until:

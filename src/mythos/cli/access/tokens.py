@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any, cast
 import click
 
 from mythos._base.files import locked_folder, private_folder, sync_folder, write_private
-from mythos.cli._shared import emit, json_option, say
+from mythos.cli._options import json_option
+from mythos.cli._output import emit, say
 from mythos.errors import AccessError, MythosError
 
 if TYPE_CHECKING:

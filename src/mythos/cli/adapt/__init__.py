@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from mythos.cli._output import say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, say
 from mythos.cli.adapt.options import training_options
 from mythos.cli.train import ProgressLine, RunByDefault, RunLogger, ignore, limit_spinning
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.compute.lineage import Graph
@@ -88,7 +89,7 @@ def run(
     )
     same = {name: options[name] for name in ("rate", "length", "held_out", "beta")}
     settings = Adaptation(options["name"], schedule, rank=options["rank"] if lora else 0, **same)
-    known = known_graph(session.home, session.log, str(base.weights), model, logged=logger is not None)
+    known = known_graph(session.home, session.party.log, str(base.weights), model, logged=logger is not None)
     with ProgressLine(options["steps"]) as progress:
         listener = Listener(
             step=progress.show, snapshot=logger.snapshot if logger else ignore, say=progress.say
@@ -113,9 +114,9 @@ def known_graph(
     home: Home, log: str | None, weights: str, model: str | None = None, *, logged: bool = True
 ) -> Graph:
     """The base's lineage and compute from the log, falling back to its developer's published figure."""
-    from mythos.cli._parties import acts_of
     from mythos.compute import declare
     from mythos.compute.lineage import Figure, Graph
+    from mythos.home.party import acts_of
     from mythos.units import Digest, Instant
 
     graph = Graph({}, {})
@@ -215,7 +216,7 @@ def merge(session: Session, adapter: Path, model: str, out: Path, name: str | No
     weights = identify(path).root
     say(f"merged into {base.weights}")
     indices: list[int] = []
-    if logger and weights not in known_graph(session.home, session.log, str(weights)).edges:
+    if logger and weights not in known_graph(session.home, session.party.log, str(weights)).edges:
         parents = Parent(base.weights, "base"), Parent(identify(adapter).root, "adapter")
         derived = Derivation("merge", parents, "an adapter merged into its base", Instant.now())
         indices = logger.finish(weights, [derived.statement(Subject(model_name, weights))])

@@ -10,8 +10,10 @@ from typing import Any
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit
 from mythos.cli.ask.rights import confirmed, decision, model_options, place_option, reader
+from mythos.home.layout import Home
 
 
 @click.command()

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar
 
 import click
 
-from mythos.cli._shared import Home
 from mythos.errors import InputError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.synthesis.readers.endpoint import Complete

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import emit, json_option
+from mythos.cli._options import json_option
+from mythos.cli._output import emit
 from mythos.cli.custody import hardware
 
 

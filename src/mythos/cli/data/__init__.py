@@ -11,8 +11,9 @@ from typing import Any
 
 import click
 
+from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option, say
 from mythos.cli.data._options import (
     FILE,
     PURPOSES,
@@ -31,6 +32,7 @@ from mythos.cli.data.catalogs import catalog
 from mythos.cli.data.make import recipe, synthesise
 from mythos.cli.data.optout import opt_outs
 from mythos.cli.data.out import export, takedown, where
+from mythos.home.layout import Home
 
 
 @click.group(short_help="Check rights; admit, process, export and take down data.")
@@ -156,10 +158,10 @@ def admit(
 
     known = admission.read_records(records)
     only = next(iter(known)) if len(known) == 1 else None
-    pack = pack_of(folder, session.home, session.party)
+    pack = pack_of(folder, session.home, session.party.name)
     requested = purposes or ("train",)
     lines = admission.read_documents(documents, only)
-    store = store_of(session.home, session.party)
+    store = store_of(session.home, session.party.name)
     result = admission.admit(
         name or documents.stem, lines, known, requested, store, region, pack, on, restore=restore or ""
     )

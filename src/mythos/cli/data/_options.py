@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._shared import Home, say
+from mythos.cli._output import say
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.cli._session import Session
@@ -80,7 +81,7 @@ def append_act(
     from mythos.evidence.statement import Subject
     from mythos.units import Digest
 
-    return session.act(key, act.statement(Subject(name, Digest.parse(digest)))).index
+    return session.party.act(key, act.statement(Subject(name, Digest.parse(digest)))).index
 
 
 def shown(decisions: Sequence[tuple[str, Decision]]) -> list[dict[str, Any]]:

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import emit, json_option
+from mythos.cli._options import json_option
+from mythos.cli._output import emit
 
 
 @click.command()

@@ -9,7 +9,8 @@ from typing import Any
 
 import click
 
-from mythos.cli._shared import emit, json_option, say
+from mythos.cli._options import json_option
+from mythos.cli._output import emit, say
 from mythos.cli.data._options import FILE, day_option
 
 

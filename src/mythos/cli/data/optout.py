@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from mythos.cli._shared import emit, json_option
+from mythos.cli._options import json_option
+from mythos.cli._output import emit
 from mythos.cli.data._options import FILE, day_option
 
 if TYPE_CHECKING:

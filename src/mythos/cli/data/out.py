@@ -8,8 +8,9 @@ from pathlib import Path
 
 import click
 
+from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._output import emit
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option
 from mythos.cli.data._options import (
     FILE,
     append_act,
@@ -21,6 +22,7 @@ from mythos.cli.data._options import (
     shown,
     store_of,
 )
+from mythos.home.layout import Home
 
 
 @click.command()
@@ -80,15 +82,15 @@ def takedown(session: Session, names: tuple[str, ...], region: str, reason: str,
     \b
     mythos data takedown httpd/install --region JP --reason "asked by the author"
     """
-    from mythos.cli._parties import acts_of
     from mythos.data.lineage import takedown as over_store
+    from mythos.home.party import acts_of
     from mythos.units import Instant
 
     affected = over_store(
-        store_of(session.home, session.party),
+        store_of(session.home, session.party.name),
         region,
         names,
-        [] if no_log else acts_of(session.home, session.log),
+        [] if no_log else acts_of(session.home, session.party.log),
     )
     digest, now = str(affected.documents[0]), Instant.now()
     key_hash = hashlib.sha256(
@@ -154,9 +156,9 @@ def export(
     from mythos.data.export import export as over_run
     from mythos.units import Digest, Instant
 
-    store, loaded = run_of(session.home, session.party, region, run)
+    store, loaded = run_of(session.home, session.party.name, region, run)
     dataset = Dataset.load(store, region, Digest.parse(loaded.manifest["dataset"]))
-    pack, on = pack_of(folder, session.home, session.party), Instant.now().datetime.date()
+    pack, on = pack_of(folder, session.home, session.party.name), Instant.now().datetime.date()
     result = over_run(store, loaded, dataset, to, pack, on, third_party=third_party, issuer=issuer)
     index = None
     if result.folder:

@@ -10,13 +10,15 @@ from urllib.parse import quote
 import click
 
 from mythos.cli._late import LateGroup
+from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._output import emit
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import Home, emit, home_option, json_option, log_option
 from mythos.cli.access import fetch_ledger
 from mythos.cli.directive.service import ask_service
 from mythos.cli.directive.service import command as serve
 from mythos.cli.directive.signing import issue_directive
 from mythos.errors import AccessError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.access.people import Entities
@@ -160,8 +162,8 @@ def issue(session: Session, file: Path, entities: Path | None, unmatched: bool, 
     """
     issued = issue_directive(
         session.home,
-        session.party,
-        session.log,
+        session.party.name,
+        session.party.log,
         file.read_bytes(),
         where=str(file),
         name=name,

@@ -8,8 +8,10 @@ from typing import Any
 
 import click
 
-from mythos.cli._shared import Home, as_option, home_option, log_option, say
+from mythos.cli._options import as_option, home_option, log_option
+from mythos.cli._output import say
 from mythos.errors import NetworkError
+from mythos.home.layout import Home
 
 
 @click.command()
@@ -50,7 +52,7 @@ def command(
     mythos directive serve
     mythos serve --directives unix:/run/mythos/directives.sock --persons people.jsonl …
     """
-    from mythos.cli._parties import READ, policy_of, signing_key
+    from mythos.home.party import READ, policy_of, signing_key
     from mythos.services import serve
     from mythos.services.directives import Board, directives_app
     from mythos.units import Digest

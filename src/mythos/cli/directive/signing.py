@@ -5,10 +5,12 @@ from __future__ import annotations
 import base64
 from typing import Any, Final
 
-from mythos.cli._shared import Home, act_once, say
+from mythos.cli._output import say
 from mythos.cli.access import fetch_ledger
 from mythos.cli.directive.service import ask_service
 from mythos.errors import AccessError, InputError
+from mythos.home.layout import Home
+from mythos.home.party import act_once
 
 _MAX_INLINE_BYTES: Final = (
     40_000  # the largest document, in bytes, that fits a log entry after two rounds of base64

@@ -8,20 +8,19 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._shared import (
-    Home,
+from mythos.cli._options import (
     as_option,
-    emit,
     home_option,
-    hub_folder,
     hub_option,
     json_option,
     log_option,
     mirror_option,
     replica_option,
 )
+from mythos.cli._output import emit
 from mythos.cli.serve.backend import BackendOptions, SealedModel, backend_options
 from mythos.cli.serve.operation import OperationOptions, operation_options
+from mythos.home.layout import Home, hub_folder
 
 _ENGINE = "engine"
 _FILE = click.Path(path_type=Path, exists=True, dir_okay=False)
@@ -244,7 +243,7 @@ def command(
     import socket
     from dataclasses import replace
 
-    from mythos.cli._parties import follower, log_client, release_services, signing_key
+    from mythos.cli._session import log_client
     from mythos.cli.serve.data import served
     from mythos.cli.serve.directives import obeying
     from mythos.cli.serve.embeddings import embedding_model
@@ -256,6 +255,7 @@ def command(
     from mythos.engines import LoadOptions
     from mythos.errors import InputError
     from mythos.home.descriptors import leaving, left
+    from mythos.home.party import follower, release_services, signing_key
     from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
     from mythos.hub.backends.sealed import Release
     from mythos.hub.http.audit import find_auditor

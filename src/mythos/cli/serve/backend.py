@@ -13,8 +13,8 @@ from click.core import ParameterSource
 
 from mythos._base.extras import require
 from mythos._base.files import read_private
-from mythos.cli._shared import Home, hardware_folder, hub_folder
 from mythos.cli.serve.options import FILE, option_group
+from mythos.home.layout import Home, hardware_folder, hub_folder
 
 if TYPE_CHECKING:
     from mythos.custody import Follower
@@ -78,7 +78,8 @@ class SealedModel:
 
     def on_node(self) -> tuple[Path, Site, SigningKey, Follower]:
         """Read the host's key and policy from this machine's home (a `cluster_node.Node`)."""
-        from mythos.cli._parties import follower, log_client, signing_key
+        from mythos.cli._session import log_client
+        from mythos.home.party import follower, signing_key
 
         signer = signing_key(self.home, self.party)
         view = follower(self.home, log_client(self.home, self.log), self.party, self.mirrors)

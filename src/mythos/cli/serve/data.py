@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from mythos.cli._shared import Home
 from mythos.cli.ask.rights import RECORDS
 from mythos.errors import InputError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.hub.asking.pool import Data, Rights

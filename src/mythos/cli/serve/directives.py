@@ -6,9 +6,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from mythos.cli._shared import Home, say
+from mythos.cli._output import say
 from mythos.cli.access.directory import directory_file
 from mythos.errors import AccessError, InputError, NoTrustError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from starlette.routing import Route
@@ -43,8 +44,8 @@ def obeying(
     import signal
 
     from mythos._base.extras import require
-    from mythos.cli._parties import signing_key
     from mythos.evidence.policy import Policy
+    from mythos.home.party import signing_key
     from mythos.hub.policy.directives import Enforcement
     from mythos.hub.policy.people import Orders
     from mythos.hub.policy.people_replica import RosterReplica

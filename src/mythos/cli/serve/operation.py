@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import click
 
 from mythos._base.extras import require
-from mythos.cli._shared import say
+from mythos.cli._output import say
 from mythos.cli.serve.options import FILE, option_group
 
 if TYPE_CHECKING:

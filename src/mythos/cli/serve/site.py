@@ -6,7 +6,7 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from mythos.cli._shared import Home
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.console.served_page import Report

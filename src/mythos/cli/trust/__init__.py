@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._shared import Home, as_option, emit, home_option, json_option, log_option, say
-from mythos.cli.custody import hardware
-from mythos.cli.trust import changes
+from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.cli._output import emit, say
+from mythos.cli.trust import changes, platforms
 from mythos.cli.trust.keys import (
     OWN_WITNESS,
     cards_option,
@@ -22,6 +22,7 @@ from mythos.cli.trust.keys import (
     signing,
 )
 from mythos.errors import InputError, MythosError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.evidence.estate import Holder
@@ -48,7 +49,7 @@ def command() -> None:
 
 for _change in (changes.add, changes.remove, changes.rotate, changes.upgrade, changes.draft, changes.enact):
     command.add_command(_change)
-command.add_command(hardware.platform)
+command.add_command(platforms.platform)
 
 
 @command.command()

@@ -13,10 +13,12 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from mythos.cli._shared import Home, emit, home_option, json_option, log_option
+from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._output import emit
 from mythos.cli.trust.keys import OWN_WITNESS, cards_option, holder_of, named, own_witness, read_card
 from mythos.errors import EvidenceError, InputError, NoTrustError, NotTrustedError
 from mythos.evidence.estate import NOTICE
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.evidence.client import LogClient
@@ -481,7 +483,7 @@ def folder(home: Home) -> Path:
 
 
 def _roots(home: Home, log: str | None) -> list[Envelope]:
-    from mythos.cli._parties import acts_of
+    from mythos.home.party import acts_of
 
     return [envelope for envelope in acts_of(home, log) if envelope.statement().act == "trust-root"]
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from mythos.cli._shared import Home
 from mythos.errors import EvidenceError, InputError
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.evidence.estate import Card, Holder
@@ -122,8 +122,8 @@ def keys_of(home: Home, party: str, name: str, root: TrustRoot, log: str | None)
         root: the trust root to sign.
         log: the log's address, to look up whether the trust root in force still lists an old key.
     """
-    from mythos.cli._parties import own_keys
     from mythos.cli.trust.changes import in_force
+    from mythos.home.party import own_keys
 
     first, *former = own_keys(home, party, name)
     if root.version == 1 or not former:

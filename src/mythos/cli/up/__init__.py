@@ -23,7 +23,8 @@ from rich.console import Console
 
 from mythos._base import extras, strict_yaml
 from mythos._base.files import lock, private_folder, read_private, write_atomic, write_private
-from mythos.cli._shared import Home, emit, home_option, json_option, state_folder
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit
 from mythos.cli.clock import check_clock
 from mythos.cli.up.choose import choose_model
 from mythos.cli.up.client import ask
@@ -32,6 +33,7 @@ from mythos.cli.up.journal import APPROVERS, GRANT_DAYS, Life, sealed_folder
 from mythos.engines.libraries import TRANSFORMERS, library_for, refuse_quantised
 from mythos.errors import GrantError, HomeError, InputError, LogError, MachineError, MythosError, ProcessError
 from mythos.evidence.client import LogClient
+from mythos.home.layout import Home, state_folder
 from mythos.home.supervisor import PATIENCE, refusal, refuse_shadowed_package
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import REPOSITORIES, format_of, own_checkpoint

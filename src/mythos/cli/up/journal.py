@@ -20,7 +20,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from mythos._base.files import write_atomic
-from mythos.cli._shared import Home
+from mythos.home.layout import Home
 from mythos.home.supervisor import PATIENCE, Supervisor, run
 
 APPROVERS: Final = ("approver-a", "approver-b")

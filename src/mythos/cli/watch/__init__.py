@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._parties import hpke_key
+from mythos.cli._output import plain, say
 from mythos.cli._session import Session, acting
-from mythos.cli._shared import plain, say
 from mythos.cli.watch import drift as watch_drift
 from mythos.errors import FormatError, InputError, MalformedError
+from mythos.home.party import hpke_key
 from mythos.units import Bytes, Digest, Instant
 
 if TYPE_CHECKING:
@@ -163,7 +163,7 @@ def verify(
     \b
     mythos watch verify --hub http://127.0.0.1:8642 --original smollm2
     """
-    session = dataclasses.replace(session, log=address or session.log)
+    session = Session(dataclasses.replace(session.party, log=address or session.party.log), session.as_json)
     rule, start = _rule(calibration), Instant.parse(since) if since else None
     with _watcher(session, **sample) as watcher:
         check = watch_drift.drift_check(session.home, watcher, sample)
@@ -400,7 +400,11 @@ def write_report(session: Session, number: int, hub_key: str, note: str, harmles
         logged.predicate.reported_at, history.determinations.get(logged.subject.digest), shipped()
     )
     # The random id keeps anyone from guessing the note by the logged digest.
-    lines = [*report_lines(logged, clocks, note), "", f"Report {secrets.token_hex(16)} by {session.key.id}"]
+    lines = [
+        *report_lines(logged, clocks, note),
+        "",
+        f"Report {secrets.token_hex(16)} by {session.party.key.id}",
+    ]
     data = "".join(f"{plain(line)}\n" for line in lines).encode(errors="replace")
     write_atomic(out, data)
     digest = Digest.of(data)
@@ -412,8 +416,8 @@ def write_report(session: Session, number: int, hub_key: str, note: str, harmles
         acts=(logged.leaf,),
         reported_at=Instant.now(),
     )
-    place = session.act(f"{REPORT}:{digest}", act.statement(logged.subject))
-    session.client().wait(place.index + 1)
+    place = session.party.act(f"{REPORT}:{digest}", act.statement(logged.subject))
+    session.party.client().wait(place.index + 1)
     session.emit(
         {"digest": str(digest), "index": place.index},
         f"Wrote {out}; entry {place.index} of the log signs it.",
@@ -434,7 +438,7 @@ def _folder(session: Session, hub_key: str) -> AuditFolder:
 
     from mythos.watch.folder import AuditFolder
 
-    return AuditFolder(session.home.party(session.party) / f"watch-{quote(hub_key, safe='')}")
+    return AuditFolder(session.home.party(session.party.name) / f"watch-{quote(hub_key, safe='')}")
 
 
 def _client(session: Session, urls: Sequence[str], hub_key: str) -> HubClient:
@@ -443,14 +447,14 @@ def _client(session: Session, urls: Sequence[str], hub_key: str) -> HubClient:
 
     keep = click.get_current_context().with_resource
     peers = [keep(Peer(re.sub(r"/v1/?$", "", url))) for url in urls]  # `serve` prints the address with /v1
-    return HubClient(hub_key, peers, session.key, hpke_key(session.home, session.party))
+    return HubClient(hub_key, peers, session.party.key, hpke_key(session.home, session.party.name))
 
 
 def _history(session: Session, hub_key: str) -> History:
     from mythos.watch.history import History
 
-    history, log = History(hub_key), session.client()
-    history.update(log, session.follower(log).update())
+    history, log = History(hub_key), session.party.client()
+    history.update(log, session.party.follower(log).update())
     return history
 
 
@@ -476,13 +480,13 @@ def _watcher(
     from mythos.watch.reference import gguf_of, open_reference
     from mythos.watch.watcher import Watcher
 
-    hub, log, history = _client(session, urls, hub_key), session.client(), _history(session, hub_key)
+    hub, log, history = _client(session, urls, hub_key), session.party.client(), _history(session, hub_key)
     path, manifest = _identify(session, original)
     history.grant(manifest.root)  # refuse the wrong file before it is loaded
     with open_reference(gguf_of(path), context=context, threads=threads) as reference:
         yield Watcher(
             log,
-            session.follower(log),
+            session.party.follower(log),
             history,
             hub,
             _folder(session, hub_key),

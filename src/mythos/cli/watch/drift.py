@@ -12,18 +12,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._shared import (
-    END_USES,
-    Home,
-    as_option,
-    emit,
-    home_option,
-    hub_folder,
-    hub_option,
-    json_option,
-    say,
-)
+from mythos.cli._options import END_USES, as_option, home_option, hub_option, json_option
+from mythos.cli._output import emit, say
 from mythos.errors import InputError
+from mythos.home.layout import Home, hub_folder
 
 if TYPE_CHECKING:
     from mythos.watch.drift.check import DriftCheck, DriftReport
@@ -235,7 +227,7 @@ def tenants(names: Sequence[str], home: Home, party: str, hub: str | None, as_js
     \b
     mythos watch tenants
     """
-    from mythos.cli._parties import signing_key
+    from mythos.home.party import signing_key
     from mythos.hub import open_store
     from mythos.hub.http.audit import pseudonym
 

@@ -1,0 +1,86 @@
+"""Options that many commands have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar
+
+import click
+
+from mythos.home.layout import DEFAULT_HOME, Home, open_home
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+END_USES = ("civil", "security", "life-sciences", "defence", "moderation")
+"""What a grant can declare; `mythos.watch.drift.topics` has what each covers."""
+
+FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+
+
+def _to_home(_context: click.Context, _parameter: click.Parameter, path: Path) -> Home:
+    return open_home(path)
+
+
+def home_option(function: _F) -> _F:
+    """Add `--home DIR`; the function receives `home: Home`."""
+    return click.option(
+        "--home",
+        type=click.Path(path_type=Path, file_okay=False),
+        default=DEFAULT_HOME,
+        show_default=True,
+        callback=_to_home,
+        help="The folder with keys, log and policy.",
+    )(function)
+
+
+def as_option(default: str) -> Callable[[_F], _F]:
+    """Add `--as PARTY`; the function receives `party: str`."""
+    return click.option(
+        "--as", "party", default=default, show_default=True, metavar="PARTY", help="Whose keys to act with."
+    )
+
+
+def log_option(function: _F) -> _F:
+    """Add `--log ADDRESS`; the function receives `log: str | None` (None: the home's own log service)."""
+    return click.option(
+        "--log",
+        "log",
+        default=None,
+        metavar="ADDRESS",
+        help="The log service, unix:PATH or http://HOST:PORT. Default: the one of this home.",
+    )(function)
+
+
+def mirror_option(function: _F) -> _F:
+    """Add `--mirror ADDRESS`; the function receives `mirrors: Sequence[str]`."""
+    return click.option(
+        "--mirror",
+        "mirrors",
+        multiple=True,
+        metavar="ADDRESS",
+        help="A folder or URL with a copy of the log's static files, used while the log is down. Repeatable.",
+    )(function)
+
+
+def json_option(function: _F) -> _F:
+    """Add `--json`; the function receives `as_json: bool`."""
+    return click.option("--json", "as_json", is_flag=True, help="One JSON document on standard output.")(
+        function
+    )
+
+
+def replica_option(function: _F) -> _F:
+    """Add `--replica FOLDER`; the function receives `replica: Path | None`."""
+    help_ = (
+        "A folder outside the home for what a restored backup would lack: newer log entries and revoked keys."
+    )
+    folder = click.Path(path_type=Path, file_okay=False)
+    return click.option("--replica", type=folder, metavar="FOLDER", help=help_)(function)
+
+
+def hub_option(function: _F) -> _F:
+    """Add `--hub NAME`; the function receives `hub: str | None`, for `hub_folder`."""
+    help_ = "The hub to use, if this home has several. Each has its own database and keys."
+    return click.option("--hub", metavar="NAME", help=help_)(function)

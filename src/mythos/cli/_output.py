@@ -1,0 +1,30 @@
+"""What commands print: one JSON document or a line on standard output, messages on standard error."""
+
+from __future__ import annotations
+
+import json
+import sys
+from typing import Any
+
+import click
+
+
+def plain(text: str) -> str:
+    """Escape control and bidirectional characters, since the text may contain untrusted names."""
+    return "".join(c if c.isprintable() or c in "\n\t\u3000" else f"⟨U+{ord(c):04X}⟩" for c in text)
+
+
+def emit(document: Any, *, as_json: bool, line: str = "") -> None:
+    """Print the result: `document` as JSON, or the human-readable `line`."""
+    if as_json:
+        encoding = sys.stdout.encoding or "utf-8"  # None when a test or a drill captures the output
+        utf8 = encoding.lower() in {"utf-8", "utf8"}
+        sys.stdout.write(json.dumps(document, ensure_ascii=not utf8) + "\n")
+    elif line:
+        sys.stdout.write(plain(line) + "\n")
+    sys.stdout.flush()
+
+
+def say(text: str) -> None:
+    """Print a message on standard error."""
+    click.echo(plain(text), err=True)

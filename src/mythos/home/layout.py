@@ -1,0 +1,130 @@
+"""A home's folders and defaults: one folder for each party, the log, the policy, the cache."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from dataclasses import dataclass
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Final
+
+from mythos._base.files import private_folder, write_atomic
+from mythos.errors import InputError
+
+FORMAT: Final = 1
+"""The version of a home's file layout. A home without a `format` file is version 1."""
+
+PARTIES: Final = ("owner", "approver-a", "approver-b", "host", "witness")
+DEFAULT_HOME: Final = Path(".mythos")
+DEFAULT_PORT: Final = 8642
+
+
+@dataclass(frozen=True, slots=True)
+class Home:
+    """The folder a command works in: one sub-folder for each party, the log, the policy, the cache."""
+
+    path: Path
+
+    def party(self, name: str) -> Path:
+        """The private folder of a party (made on first use, mode 0700)."""
+        private_folder(self.path)
+        if not (self.path / "format").exists():
+            write_atomic(self.path / "format", f"{FORMAT}\n".encode())
+        return private_folder(self.path / name)
+
+    def key(self, party: str, name: str | None = None) -> Path:
+        """The file of a party's signing key."""
+        return private_folder(self.party(party) / "keys") / f"{name or party}.key"
+
+    @property
+    def runtime(self) -> Path:
+        """A short private folder for sockets: a Unix path has at most 107 bytes."""
+        tag = hashlib.sha256(str(self.path.resolve()).encode()).hexdigest()[:10]
+        base = os.environ.get("XDG_RUNTIME_DIR", "")
+        folder = Path(base) / f"mythos-{tag}" if base and len(base) < 40 and Path(base).is_dir() else None
+        return private_folder(folder or Path(f"/tmp/mythos-{os.getuid()}-{tag}"))  # noqa: S108 (0700, owner checked)
+
+    def address(self, service: str) -> str:
+        """The default address of a local service."""
+        return f"unix:{self.runtime / service}.sock"
+
+    @property
+    def policy(self) -> Path:
+        """The trust policy file: the keys that this home trusts."""
+        return self.path / "trust.policy"
+
+    @property
+    def log(self) -> Path:
+        """The log's folder."""
+        return private_folder(private_folder(self.path) / "log")
+
+    @property
+    def cache(self) -> Path:
+        """The owner's cache of downloaded models, by digest. The host never uses it."""
+        return private_folder(private_folder(self.path) / "cache")
+
+
+def open_home(path: Path) -> Home:
+    """Return the home at `path`, refusing one that a newer release has written."""
+    file = path / "format"
+    if file.exists() and (version := file.read_text(encoding="utf-8").strip()) != str(FORMAT):
+        from mythos._base.databases import newer  # sqlite3 would slow down `mythos --help`
+
+        raise newer(file, FORMAT, version)
+    return Home(path)
+
+
+def check_party(home: Home, party: str) -> None:
+    """Reject an unknown party whose name looks like a typo for a known one.
+
+    `approver-c` and `host2` are accepted as new parties next to `approver-a` and `host`; `ownr` is not.
+
+    Raises:
+        InputError: the name is probably a typo. The error suggests the party that was meant.
+    """
+    if party in PARTIES or (home.path / party).exists():
+        return
+    known = {*PARTIES, *(path.parent.name for path in home.path.glob("*/keys"))}
+    stems = {_stem(name) for name in known}
+    if _stem(party) not in stems and (matches := get_close_matches(_stem(party), stems, cutoff=0.75)):
+        suggestions = sorted(name for name in known if _stem(name) == matches[0])
+        raise InputError(
+            f"this home has no party {party!r}",
+            expected=" or ".join(suggestions),
+            found=party,
+            advice=f"If the name is correct, create the party: mkdir -m 700 -p {home.path / party}",
+            code="no_party",
+        )
+
+
+def _stem(name: str) -> str:
+    """Strip the suffix from a party name: `approver-a` gives `approver`, `host2` gives `host`."""
+    return name.partition("-")[0].rstrip("0123456789")
+
+
+def state_folder(home: Home) -> Path:
+    """The default folder for a home's replicas: in the user's state folder, named after the log's key."""
+    base = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
+    key = home.key("owner", "log").with_suffix(".pub").read_bytes()
+    return base / "mythos" / hashlib.sha256(key.strip()).hexdigest()[:16]
+
+
+def hub_folder(home: Home, party: str, hub: str | None) -> Path:
+    """Return a hub's private folder: the party's folder, or a subfolder of it for a named hub.
+
+    Raises:
+        InputError: the hub name is invalid.
+    """
+    if hub is None:
+        return home.party(party)
+    if not hub.isidentifier():
+        raise InputError("invalid hub name", expected="letters, digits and _", found=hub[:40])
+    folder = private_folder(private_folder(home.party(party) / "hubs") / hub)
+    private_folder(folder / "keys")
+    return folder
+
+
+def hardware_folder(home: Home, party: str) -> Path:
+    """The folder for a party's hardware vendor data: certificates, revocation lists and collateral."""
+    return home.party(party) / "hardware"

@@ -1,0 +1,181 @@
+"""A party: its keys, its trust policy, its view of the log, and acting exactly once.
+
+with Party(Home(Path(".mythos")), "owner") as owner:
+    place = owner.act(f"revocation:{leaf}", act.statement(subject))
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from typing import Final, Self
+
+from mythos._base.files import private_folder, read_private, write_private
+from mythos.custody.approver import Follower, KeyPair
+from mythos.custody.keys import HpkePrivateKey
+from mythos.errors import InputError, NoTrustError
+from mythos.evidence.client import Appended, LogClient
+from mythos.evidence.mirror import Mirror, Mirrored
+from mythos.evidence.monitor import Monitor, Reading
+from mythos.evidence.note import SigningKey
+from mythos.evidence.policy import Policy
+from mythos.evidence.statement import Envelope, Statement
+from mythos.home.layout import Home, check_party
+
+JUDGED: Final = "judged-log.json"
+"""The file in a party's folder that caches the log as read up to a witnessed checkpoint."""
+
+READ_DECISIONS: Final = "read-decisions.json"
+READ: Final = "read-log.json"
+"""The file in a home that caches its own log as read up to the last entry."""
+
+
+@dataclass(frozen=True, slots=True)
+class Party:
+    """Who acts: the keys of `name` in a home. As a context manager it closes its connections.
+
+    Attributes:
+        log: the log's address, or None for the home's own.
+    """
+
+    home: Home
+    name: str
+    log: str | None = None
+    _connections: ExitStack = field(default_factory=ExitStack, init=False, repr=False, compare=False)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._connections.close()
+
+    @property
+    def key(self) -> SigningKey:
+        """The party's signing key."""
+        return signing_key(self.home, self.name)
+
+    def client(self) -> LogClient:
+        """Connect to the log service."""
+        return self._connections.enter_context(LogClient(self.log or self.home.address("log")))
+
+    def follower(self, client: LogClient | None = None, *, own: bool = True) -> Follower:
+        """Follow the log under this home's policy, saving progress per party if `own`, else per home."""
+        return follower(self.home, client or self.client(), self.name if own else None)
+
+    def act(self, name: str, statement: Statement | Callable[[], Statement]) -> Appended:
+        """Sign a statement and append it exactly once, even if the program is killed and run again.
+
+        Args:
+            name: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
+            statement: the statement, or a function that builds it. The function is not called on a retry.
+        """
+        key = self.key
+
+        def make() -> bytes:
+            unsigned = statement() if callable(statement) else statement
+            return Envelope.sign(unsigned, key).to_bytes()
+
+        return act_once(self.home, self.name, self.log, name, make)
+
+
+def signing_key(home: Home, party: str) -> SigningKey:
+    """Load a party's signing key (mode 0600). If it is missing, the error says how to create it."""
+    check_party(home, party)
+    path = home.key(party)
+    if not path.exists():
+        raise InputError(f"no key {path}", advice=f"Make it: mythos keys new --as {party}")
+    return SigningKey.parse(read_private(path).decode())
+
+
+def own_keys(home: Home, party: str, name: str | None = None) -> list[SigningKey]:
+    """Load a party's current signing key, followed by its rotated keys, newest first."""
+    check_party(home, party)
+    path = home.key(party, name)
+    if not path.exists():
+        raise InputError(
+            f"no key {path}", advice=f"Make it: mythos keys new --as {party} --name {name or party}"
+        )
+    former = sorted(path.parent.glob(f"{path.stem}.former-*.key"), reverse=True)
+    return [SigningKey.parse(read_private(key_path).decode()) for key_path in (path, *former)]
+
+
+def key_pairs(home: Home, party: str) -> list[KeyPair]:
+    """Load a party's current signing and HPKE key pair, followed by its rotated pairs."""
+    path = home.key(party)
+    paths = (path, *sorted(path.parent.glob(f"{path.stem}.former-*.key"), reverse=True))
+    return [
+        KeyPair(
+            SigningKey.parse(read_private(key_path).decode()),
+            HpkePrivateKey.parse(read_private(key_path.with_suffix(".hpke")).decode()),
+        )
+        for key_path in paths
+        if key_path.with_suffix(".hpke").exists()
+    ]
+
+
+def hpke_key(home: Home, party: str) -> HpkePrivateKey:
+    """Load a party's HPKE key (mode 0600). If it is missing, the error says how to create it."""
+    path = home.key(party).with_suffix(".hpke")
+    if not path.exists():
+        raise InputError(f"no HPKE key {path}", advice=f"Make it: mythos keys new --as {party} --hpke")
+    return HpkePrivateKey.parse(read_private(path).decode())
+
+
+def release_services(home: Home) -> dict[str, str]:
+    """Return the addresses of this home's release services, by approver key name."""
+    local = {path.stem.removeprefix("release-") for path in home.runtime.glob("release-*.sock")}
+    return {name: home.address(f"release-{name}") for name in {"approver-a", "approver-b"} | local}
+
+
+def follower(
+    home: Home, client: LogClient, party: str | None = None, mirrors: Sequence[str] = ()
+) -> Follower:
+    """Follow the log under this home's policy, saving progress in the party's folder."""
+    if mirrors:
+        client = Mirrored(client.address, [Mirror(key_path) for key_path in mirrors])
+    return Follower(client, policy_of(home), (home.party(party) if party else home.path) / JUDGED)
+
+
+def policy_of(home: Home) -> Policy:
+    """Load this home's trust policy."""
+    if not home.policy.exists():
+        raise NoTrustError(f"no policy at {home.policy}", advice="Make one: mythos trust init")
+    return Policy.parse(home.policy.read_bytes())
+
+
+def acts_of(home: Home, log: str | None) -> list[Envelope]:
+    """Return all statements in the log except those about traffic. A home caches those of its own log."""
+    return [Envelope.parse(data) for _, data in read_log(home, log).acts]
+
+
+def read_log(home: Home, log: str | None, *, decisions: bool = False) -> Reading:
+    """Read the log up to its last acknowledged entry; with `decisions`, including the decision roots."""
+    is_own_log = log is None and home.policy.exists()
+    path = home.path / (READ_DECISIONS if decisions else READ) if is_own_log else None
+    keep = ("decision-root",) if decisions else ()
+    with LogClient(log or home.address("log")) as client:
+        monitor = Monitor(client, policy_of(home) if is_own_log else None, path, witnessed=False, keep=keep)
+        return monitor.read(client.checkpoint("acknowledged"))
+
+
+def act_once(home: Home, party: str, log: str | None, key: str, make: Callable[[], bytes]) -> Appended:
+    """Append a statement exactly once, even if the command is killed and run again.
+
+    The signed bytes are saved in the party's outbox before they are sent. A retry with the same key sends the
+    same bytes, and the log returns their existing index.
+
+    Args:
+        home: the home.
+        party: the party whose outbox is used.
+        log: the log's address, or None for the home's own.
+        key: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
+        make: builds and signs the envelope; called only when the outbox has none.
+    """
+    outbox = private_folder(home.party(party) / "outbox")
+    envelope_path = outbox / f"{hashlib.sha256(key.encode()).hexdigest()}.dsse"
+    if not envelope_path.exists():
+        write_private(envelope_path, make())
+    with LogClient(log or home.address("log")) as client:
+        return client.append([envelope_path.read_bytes()], f"{party}:{key}")[0]
