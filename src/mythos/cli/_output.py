@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import sys
 from typing import Any
 
@@ -28,3 +29,15 @@ def emit(document: Any, *, as_json: bool, line: str = "") -> None:
 def say(text: str) -> None:
     """Print a message on standard error."""
     click.echo(plain(text), err=True)
+
+
+class _Say(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        say(record.getMessage())
+
+
+# Operations do not print. What they have to tell beside their result reaches standard error this way.
+_OPERATIONS = logging.getLogger("mythos.operations")
+_OPERATIONS.addHandler(_Say())
+_OPERATIONS.setLevel(logging.INFO)
+_OPERATIONS.propagate = False
