@@ -35,6 +35,7 @@ MOVED: Final = {
     "mythos.hub.shapes": "mythos.hub.protocol.openai_requests",
     "mythos.hub.signals": "mythos.hub.policy.signals",
     "mythos.hub.store": "mythos.hub.storage.store",
+    "mythos.hub.upstream_protocol": "mythos.engines.openai_wire",
     "mythos.hub.walls": "mythos.engines.landlock",
     "mythos.hub.written": "mythos.hub.protocol.openai_replies",
     "mythos.strict_yaml": "mythos._base.strict_yaml",

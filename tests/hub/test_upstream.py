@@ -13,10 +13,10 @@ from tests.hub.operated import HELLO, USAGE, delta, events, host_home, mock_serv
 
 from mythos._base.files import write_private
 from mythos.cli import cli
+from mythos.engines.openai_wire import StreamDecoder, request_body
 from mythos.errors import InputError, NetworkError
 from mythos.hub import open_store
 from mythos.hub.backends.upstream import Upstream
-from mythos.hub.backends.upstream_protocol import StreamDecoder, request_body
 from mythos.hub.protocol.anthropic import read_messages
 from mythos.hub.protocol.openai_requests import read_request
 from mythos.hub.protocol.openai_responses import read_response
@@ -224,7 +224,7 @@ def test_llama_cpps_own_server_answers_through_the_hub(root, smollm2, world, tmp
 )
 def test_a_repeated_name_does_not_split_a_tool_call(ids, calls):
     chunks = [delta(tool_calls=[{"index": 0, "id": one, "function": {"name": "f"}}]) for one in ids]
-    [frame] = StreamDecoder(tools=True).feed(events(*chunks))
+    [frame] = StreamDecoder(tools=True).feed(events(*chunks, delta("stop")))
     assert frame["events"] == [("call", "f")] * calls
 
 

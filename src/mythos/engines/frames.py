@@ -8,6 +8,9 @@ Front to engine: `open`, `here`, `take_up`, `generate`, `cancel`, `renew`, `audi
 `renewed`, `audited`, `ended`. A frame that answers a request carries its `id`. Nothing here does I/O: both
 sides feed what they read and send what they get.
 
+A `generate` carries a `Body`, which the front has fitted to the engine's `Abilities`; the answer is a run of
+`AnswerFrame`s. An engine states its `abilities` in `ready`, and in the `hello` of a `take_up`.
+
 A front that was killed leaves half a frame on either way. The next one begins with `FRESH`, and so does the
 engine's answer: whatever came before it was not for them.
 """
@@ -15,21 +18,166 @@ engine's answer: whatever came before it was not for them.
 from __future__ import annotations
 
 import json
-from typing import Any, Final, cast
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Literal, NotRequired, Required, TypedDict, cast
 
 from mythos.errors import EngineError
 
 __all__ = ["FRESH", "LIMIT", "Decoder", "Frame", "encode", "join_deltas"]
 
-LIMIT: Final = 4 << 20
+LIMIT: Final = 64 << 20
+"""Twice the largest request that a hub takes by default: its images may grow when they are written anew."""
 _WRITE: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 FRESH: Final = b"\xff\xff\xff\xff\x00"
-"""Stands nowhere in frames: no UTF-8 has such a byte, and of a length at most the last two are."""
+"""Stands nowhere in frames: no UTF-8 has such a byte, and of a length at most the last three are."""
 
 Frame = dict[str, Any]
+"""Any frame. Those of an answer have types of their own, below."""
 
 
-def encode(frame: Frame) -> bytes:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Abilities:
+    """What an engine can do. The front refuses or rewrites the rest before the engine sees it.
+
+    Attributes:
+        tools: it takes `tools`, and earlier calls and results as OpenAI's messages, and reports calls as
+            `events`. Otherwise the front describes the tools in the system message, sends a `grammar`, and
+            finds the calls in the text.
+        reasoning: it takes `thinking`, `reasoning_effort` and the `reasoning_content` of earlier turns.
+        images: `content` may hold `image_url` parts, always `data:` addresses that the front has written.
+        documents: `content` may hold `file` parts with a PDF.
+        request_bytes: the largest request that it takes.
+        context: tokens of prompt and answer together, where it knows.
+    """
+
+    tools: bool = False
+    reasoning: bool = False
+    images: bool = False
+    documents: bool = False
+    request_bytes: int = 4 << 20
+    context: int | None = None
+
+
+class Message(TypedDict, total=False):
+    """A turn as OpenAI's chat API and chat templates take it. `content` is a list only if it holds media."""
+
+    role: Required[Literal["system", "user", "assistant", "tool"]]
+    content: Required[str | list[dict[str, Any]]]
+    name: str
+    reasoning_content: str
+    tool_calls: list[dict[str, Any]]
+    tool_call_id: str
+
+
+class Sampling(TypedDict, total=False):
+    """How tokens are drawn. What is absent has the engine's default; `top_k` 0 is no limit."""
+
+    max_tokens: int
+    temperature: float
+    top_p: float
+    top_k: int
+    min_p: float
+    seed: int
+    stop: list[str]
+    presence_penalty: float
+    frequency_penalty: float
+    repeat_penalty: float
+    logit_bias: list[list[float]]  # pairs of a token and what is added to its logit
+
+
+class Body(Sampling, total=False):
+    """A checked request: `messages` for chat and count, `prompt` for text, `input` for embed."""
+
+    messages: list[Message]
+    prompt: str | list[int]
+    input: list[str | list[int]]
+    tenant: str  # whose prompts may share what was computed
+    contract_seed: str
+    logprobs: bool | int  # chat: whether; text: how many
+    top_logprobs: int
+    json_object: bool
+    json_schema: dict[str, Any]
+    # With `Abilities.reasoning`. An effort always comes with `thinking`, which is false for "none".
+    thinking: bool
+    reasoning_effort: str
+    # Without `Abilities.tools`. It holds for the answer, which begins after the reasoning.
+    grammar: str
+    # With `Abilities.tools`, as in OpenAI's chat API.
+    tools: list[dict[str, Any]]
+    tool_choice: str
+    parallel_tool_calls: bool
+    json_format: dict[str, Any]  # the name, description and strictness of `json_schema`
+    verbosity: str
+
+
+Piece = tuple[Literal["reasoning", "text", "refusal", "call", "arguments"], str]
+"""What a model wrote. `call` is a function's name; its `arguments` follow it with nothing in between."""
+
+
+class StartedFrame(TypedDict):
+    """The request is good, and its prompt is being computed."""
+
+    kind: Literal["started"]
+    promptTokens: NotRequired[int]
+
+
+class DeltaFrame(TypedDict, total=False):
+    """More of an answer: `reasoning`, then `text`. Where `events` stands, it has the whole order instead."""
+
+    kind: Required[Literal["delta"]]
+    text: Required[str]
+    reasoning: str
+    events: list[Piece]
+    calls: list[dict[str, Any]]  # for each `call` of `events`: the server's `id` and `extra_content`, if any
+    generated: int  # tokens of the answer so far, reasoning included
+    tokens: list[int]
+    logprobs: list[Any]
+
+
+class DoneFrame(TypedDict):
+    """The end of an answer. Cached tokens are among the prompt's, reasoning tokens among the completion's."""
+
+    kind: Literal["done"]
+    finish: Literal["stop", "length", "content_filter", "cancelled"]
+    promptTokens: int
+    completionTokens: int
+    cachedTokens: NotRequired[int]
+    reasoningTokens: NotRequired[int]
+    stop: NotRequired[str]  # the stop sequence that ended it
+    nativeFinish: NotRequired[str]  # a server's own word, where `finish` only comes close to it
+    mythos: NotRequired[dict[str, Any]]  # of an answer from data: its document
+
+
+class FailedFrame(TypedDict):
+    """This request gets no answer, or no more of it; the engine keeps running."""
+
+    kind: Literal["failed"]
+    code: str
+    message: str
+    param: NotRequired[str]
+    retry: NotRequired[int]  # seconds
+
+
+class LeaseFrame(TypedDict):
+    """One of several engines names its lease. Only a front writes this."""
+
+    kind: Literal["lease"]
+    lease: dict[str, Any]
+
+
+AnswerFrame = StartedFrame | DeltaFrame | DoneFrame | FailedFrame | LeaseFrame
+
+
+def pieces_of(frame: DeltaFrame) -> list[Piece]:
+    """List what a `delta` holds, in the order in which the model wrote it."""
+    if "events" in frame:
+        return frame["events"]
+    thought: list[Piece] = [("reasoning", reasoning)] if (reasoning := frame.get("reasoning")) else []
+    return [*thought, ("text", frame["text"])] if frame["text"] else thought
+
+
+def encode(frame: Mapping[str, Any]) -> bytes:
     """One frame as bytes.
 
     Raises:
@@ -49,7 +197,13 @@ def encode(frame: Frame) -> bytes:
 def join_deltas(pieces: list[Frame]) -> Frame:
     """Merge consecutive `delta` frames of one answer."""
     scores = [score for frame in pieces for score in frame.get("logprobs", ())]
-    whole = {**pieces[0], **pieces[-1], "text": "".join(frame["text"] for frame in pieces)}
+    whole = {name: value for frame in pieces for name, value in frame.items()}
+    whole["text"] = "".join(frame["text"] for frame in pieces)
+    if "reasoning" in whole or "events" in whole:
+        whole.pop("reasoning", None)
+        whole["events"] = [piece for frame in pieces for piece in pieces_of(cast("DeltaFrame", frame))]
+    if "calls" in whole:
+        whole["calls"] = [call for frame in pieces for call in frame.get("calls", ())]
     if "tokens" in whole:
         whole["tokens"] = [token for frame in pieces for token in frame.get("tokens", ())]
     return whole | ({"logprobs": scores} if scores else {})

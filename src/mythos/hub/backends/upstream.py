@@ -16,10 +16,10 @@ from typing import Any, Final
 from mythos._base.http import where
 from mythos._base.http_async import AsyncPeer, Response
 from mythos.engines import Ended, Frame
+from mythos.engines.openai_wire import StreamDecoder, path_of, refusal, request_body
 from mythos.errors import InputError, NetworkError
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.lifecycle import Serving
-from mythos.hub.backends.upstream_protocol import StreamDecoder, refusal, request_body
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger("mythos.hub")
@@ -129,10 +129,9 @@ class _RemoteEngine:
 
     async def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
         """Stream one answer. Leaving early closes the connection, which stops the server's work."""
-        path = "/completions" if api == "text" else "/chat/completions"
         request = request_body(api, body, self._model, self._vendor)
         try:
-            async with self._client.stream("POST", path, json.dumps(request).encode()) as response:
+            async with self._client.stream("POST", path_of(api), json.dumps(request).encode()) as response:
                 if response.status == 200:
                     yield {"kind": "started"}
                     decoder = StreamDecoder(tools="tools" in request)

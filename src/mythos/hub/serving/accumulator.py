@@ -126,6 +126,8 @@ class Draft:
             case "arguments":
                 choice.calls[-1].arguments += delta
                 return writer.arguments(number, len(choice.calls) - 1, delta)
+            case "reasoning":
+                return []
             case _:
                 choice.text += delta
                 return writer.text(number, delta, None)

@@ -1,0 +1,403 @@
+"""Translates between frames and the streaming API of an OpenAI-compatible server. No I/O.
+
+    request = request_body(api, body, model, vendor)        # POST it to path_of(api)
+    decoder = StreamDecoder(tools="tools" in request)
+    frames = decoder.feed(data) ...; last = decoder.finish()
+    last = refusal(status, data, request, retry_after)      # for any status but 200
+
+Only fields that are named here reach a server, and none of its error text comes back: that may hold its
+addresses, its key or another tenant's prompt.
+"""
+
+from __future__ import annotations
+
+import hmac
+import json
+import math
+import re
+import secrets
+import time
+from collections import deque
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from email.utils import parsedate_to_datetime
+from typing import Any, Final, Literal, cast
+
+from mythos.engines.frames import Body, DeltaFrame, DoneFrame, FailedFrame, Piece, Sampling
+from mythos.errors import NetworkError
+
+Json = dict[str, Any]
+
+_PASSED: Final = (
+    *Sampling.__annotations__, "messages", "prompt", "logprobs", "top_logprobs", "tools", "tool_choice",
+    "parallel_tool_calls", "reasoning_effort", "verbosity",
+)  # fmt: skip
+# A vendor is the `owned_by` of the server's model.
+_SALTED: Final = frozenset({"vllm", "sglang"})
+_TEMPLATED: Final = _SALTED | {"llamacpp"}
+_OPENAI: Final = frozenset({"openai", "openai-internal", "system"})
+_NO_TEMPLATE: Final = _OPENAI | {"google"}
+_SALT_KEY: Final = secrets.token_bytes(32)
+_LINE: Final = 16 << 20  # some servers send a whole call in one event
+_STREAM: Final = 1 << 30  # a million tokens, each in an event of its own
+_TOO_LONG: Final = re.compile(
+    rb"context[ _](length|size|window)|maximum model length|(prompt|input) is too long"
+    rb"|exceeds the maximum number of tokens",
+    re.IGNORECASE,
+)
+_WHOLE: Final = frozenset(
+    "stop tool_calls tool_use function_call eos eos_token end end_turn stop_sequence complete".split()
+)
+_CUT: Final = frozenset({"length", "max_tokens", "max_output_tokens", "model_length"})
+_FILTERED: Final = frozenset(
+    "content_filter safety sensitive recitation refusal blocklist prohibited_content".split()
+)
+_BROKEN: Final = frozenset("abort aborted cancelled error network_error insufficient_system_resource".split())
+_WORD: Final = re.compile(r"[a-z_]{1,40}")
+_CALL_ID: Final = re.compile(r"[!-~]{1,128}")
+
+
+def path_of(api: str) -> str:
+    """Return the route, below the server's base URL, for a kind of request."""
+    return "/completions" if api == "text" else "/chat/completions"
+
+
+def request_body(api: str, body: Body, model: str, vendor: str) -> Json:
+    """Write the request for a server. `vendor` is the model's `owned_by`: vllm, sglang, llamacpp, ..."""
+    given: Mapping[str, Any] = body
+    request = {name: given[name] for name in _PASSED if name in given}
+    request |= {"model": model, "stream": True, "stream_options": {"include_usage": True}}
+    if api == "count":  # the API has no other way to count a prompt
+        request["max_tokens"] = 1
+    if vendor in _OPENAI and api != "text" and "max_tokens" in request:
+        request["max_completion_tokens"] = request.pop("max_tokens")
+    if request.get("top_k") == 0 and vendor != "llamacpp":
+        request["top_k"] = -1
+    if "logit_bias" in body:
+        request["logit_bias"] = {str(token): bias for token, bias in body["logit_bias"]}
+    if "repeat_penalty" in body and vendor != "llamacpp":
+        request["repetition_penalty"] = request.pop("repeat_penalty")
+    if "json_schema" in body:
+        schema = {"name": "answer", **body.get("json_format", {}), "schema": body["json_schema"]}
+        request["response_format"] = {"type": "json_schema", "json_schema": schema}
+    elif body.get("json_object"):
+        request["response_format"] = {"type": "json_object"}
+    if "thinking" in body:
+        request |= _thinking(body["thinking"], body.get("reasoning_effort"), vendor)
+    if vendor == "vllm" and "messages" in body:  # its releases disagree about the name
+        request["messages"] = [
+            {**message, "reasoning": message["reasoning_content"]}
+            if "reasoning_content" in message
+            else message
+            for message in body["messages"]
+        ]
+    # A prompt cache shared by tenants would reveal by timing what another one asked.
+    if vendor in _SALTED:
+        tenant = body.get("tenant") or secrets.token_hex()
+        request["cache_salt"] = hmac.digest(_SALT_KEY, tenant.encode(), "sha256").hex()
+    elif vendor == "llamacpp":
+        request["cache_prompt"] = False
+    return request
+
+
+def _thinking(thinking: bool, effort: str | None, vendor: str) -> Json:
+    """Switch reasoning. Hosted APIs refuse a template's arguments, so those go only where they are needed."""
+    if vendor in _NO_TEMPLATE:
+        return {} if thinking else {"reasoning_effort": "none"}
+    if vendor not in _TEMPLATED and effort is not None and thinking == (effort != "none"):
+        return {}
+    return {"chat_template_kwargs": {"enable_thinking": thinking, "thinking": thinking}}  # Qwen's, DeepSeek's
+
+
+def refusal(
+    status: int, body: bytes, request: Mapping[str, Any] | None = None, retry_after: str | None = None
+) -> FailedFrame | None:
+    """Translate a status that the client can act on; None for a failure of the server."""
+    if status in {429, 503, 529}:
+        code = "rate_limit_exceeded" if status == 429 else "overloaded"
+        message = "The model's server takes no more requests for now."
+        return {"kind": "failed", "code": code, "message": message, "retry": _delay(retry_after)}
+    if status not in {400, 413, 422}:
+        return None
+    if _TOO_LONG.search(body):
+        # Agents recognise these words, and then shorten their history.
+        message = "The prompt is too long: with the answer it exceeds the context window of this model."
+        return {"kind": "failed", "code": "context_length_exceeded", "message": message}
+    if status == 413:
+        return {
+            "kind": "failed",
+            "code": "body_too_large",
+            "message": "The model's server takes no body so large.",
+        }
+    if b"content_filter" in body or b"content_policy" in body:
+        return {
+            "kind": "failed",
+            "code": "content_filter",
+            "message": "The model's server filtered this prompt.",
+        }
+    message = "The model's server rejected this request"
+    words = set(re.findall(r"\w+", body[:4096].decode(errors="replace").lower()))
+    named = [name for name in request or () if name in words and name != "model"]
+    if words & {"multimodal", "image", "images", "image_url", "mmproj"}:
+        message, named = f"{message} for its images", ["messages"]
+    elif named:
+        message += f" for its {', '.join(map(repr, named))}"
+    else:
+        message += "; it may not support one of its fields"
+    failed: FailedFrame = {"kind": "failed", "code": "invalid_request", "message": f"{message}."}
+    return {**failed, "param": named[0]} if named else failed
+
+
+def _delay(retry_after: str | None) -> int:
+    """Read a Retry-After header, which holds seconds or a date."""
+    try:
+        try:
+            seconds = float(retry_after or "2")
+        except ValueError:
+            seconds = parsedate_to_datetime(retry_after or "").timestamp() - time.time()
+        return min(max(1, math.ceil(seconds)), 86_400)
+    except (ValueError, OverflowError):
+        return 2
+
+
+@dataclass(slots=True, eq=False)
+class _Call:
+    """A call as far as the server has sent it; `sent` pieces of its arguments have been passed on."""
+
+    about: Json = field(default_factory=dict[str, Any])
+    name: str = ""
+    arguments: list[str] = field(default_factory=list[str])
+    sent: int | None = None
+    closed: bool = False
+
+    def is_whole(self) -> bool:
+        if not self.arguments or not self.arguments[-1].rstrip().endswith("}"):
+            return False
+        try:
+            json.loads("".join(self.arguments))
+        except ValueError:
+            return False
+        return True
+
+
+class StreamDecoder:
+    """Reads the server-sent events of one answer. Errors are `NetworkError`s that quote nothing of it.
+
+    A server may write between two pieces of a call: text, or pieces of another call. That waits until the
+    call is whole, because two of the three APIs have one open block at a time.
+
+    Args:
+        tools: whether the request offered tools.
+    """
+
+    def __init__(self, *, tools: bool) -> None:
+        self._tools = tools
+        self._buffer = bytearray()
+        self._size = self._generated = 0
+        self._waiting: deque[Piece | _Call] = deque()
+        self._by_index: dict[object, _Call] = {}
+        self._by_id: dict[str, _Call] = {}
+        self._reason: str | None = None
+        self._stop: object = None
+        self._usage: Json | None = None
+
+    def feed(self, data: bytes) -> list[DeltaFrame]:
+        """Return the `delta` for these bytes, if any. Tokens that arrive together become one frame."""
+        self._buffer += data
+        self._size += len(data)
+        lines: list[bytearray] = []
+        if b"\n" in data:
+            *lines, self._buffer = self._buffer.split(b"\n")
+        if len(self._buffer) > _LINE or self._size > _STREAM:
+            raise NetworkError("its answer is too large")
+        scores: list[Json] = []
+        before = self._generated
+        try:
+            for line in lines:
+                if line.startswith(b"data:") and (payload := line[5:].strip()) and payload != b"[DONE]":
+                    self._read(json.loads(payload), scores)
+            frame = self._release()
+        except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
+            raise NetworkError("it sent a malformed event") from None
+        if scores:
+            frame["logprobs"] = scores
+        return [frame] if scores or frame.get("events") or self._generated > before else []
+
+    def finish(self) -> DoneFrame:
+        """Return the `done` frame, after the last byte."""
+        if self._reason is None:
+            raise NetworkError("its stream ended before the answer did")
+        if self._usage is None:
+            raise NetworkError("it reported no token counts (stream_options.include_usage)")
+        # An ending that nobody knows is not taken for a whole answer.
+        finish: Literal["stop", "length", "content_filter"] = (
+            "stop" if self._reason in _WHOLE else "content_filter" if self._reason in _FILTERED else "length"
+        )
+        done = cast("DoneFrame", {"kind": "done", "finish": finish, **self._usage})
+        if finish == "length" and self._reason not in _CUT:
+            done["nativeFinish"] = self._reason if _WORD.fullmatch(self._reason) else "unknown"
+        if finish == "stop" and isinstance(self._stop, str):
+            done["stop"] = self._stop
+        return done
+
+    def _read(self, chunk: Any, scores: list[Json]) -> None:
+        if chunk.get("error") or chunk.get("object") == "error":
+            raise NetworkError("it reported an error during the answer")
+        if usage := chunk.get("usage"):
+            self._usage = _counts(usage) or self._usage
+        if not chunk.get("choices"):
+            return
+        choice = chunk["choices"][0]
+        delta: Json = choice.get("delta") or {}
+        written = len(self._waiting)
+        if reasoning := delta.get("reasoning_content") or delta.get("reasoning"):
+            self._waiting.append(("reasoning", _text(reasoning)))
+        if content := delta.get("content") or choice.get("text"):
+            self._waiting.extend(_content(content, "text"))
+        if refused := delta.get("refusal"):
+            self._waiting.append(("refusal", _text(refused)))
+        self._generated += len(self._waiting) - written  # a server sends its own count only at the end
+        for call in delta.get("tool_calls") or ():
+            self._read_call(call)
+        if choice.get("logprobs"):
+            scores += _scores(choice["logprobs"])
+        if reason := choice.get("finish_reason"):
+            self._reason = _text(reason).lower()
+            self._stop = choice.get("stop_reason") or choice.get("matched_stop")  # vLLM's, SGLang's
+            if self._reason in _BROKEN:
+                raise NetworkError("it aborted the answer")
+
+    def _read_call(self, piece: Any) -> None:
+        if not self._tools:
+            raise NetworkError("it sent a tool call, though none was offered")
+        function: Json = piece.get("function") or {}
+        index, identifier = piece.get("index") or 0, _text(piece.get("id") or "")
+        name, arguments = _text(function.get("name") or ""), function.get("arguments")
+        if isinstance(arguments, dict):
+            arguments = json.dumps(arguments, ensure_ascii=False)
+        call = self._continued(index, identifier, name, arguments)
+        if call is None:
+            self._waiting.append(call := _Call())
+        elif name and call.is_whole():
+            return  # the server repeats a call that it has sent in pieces
+        self._by_index[index] = call
+        if identifier:
+            call.about.setdefault("id", identifier)
+            self._by_id[identifier] = call
+        if piece.get("extra_content"):  # Gemini's signature, without which it refuses the next turn
+            call.about["extra_content"] = json.loads(json.dumps(piece["extra_content"], allow_nan=False))
+        call.name = call.name or name
+        self._generated += 1
+        if arguments and not call.closed:
+            call.arguments.append(_text(arguments))
+        elif arguments and not _text(arguments).isspace():
+            raise NetworkError("it sent arguments after the end of their call")
+
+    def _continued(self, index: object, identifier: str, name: str, arguments: object) -> _Call | None:
+        """Find the call to which a piece belongs; None if it begins one.
+
+        Servers repeat the name in every piece, give all calls one index or one id, or each piece a new id.
+        """
+        call = self._by_index.get(index)
+        if call is None or not call.name:
+            return call
+        if identifier and identifier != call.about.get("id"):
+            return self._by_id.get(identifier) or (None if name or call.is_whole() else call)
+        if not name:
+            return call
+        if name == call.name and call.is_whole():
+            return call if not arguments or (identifier and arguments == "".join(call.arguments)) else None
+        return call if name == call.name and (call.arguments or call.about.get("id")) else None
+
+    def _release(self) -> DeltaFrame:
+        """Pass on everything up to the end of the first call that may still grow."""
+        events: list[Piece] = []
+        calls: list[Json] = []
+        ended, waiting = self._reason is not None, self._waiting
+        while waiting:
+            first = waiting[0]
+            if not isinstance(first, _Call):
+                events.append(first)
+            elif not first.name:
+                if ended:
+                    raise NetworkError("it sent a tool call without a name")
+                break
+            else:
+                if first.sent is None:
+                    events.append(("call", first.name))
+                    usable = _CALL_ID.fullmatch(first.about.get("id", ""))
+                    calls.append(first.about if usable else first.about | {"id": None})
+                events += [("arguments", piece) for piece in first.arguments[first.sent :]]
+                first.sent = len(first.arguments)
+                first.closed = first.closed or ended or (len(waiting) > 1 and first.is_whole())
+                if not first.closed:
+                    break
+            waiting.popleft()
+        text = "".join([value for kind, value in events if kind == "text"])
+        frame: DeltaFrame = {"kind": "delta", "text": text, "events": events, "generated": self._generated}
+        if calls:
+            frame["calls"] = calls
+        return frame
+
+
+def _content(content: Any, kind: Literal["text", "reasoning"]) -> Iterator[Piece]:
+    """Read text, or Mistral's list of text and thinking parts."""
+    if not isinstance(content, list):
+        if content:
+            yield kind, _text(content)
+        return
+    for part in cast("list[Json]", content):
+        if part["type"] == "thinking":
+            yield from _content(part["thinking"], "reasoning")
+        else:
+            yield from _content(part["text"], kind)
+
+
+def _counts(usage: Any) -> Json | None:
+    prompt, completion = usage.get("prompt_tokens"), usage.get("completion_tokens")
+    if prompt is None or completion is None:
+        return None
+    read: Json = usage.get("prompt_tokens_details") or {}
+    written: Json = usage.get("completion_tokens_details") or {}
+    counts = {
+        "promptTokens": prompt,
+        "completionTokens": completion,
+        "cachedTokens": read.get("cached_tokens") or usage.get("prompt_cache_hit_tokens") or 0,  # DeepSeek's
+    }
+    if reasoning := written.get("reasoning_tokens") or usage.get("reasoning_tokens"):  # SGLang's
+        counts["reasoningTokens"] = reasoning
+        if usage.get("total_tokens") == prompt + completion + reasoning:  # xAI counts them apart
+            counts["completionTokens"] += reasoning
+    if not all(type(count) is int and 0 <= count < 2**31 for count in counts.values()):
+        raise ValueError("not a count")
+    return counts
+
+
+def _text(value: Any) -> str:
+    if not isinstance(value, str):
+        raise TypeError("not text")
+    if not value.isascii():
+        value.encode()  # half of a surrogate pair is a ValueError
+    return value
+
+
+def _scores(logprobs: Any) -> Iterator[Json]:
+    """Log probabilities in the shape of chat completions, from that shape or that of text completions."""
+    for entry in logprobs.get("content") or ():
+        top = [
+            _score(other["token"], other["logprob"], other.get("bytes"))
+            for other in entry.get("top_logprobs") or ()
+        ]
+        yield _score(entry["token"], entry["logprob"], entry.get("bytes")) | {"top_logprobs": top}
+    for place, token in enumerate(logprobs.get("tokens") or ()):
+        others: Json = logprobs["top_logprobs"][place] if logprobs.get("top_logprobs") else {}
+        top = [_score(*other) for other in others.items()]
+        yield _score(token, logprobs["token_logprobs"][place]) | {"top_logprobs": top}
+
+
+def _score(token: Any, logprob: Any, raw: Any = None) -> Json:
+    return {
+        "token": _text(token),
+        "logprob": logprob if math.isfinite(logprob) else -9999.0,  # JSON has no infinity
+        "bytes": None if raw is None else [int(byte) for byte in raw],
+    }
