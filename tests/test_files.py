@@ -1,4 +1,3 @@
-import fcntl
 import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -7,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos._base import files
+from mythos._base import files, linux
 from mythos.errors import FormatError, HomeError
 
 
@@ -70,17 +69,17 @@ def test_a_file_in_the_way_of_a_folder_is_said(tmp_path: Path) -> None:
 )
 def test_memory_is_had_on_hardened_hosts_and_on_old_kernels(monkeypatch, refused, error):
     """With vm.memfd_noexec=2 a memfd must say that it is never executed; before Linux 6.3 it cannot."""
-    made = os.memfd_create
+    made = linux.call
 
-    def create(name: str, flags: int) -> int:
+    def create(call: str, name: bytes, flags: int) -> int:
         if refused(flags):
             raise OSError(error, os.strerror(error))
-        return made(name, flags & ~8)
+        return made(call, name, flags & ~8)
 
-    monkeypatch.setattr(os, "memfd_create", create)
-    descriptor = files.memory_file("weights")
+    monkeypatch.setattr(linux, "call", create)
+    descriptor = linux.memory_file("weights")
     os.write(descriptor, b"x")
-    fcntl.fcntl(descriptor, fcntl.F_ADD_SEALS, fcntl.F_SEAL_WRITE)
+    linux.freeze(descriptor)
     with pytest.raises(PermissionError):
         os.write(descriptor, b"y")
     assert not os.get_inheritable(descriptor)
@@ -88,12 +87,12 @@ def test_memory_is_had_on_hardened_hosts_and_on_old_kernels(monkeypatch, refused
 
 
 def test_a_refused_memory_file_says_why(monkeypatch):
-    def create(_name: str, _flags: int) -> int:
+    def create(*_) -> int:
         raise OSError(24, "Too many open files")
 
-    monkeypatch.setattr(os, "memfd_create", create)
+    monkeypatch.setattr(linux, "call", create)
     with pytest.raises(OSError, match="Too many open files"):
-        files.memory_file("weights")
+        linux.memory_file("weights")
 
 
 def _full_after(monkeypatch, room: int) -> None:

@@ -94,8 +94,7 @@ def test_the_memfd_can_never_change(tmp_path: Path) -> None:
     file = result.manifest.files[0]
     descriptor = open_into_memfd(file.within(tmp_path / "out"), file, result.deks["1.0"])
     try:
-        seals = fcntl.F_SEAL_WRITE | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_SEAL
-        assert fcntl.fcntl(descriptor, fcntl.F_GET_SEALS) & seals == seals
+        assert fcntl.fcntl(descriptor, 1034) & 0xF == 0xF  # F_GET_SEALS: write, grow, shrink and seal
         assert fcntl.fcntl(descriptor, fcntl.F_GETFD) & fcntl.FD_CLOEXEC
         for attempt in (
             lambda: os.write(descriptor, b"y"),

@@ -4,17 +4,16 @@ A test names how long the "lease" runs and sends renewals that are believed with
 come by a renewal of a moment. The engine is not behind others in the queue for a core.
 """
 
-import fcntl
 import os
 import sys
 import time
 
+from mythos._base.linux import freeze, memory_file
 from mythos.engines import process
 from mythos.engines.frames import Frame
 from mythos.engines.process import Opened, run
 from mythos.errors import LeaseError
 
-F_SEAL_ALL = 0xF
 process._NICE = 0
 
 
@@ -27,11 +26,11 @@ class PlainCustodian:
 
     def open(self, frame: Frame) -> Opened:
         process._GATHER = frame.get("gather", process._GATHER)
-        descriptor = os.memfd_create("weights", os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
+        descriptor = memory_file("weights")
         with open(frame["plain"], "rb", buffering=0) as file:
             while data := file.read(4 << 20):
                 os.write(descriptor, data)
-        fcntl.fcntl(descriptor, fcntl.F_ADD_SEALS, F_SEAL_ALL)
+        freeze(descriptor)
         self.until = time.monotonic() + frame["seconds"]
         return Opened(descriptor, {"bytes": os.fstat(descriptor).st_size})
 

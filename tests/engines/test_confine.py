@@ -8,19 +8,21 @@ from pathlib import Path
 
 import pytest
 
+from mythos._base.syscalls import numbers
 from mythos.engines.confine import confinement
-from mythos.engines.syscalls import numbers
 from mythos.errors import MachineError
 
 PRELUDE = """
 import ctypes, errno, json, os, resource, signal, socket, sys, threading, time
 from mythos.engines.confine import confine_after_library, confine_before_library, confinement
-from mythos.engines.syscalls import numbers
+from mythos._base.syscalls import numbers
+from mythos._base.linux import memory_file
+from mythos.engines.timer import arm
 libc = ctypes.CDLL(None, use_errno=True)
 folder = sys.argv[1]
 existing = os.path.join(folder, "existing")
 open(existing, "w").close()
-memory = os.memfd_create("m")
+memory = memory_file("m")
 left, right = socket.socketpair()
 def call(name, *args):
     ctypes.set_errno(0)
@@ -131,7 +133,7 @@ def test_before_the_library_what_it_needs_still_works(tmp_path: Path) -> None:
 confine_before_library()
 results["read"] = tried(lambda: open(existing).read())
 results["unix"] = tried(lambda: socket.socket(socket.AF_UNIX).close())
-results["memfd"] = tried(lambda: os.write(os.memfd_create("w"), b"x" * 5_000_000))
+results["memfd"] = tried(lambda: os.write(memory_file("w"), b"x" * 5_000_000))
 thread = threading.Thread(target=lambda: results.update(thread="done"))
 thread.start()
 thread.join()
@@ -164,7 +166,7 @@ results["unix"] = tried(lambda: socket.socket(socket.AF_UNIX))
 results["pair"] = tried(socket.socketpair)
 results["bind"] = tried(lambda: server.bind(folder + "/s"))
 results["connect"] = tried(lambda: server.connect(folder + "/s"))
-results["memfd"] = tried(lambda: os.memfd_create("w"))
+results["memfd"] = tried(lambda: memory_file("w"))
 left.sendall(b"still")
 assert right.recv(9) == b"still"
 """,
@@ -180,7 +182,7 @@ def test_sigalrm_is_deadly_even_when_it_was_ignored_and_blocked(tmp_path: Path) 
 signal.signal(signal.SIGALRM, signal.SIG_IGN)
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
 confine_before_library()
-signal.setitimer(signal.ITIMER_REAL, 0.05)
+arm(0.05)
 sum(range(10**11))  # one native call without a look at Python's signals
 """
     )

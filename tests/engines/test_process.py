@@ -227,6 +227,17 @@ def test_the_lease_ends_with_the_front_stopped(
     assert runner.run(scenario()) == "lease_ended"
 
 
+@pytest.mark.attack("host", "stops the engine, so that the plain weights stay in memory", "killed")
+def test_the_lease_ends_with_the_engine_stopped(runner, engine_starter):
+    async def scenario() -> str:
+        async with engine_starter() as engine:
+            await engine.renew({"seconds": 2})
+            os.kill(engine.pid, signal.SIGSTOP)
+            return (await asyncio.wait_for(asyncio.shield(engine.ended), 60)).code
+
+    assert runner.run(scenario()) in {"killed", "lease_ended"}  # the latter if the stop came too late
+
+
 def test_a_renewal_moves_the_end_and_a_bad_one_does_not(
     runner: asyncio.Runner, engine_starter: Callable[..., Any]
 ) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import errno
 import fcntl
 import os
 import stat
@@ -14,23 +13,6 @@ from typing import Final
 from mythos.errors import FormatError, HomeError
 
 _CHUNK_BYTES: Final = 1 << 16
-_NOEXEC_SEAL: Final = 0x0008
-"""MFD_NOEXEC_SEAL of Linux 6.3; hardened hosts (vm.memfd_noexec=2) refuse a memfd without it."""
-
-
-def memory_file(name: str) -> int:
-    """Create an anonymous in-memory file (memfd) that is sealable and not executable.
-
-    Returns:
-        A descriptor that child processes do not inherit.
-    """
-    flags = os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING
-    try:
-        return os.memfd_create(name, flags | _NOEXEC_SEAL)
-    except OSError as error:
-        if error.errno != errno.EINVAL:  # an older kernel does not know the flag
-            raise
-        return os.memfd_create(name, flags)
 
 
 def private_folder(path: Path) -> Path:

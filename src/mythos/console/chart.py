@@ -10,8 +10,10 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
+from asyncio.subprocess import PIPE
 from typing import Final
 
+from mythos._base import child
 from mythos.synthesis.output.charts import chart, svg
 
 _TIMEOUT: Final = 20.0
@@ -19,13 +21,7 @@ _TIMEOUT: Final = 20.0
 
 async def draw(answer: bytes) -> bytes:
     """Return an answer's chart as SVG, or empty bytes if it has none or rendering fails."""
-    process = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-I", "-m", __name__),
-        env={},
-        stdin=asyncio.subprocess.PIPE,
-        stdout=asyncio.subprocess.PIPE,
-        stderr=asyncio.subprocess.DEVNULL,
-    )
+    process = await child.start_async(child.python(__name__), stdin=PIPE, stdout=PIPE)
     try:
         async with asyncio.timeout(_TIMEOUT):
             drawn, _ = await process.communicate(answer)

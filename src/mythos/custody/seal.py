@@ -10,7 +10,6 @@ When opening, one bad segment wipes everything that was opened; the error names 
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import shutil
 from collections.abc import Callable, Generator, Mapping
@@ -18,9 +17,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Final
 
-from mythos._base.files import memory_file, sync_folder
+from mythos._base.files import sync_folder
+from mythos._base.linux import freeze, memory_file
 from mythos.custody.encrypt import FileEncryption, encrypt_files, write_all
 from mythos.custody.memory import wipe
 from mythos.custody.reader import SealedReader
@@ -47,8 +46,6 @@ from mythos.evidence.merkle import root as merkle_root
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import Manifest, Resource, format_of
 from mythos.weights.manifest import manifest_of, ordered_files
-
-_SEALS: Final = fcntl.F_SEAL_WRITE | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_SEAL
 
 Progress = Callable[[int, int], None]
 Random = Callable[[int], bytes]
@@ -187,7 +184,7 @@ def open_into_memfd(sealed: Path, file: SealedFile, dek: bytes | bytearray) -> i
         for start, length in map(file.layout.plain, range(file.layout.segments)):
             reader.read_into(start, view[:length])
             write_all(descriptor, view[:length])
-        fcntl.fcntl(descriptor, fcntl.F_ADD_SEALS, _SEALS)
+        freeze(descriptor)
         os.lseek(descriptor, 0, os.SEEK_SET)
     except BaseException:
         os.ftruncate(descriptor, 0)

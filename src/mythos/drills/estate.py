@@ -30,6 +30,7 @@ import numpy as np
 
 from mythos._base.files import private_folder, read_private
 from mythos._base.http import Peer, Reply
+from mythos._base.linux import open_process
 from mythos.cli.up.journal import APPROVERS
 from mythos.custody import ReleaseRequest, RenewalRequest, sign_message
 from mythos.engines.client import Engine
@@ -250,7 +251,7 @@ class Estate:
             "answers": [encode64(expect(answer)) for answer in answers],
         }
         reply = self.loop.run(engine.open(release, timeout=30))
-        process = os.pidfd_open(engine.pid)
+        process = open_process(engine.pid)
         return RunningEngine(
             engine,
             grant,

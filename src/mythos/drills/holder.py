@@ -9,7 +9,6 @@ can serve as weights. `SHIFT` seconds are added to this process's wall clock.
 from __future__ import annotations
 
 import os
-import signal
 import socket
 import sys
 from collections.abc import Generator
@@ -17,6 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from mythos.drills.later import shift_clock
+from mythos.engines import timer
 from mythos.engines.confine import confine_before_library
 from mythos.engines.custodian import SealedCustodian
 from mythos.engines.frames import Decoder, Frame, encode
@@ -40,7 +40,7 @@ def main() -> None:
             if frame["kind"] == "open":
                 opened = custodian.open_gguf(frame)
                 weights_fd = opened.descriptor
-                signal.setitimer(signal.ITIMER_REAL, custodian.remaining())
+                timer.arm(custodian.remaining())
                 link.sendall(encode({"kind": "opened", **opened.facts}) + encode({"kind": "ready"}))
             else:
                 link.sendall(encode({"id": frame["id"], **_answer(custodian, frame, weights_fd)}))
@@ -60,11 +60,11 @@ def _answer(custodian: SealedCustodian, frame: Frame, weights_fd: int) -> Frame:
     if frame["kind"] == "renew":
         try:
             renewal = custodian.renew(frame)
-            signal.setitimer(signal.ITIMER_REAL, custodian.remaining())
+            timer.arm(custodian.remaining())
         except MythosError as error:
             return {"kind": "failed", "code": error.code, "message": str(error)}
         return {"kind": "renewed", **renewal}
-    seconds, link = signal.getitimer(signal.ITIMER_REAL)[0], Path(f"/proc/self/fd/{weights_fd}").readlink()
+    seconds, link = timer.remaining(), Path(f"/proc/self/fd/{weights_fd}").readlink()
     return {"kind": "audited", "seconds": seconds, "wallClock": str(Instant.now()), "holds": str(link)}
 
 

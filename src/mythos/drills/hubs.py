@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import fcntl
 import importlib
 import json
 import os
@@ -21,11 +20,9 @@ from collections.abc import AsyncGenerator
 from pathlib import Path
 from typing import Any, Final, cast
 
-from mythos._base.files import memory_file
+from mythos._base.linux import freeze, memory_file
 from mythos.engines.frames import Frame
 
-# F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE
-_SEALED: Final = 0xF
 _LEASE: Final = 3600.0
 
 
@@ -54,7 +51,7 @@ class _PlainCustodian:
         with open(frame["plain"], "rb", buffering=0) as file:
             while data := file.read(4 << 20):
                 os.write(descriptor, data)
-        fcntl.fcntl(descriptor, fcntl.F_ADD_SEALS, _SEALED)
+        freeze(descriptor)
         self._until = time.monotonic() + _LEASE
         return Opened(descriptor, {"bytes": os.fstat(descriptor).st_size})
 

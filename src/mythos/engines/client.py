@@ -22,12 +22,11 @@ import secrets
 import select
 import signal
 import socket
-import subprocess
-import sys
 from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol, Self
 
+from mythos._base import child, linux
 from mythos.engines.frames import FRESH, Decoder, Frame, encode, join_deltas
 from mythos.engines.huge_pages import TUNABLES
 from mythos.errors import EngineError
@@ -37,6 +36,7 @@ __all__ = ["ALONE", "Ended", "Engine"]
 _READ: Final = 1 << 18
 _START: Final = 30.0
 _MODULE: Final = "mythos.engines.process"
+_VARIABLES: Final = {**TUNABLES, "LC_ALL": "C.UTF-8", "GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
 ALONE: Final = 60.0
 """Seconds that an engine waits for another front once its own has fallen silent."""
 _UNSEEN: Final = 256  # no exit status
@@ -65,7 +65,7 @@ class _Orphan:
 
     def __init__(self, pid: int) -> None:
         self.pid = pid
-        self._handle = os.pidfd_open(pid)
+        self._handle = linux.open_process(pid)
         self._end = select.poll()
         self._end.register(self._handle, select.POLLIN)
 
@@ -77,7 +77,7 @@ class _Orphan:
 
     def kill(self) -> None:
         with contextlib.suppress(ProcessLookupError):
-            signal.pidfd_send_signal(self._handle, signal.SIGKILL)
+            linux.signal_process(self._handle, signal.SIGKILL)
 
     def wait(self) -> int:
         self._end.poll()
@@ -117,11 +117,11 @@ class Engine:
         ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_STREAM)
         with theirs:
             try:
-                process = subprocess.Popen(  # noqa: ASYNC220 (milliseconds, and its end is awaited in a thread)
-                    [*(command or (sys.executable, "-I", "-m", _MODULE)), str(theirs.fileno())],
+                process = child.start(
+                    [*(command or child.python(_MODULE)), str(theirs.fileno())],
                     pass_fds=[theirs.fileno()],
-                    env=_environment(),
-                    stdin=subprocess.DEVNULL,
+                    variables=_VARIABLES,
+                    stderr=None,  # until it has started and closes it: an import may fail
                     process_group=0,  # Ctrl-C is the front's; a session of its own would not let `nice` count
                 )
             except OSError as error:
@@ -351,12 +351,6 @@ def _gathered(frames: Iterable[Frame | None]) -> Iterator[Frame | None]:
             yield from group
             continue
         yield join_deltas([frame for frame in group if frame is not None])
-
-
-def _environment() -> dict[str, str]:
-    """What the engine inherits: nothing that could hold a key, and nothing that changes its behaviour."""
-    passed = {name: os.environ[name] for name in ("PATH", "LD_LIBRARY_PATH") if name in os.environ}
-    return {**passed, **TUNABLES, "LC_ALL": "C.UTF-8", "GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
 
 
 def _explain(status: int) -> Ended:

@@ -30,7 +30,7 @@ import struct
 from collections.abc import Iterable
 from typing import Final
 
-from mythos.engines.syscalls import AUDIT_ARCHITECTURE, UNIFIED, numbers
+from mythos._base.syscalls import AUDIT_ARCHITECTURE, UNIFIED, numbers
 from mythos.errors import MachineError
 
 _PR_GET_DUMPABLE: Final = 3

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from mythos._base.files import memory_file
+from mythos._base.linux import memory_file
 from mythos.custody import (
     EngineRelease,
     Lease,

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Literal
 
-from mythos._base.files import memory_file
+from mythos._base.linux import memory_file
 from mythos.units import Bytes
 
 Verdict = Literal["ok", "weaker", "lacking"]

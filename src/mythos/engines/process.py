@@ -15,7 +15,6 @@ Until then the engine answers nobody, and it ends when it has heard no front for
 from __future__ import annotations
 
 import os
-import signal
 import socket
 import struct
 import sys
@@ -31,6 +30,7 @@ from mythos.engines.generation import Delta, Failure, Finish, Generator, LoadOpt
 from mythos.engines.libraries import prepare_library
 from mythos.engines.llama import Llama, set_environment
 from mythos.engines.opened import Opened, OpenedFolder
+from mythos.engines.timer import arm, remaining
 from mythos.errors import EngineError, MythosError
 
 __all__ = ["Channel", "Custodian", "Opened", "arm", "attend", "expect_open", "main", "run"]
@@ -211,7 +211,7 @@ def _serve(channel: Channel, custodian: Custodian, model: Generator, opening: Fr
     while (frame := channel.receive()) is not None:
         match frame["kind"]:
             case "generate":
-                arm(custodian.remaining())  # the timer does not count suspend, the lease does
+                arm(custodian.remaining())  # the timers' signals may be late by a moment
                 stop = running[frame["id"]] = threading.Event()
                 arguments = (channel, model, frame, stop, running, slots)
                 threading.Thread(target=_generate, args=arguments, daemon=True).start()
@@ -321,18 +321,6 @@ def _generate(
             **({"stop": outcome.stop} if outcome.stop else {}),
         }
     )
-
-
-def arm(seconds: float) -> None:
-    """End this process in `seconds` by a kernel timer, whatever native code is doing then."""
-    if seconds <= 0:
-        raise EngineError("the lease has ended", code="lease_ended")
-    signal.setitimer(signal.ITIMER_REAL, seconds)
-
-
-def remaining() -> float:
-    """Seconds until the timer ends this process."""
-    return signal.getitimer(signal.ITIMER_REAL)[0]
 
 
 def _audit() -> dict[str, Any]:

@@ -7,13 +7,12 @@ It says the digest of the very bytes that it loads: the file is copied into memo
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import os
 import sys
 from typing import Final
 
-from mythos._base.files import memory_file
+from mythos._base.linux import freeze, memory_file
 from mythos.engines.frames import Frame
 from mythos.engines.process import Opened, run
 from mythos.errors import LeaseError
@@ -37,9 +36,7 @@ class PublicCustodian:
             while data := source.read(_CHUNK):
                 hashed.update(data)
                 copy.write(data)
-        fcntl.fcntl(
-            descriptor, fcntl.F_ADD_SEALS, fcntl.F_SEAL_WRITE | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW
-        )
+        freeze(descriptor)
         return Opened(descriptor, {"weights": str(Digest(hashed.digest()))})
 
     def renew(self, frame: Frame) -> Frame:

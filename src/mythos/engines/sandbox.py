@@ -26,7 +26,8 @@ from mythos.engines.confine import confine_after_library
 from mythos.engines.custodian import SealedCustodian
 from mythos.engines.frames import Frame
 from mythos.engines.libraries import prepare_library
-from mythos.engines.process import Channel, arm, attend, expect_open, run
+from mythos.engines.process import Channel, attend, expect_open, run
+from mythos.engines.timer import arm
 from mythos.errors import EngineError, GrantError, LeaseError, MythosError
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import decode64, encode64
@@ -133,7 +134,7 @@ Work = Callable[[Callable[[Frame], None]], tuple[SealedInside, Mapping[str, Any]
 
 
 def still(custodian: SealedCustodian) -> None:
-    """Enforce the lease's end after a system suspend, which the timer does not count."""
+    """End the process if its lease is over."""
     try:
         arm(custodian.remaining())
     except (LeaseError, EngineError):

@@ -19,7 +19,8 @@ import numpy as np
 from gguf.gguf_writer import WriterState
 from numpy.typing import NDArray
 
-from mythos._base.files import memory_file, sync_folder
+from mythos._base.files import sync_folder
+from mythos._base.linux import memory_file
 from mythos.errors import InputError
 from mythos.model.names import interleaved
 

@@ -12,12 +12,12 @@ import json
 import os
 import re
 import signal
-import sys
-from asyncio.subprocess import DEVNULL, PIPE, Process
+from asyncio.subprocess import PIPE, Process
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, cast
 
+from mythos._base import child
 from mythos.errors import HubError
 from mythos.hub.protocol.fields import Json, Problem
 from mythos.hub.protocol.openai_requests import read_request
@@ -27,10 +27,7 @@ __all__ = ["completion", "end", "for_databases", "places", "said", "start", "wor
 _MAX_LINE_BYTES: Final = 16 << 20
 _MAX_REQUEST_BYTES: Final = 1 << 20
 _EXIT_SECONDS: Final = 1.0
-_INHERITED_ENV: Final = frozenset(
-    ("HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ", "PGSERVICEFILE", "PGPASSFILE", "PGSYSCONFDIR")
-)
-"""Environment variables that the process inherits. None is a secret."""
+_LIBPQ_FILES: Final = ("PGSERVICEFILE", "PGPASSFILE", "PGSYSCONFDIR")
 _ERROR_CODE: Final = re.compile("[a-z_]{1,40}", re.ASCII)
 
 
@@ -40,14 +37,13 @@ async def start(cache: Path, folders: Iterable[Path]) -> Process:
     Raises:
         OSError: the system cannot create another process.
     """
-    return await asyncio.create_subprocess_exec(
-        *(sys.executable, "-I", "-m", "mythos.hub.asking.start", str(cache), *map(str, folders)),
+    return await child.start_async(
+        child.python("mythos.hub.asking.start", cache, *folders),
+        inherit=(*child.LOCALE, *_LIBPQ_FILES),
         stdin=PIPE,
         stdout=PIPE,
-        stderr=DEVNULL,
         limit=_MAX_LINE_BYTES,
         process_group=0,
-        env={name: value for name, value in os.environ.items() if name in _INHERITED_ENV},
     )
 
 

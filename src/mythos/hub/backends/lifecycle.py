@@ -167,7 +167,8 @@ class Keeper:
             watching.cancel()
             renewing.cancel()
         latest = self.state if isinstance(self.state, Serving) else serving
-        if ended.code == "gone" and latest.until <= Instant.now():
+        # The lease's timer ends a stopped engine with SIGKILL; an adopted one has no status at all.
+        if ended.code in {"killed", "gone"} and latest.until <= Instant.now():
             ended = Ended("lease_ended", f"the lease ended at {latest.until}")
         self.state = gone = _gone(latest, ended)
         _LOG.warning("%s %s", Instant.now(), gone.message)

@@ -16,11 +16,11 @@ import json
 import os
 import select
 import subprocess
-import sys
 from datetime import date, datetime
 from decimal import Decimal
 from typing import IO, Any, Final, Self, cast
 
+from mythos._base import child
 from mythos.errors import DataError
 from mythos.synthesis.gate import check
 from mythos.synthesis.sql.unread import require_read
@@ -38,8 +38,6 @@ _TYPES: Final = {
     "date": date.fromisoformat,
     "timestamp": datetime.fromisoformat,
 }
-_PASSED: Final = ("HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
-"""What that process is told of the environment: no key and no password."""
 
 
 class Cells:
@@ -118,20 +116,12 @@ class Cells:
         if self._process is not None and self._process.poll() is None:
             return self._process
         self.close()
-        self._process = subprocess.Popen(
-            [
-                sys.executable,
-                "-I",
-                "-m",
-                "mythos.synthesis.sql.worker",
-                str(self.capture.file),
-                str(self._memory),
-            ],
+        self._process = child.start(
+            child.python("mythos.synthesis.sql.worker", self.capture.file, self._memory),
+            inherit=child.LOCALE,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
             bufsize=0,
-            env={name: os.environ[name] for name in _PASSED if name in os.environ},
         )
         hello = json.loads(self._line(cast("IO[bytes]", self._process.stdout), _START_SECONDS))
         if "error" in hello:

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import io
 import json
-import os
 import re
 import resource
 import subprocess
@@ -21,6 +20,7 @@ from functools import lru_cache
 from html import unescape
 from typing import IO, Any, Final
 
+from mythos._base import child
 from mythos.errors import DataError
 
 MAX_UNPACKED: Final = 1 << 30
@@ -109,13 +109,13 @@ class _IsolatedWorkbook(Workbook):
     """A binary workbook, read in a subprocess: a corrupt one can demand unbounded memory."""
 
     def __init__(self, data: bytes, file: str) -> None:
-        command = [sys.executable, "-I", "-m", "mythos.synthesis.tables.workbook"]
-        environment = {name: os.environ[name] for name in ("LD_LIBRARY_PATH", "PATH") if name in os.environ}
-        try:
-            done = subprocess.run(command, input=data, capture_output=True, timeout=_SECONDS, env=environment)
-            self._rows: dict[str, list[list[Any]]] = json.loads(done.stdout)
-        except (subprocess.TimeoutExpired, ValueError) as error:
-            raise _no_workbook(file, "it is damaged, or too large") from error
+        with child.start(child.python(__name__), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+            try:
+                self._rows: dict[str, list[list[Any]]] = json.loads(process.communicate(data, _SECONDS)[0])
+            except (subprocess.TimeoutExpired, ValueError) as error:
+                raise _no_workbook(file, "it is damaged, or too large") from error
+            finally:
+                process.kill()
         self.sheets = list(self._rows)
 
     def rows(self, name: str) -> Iterator[list[Any]]:

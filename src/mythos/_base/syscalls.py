@@ -1,4 +1,4 @@
-"""System call numbers on x86-64 and 64-bit Arm, for the engine's filter only.
+"""System call numbers on x86-64 and 64-bit Arm, for the filters and for `linux.py`.
 
 Source: Linux `arch/x86/entry/syscalls/syscall_64.tbl` and `include/uapi/asm-generic/unistd.h`. From 424
 on both have one numbering, so what is newer than the filter is refused by one comparison.
@@ -73,6 +73,8 @@ _NUMBERS: Final[dict[str, tuple[int | None, int | None]]] = {
     "open_by_handle_at": (304, 265),
     "openat": (257, 56),
     "perf_event_open": (298, 241),
+    "pidfd_open": (434, 434),
+    "pidfd_send_signal": (424, 424),
     "pivot_root": (155, 41),
     "prctl": (157, 167),
     "prlimit64": (302, 261),
@@ -108,6 +110,9 @@ _NUMBERS: Final[dict[str, tuple[int | None, int | None]]] = {
     "symlink": (88, None),
     "symlinkat": (266, 36),
     "tgkill": (234, 131),
+    "timer_create": (222, 107),
+    "timer_gettime": (224, 108),
+    "timer_settime": (223, 110),
     "tkill": (200, 130),
     "truncate": (76, 45),
     "umount2": (166, 39),

@@ -1,0 +1,62 @@
+"""Start a child that is not trusted with this process's secrets: an engine, a parser, a query.
+
+    process = child.start(child.python("mythos.engines.process", 5), pass_fds=[5])
+
+The child inherits no environment variable but those named, and no standard stream unless it is given one.
+It raises its own walls (`engines/confine.py`, `engines/landlock.py`) once it has loaded what it needs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import subprocess
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+LOCALE: Final = ("HOME", "LANG", "LC_ALL", "TZ")
+"""What a child inherits in order to read dates and text as its user does."""
+
+_NEEDED: Final = ("PATH", "LD_LIBRARY_PATH")
+_NO_STREAMS: Final[dict[str, Any]] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
+
+
+def python(module: str, *arguments: object) -> list[str]:
+    """Return the command that runs a module in this interpreter, isolated from the user's settings."""
+    return [sys.executable, "-I", "-m", module, *map(str, arguments)]
+
+
+def start(
+    command: Sequence[str],
+    *,
+    inherit: Iterable[str] = (),
+    variables: Mapping[str, str] | None = None,
+    **options: Any,
+) -> subprocess.Popen[bytes]:
+    """Start a child.
+
+    Args:
+        command: the program and its arguments.
+        inherit: names of environment variables to pass on; none may hold a secret.
+        variables: further variables.
+        options: those of `subprocess.Popen`.
+
+    Raises:
+        OSError: the system cannot create the process.
+    """
+    environment = _environment(inherit) | dict(variables or {})
+    return subprocess.Popen(command, env=environment, text=False, **(_NO_STREAMS | options))
+
+
+async def start_async(
+    command: Sequence[str], *, inherit: Iterable[str] = (), **options: Any
+) -> asyncio.subprocess.Process:
+    """Start a child as `start` does, with streams that belong to the event loop."""
+    return await asyncio.create_subprocess_exec(
+        *command, env=_environment(inherit), **(_NO_STREAMS | options)
+    )
+
+
+def _environment(inherit: Iterable[str]) -> dict[str, str]:
+    return {name: os.environ[name] for name in (*_NEEDED, *inherit) if name in os.environ}
