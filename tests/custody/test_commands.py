@@ -8,14 +8,12 @@ from typing import Any, Self
 import pytest
 from click.testing import CliRunner
 
-from mythos._base import http as peer
 from mythos._base.files import write_private
 from mythos._base.http import Reply
 from mythos.cli import cli
 from mythos.custody.approver import Approver, Follower
 from mythos.custody.hardware import SHOW, snp
 from mythos.errors import GrantError, InputError, NetworkError, NoTrustError
-from mythos.evidence import client as client_module
 from mythos.evidence.client import refusal
 from mythos.evidence.estate import policy_text
 from mythos.evidence.predicates import Approval, Grant, ModelIdentity, Revocation, Seal, TrustRoot
@@ -60,13 +58,14 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> World:
         if name != "root":
             write_private(home.key(name), f"{key.to_text()}\n".encode())
     home.policy.write_text(policy_text(ROOT))
-    monkeypatch.setattr(client_module, "LogClient", lambda *_, **__: made)
+    for module in ("evidence.client", "home.party", "cli._session"):
+        monkeypatch.setattr(f"mythos.{module}.LogClient", lambda *_, **__: made)
     follower: Any = Follower(made, POLICY)  # type: ignore[arg-type]
     Peer.approvers = {
         name: Approver(home.party(name), KEYS[name], HPKE[name], made, follower)  # type: ignore[arg-type]
         for name in HPKE
     }
-    monkeypatch.setattr(peer, "Peer", Peer)
+    monkeypatch.setattr("mythos.operations.grants.Peer", Peer)
     return made
 
 

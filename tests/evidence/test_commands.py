@@ -236,6 +236,6 @@ def test_keys_of_parties_with_custom_names_are_listed(home):
 def test_a_witness_is_not_taken_for_a_signing_key(home, monkeypatch, change):
     _all_keys(home)
     signed = Path(_run(trust.command, "init", home=home)["path"]).read_bytes()
-    monkeypatch.setattr("mythos.home.party.acts_of", lambda *_: [Envelope.parse(signed)])
+    monkeypatch.setattr("mythos.operations.trust.acts_of", lambda *_: [Envelope.parse(signed)])
     with pytest.raises(InputError, match=r"is a witness.*mythos trust remove"):
         _run(trust.command, change, "witness", "--out", home / "next.json", home=home)

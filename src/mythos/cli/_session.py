@@ -55,6 +55,17 @@ def acting(party: str = "owner") -> Callable[[Callable[..., None]], Callable[...
     return decorate
 
 
+def reading(function: Callable[..., None]) -> Callable[..., None]:
+    """Add `--home`, `--log` and `--json` to a command that takes a `Session` first and signs nothing."""
+
+    @functools.wraps(function)
+    def wrapper(*, home: Home, log: str | None, as_json: bool, **options: Any) -> None:
+        with Party(home, "owner", log) as reader:
+            function(Session(reader, as_json), **options)
+
+    return home_option(log_option(json_option(wrapper)))
+
+
 def log_client(home: Home, log: str | None) -> LogClient:
     """Connect to the log service until the command ends."""
     client = LogClient(log or home.address("log"))

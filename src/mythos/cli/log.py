@@ -90,12 +90,13 @@ def serve(
 def _own_witness(home: Home, party: str, log: Log) -> tuple[str, Ask]:
     """Run the owner's witness in this process. It counts towards the owner's organisation."""
     from mythos._base.http import Reply
-    from mythos.cli.trust.keys import own_witness
     from mythos.errors import NetworkError
     from mythos.evidence.clock import SteadyClock
     from mythos.evidence.witness import Witness
+    from mythos.home.party import Party
+    from mythos.operations.keys import own_witness
 
-    key = own_witness(home, party)
+    key = own_witness(Party(home, party))
     witness = Witness(home.party(party) / f"{key.name}.db", key, {log.key.name: [log.key.verify_key]})
     clock = SteadyClock(witness.latest)
 

@@ -2,44 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option, log_option
-from mythos.cli._output import emit, say
+from mythos.cli._options import FILE, home_option, json_option
+from mythos.cli._output import emit
+from mythos.cli._session import Session, acting, reading
 from mythos.cli.trust import changes, platforms
-from mythos.cli.trust.keys import (
-    OWN_WITNESS,
-    cards_option,
-    holder_of,
-    keys_of,
-    named,
-    own_witness,
-    read_card,
-    signing,
-)
-from mythos.errors import InputError, MythosError
+from mythos.cli.trust.changes import OUT, cards_option, describe, named
 from mythos.home.layout import Home
-
-if TYPE_CHECKING:
-    from mythos.evidence.estate import Holder
-    from mythos.evidence.note import VerifyKey
-    from mythos.evidence.predicates import TrustRoot
-    from mythos.evidence.statement import Envelope
-
-_HOLDERS: Final = {
-    "owner": ("owner", "Owner"),
-    "root": ("owner", "Owner"),
-    "approver-a": ("approver-a", "Organisation A"),
-    "approver-b": ("approver-b", "Organisation B"),
-    "host": ("host", "Host"),
-}
-_WITNESSES: Final = (("witness", "witness"), ("host", "host-witness"))
-_FILE: Final = click.Path(path_type=Path, exists=True, dir_okay=False)
-_OUT: Final = click.Path(path_type=Path, dir_okay=False)
+from mythos.operations import trust
 
 
 @click.group()
@@ -88,83 +63,26 @@ def init(
     mythos trust init --card ministry.json --card host.json --organisation owner=Developer
     mythos trust sign first.dsse --as approver-b          # at the ministry
     """
-    from mythos._base.files import write_atomic
-    from mythos.evidence import verifier
-    from mythos.evidence.estate import DATA_CENTRE, first_root, next_root, policy_text
-    from mythos.units import Digest, Instant
-
-    path = changes.folder(home) / "1.dsse"
-    if not path.exists():
-        organisation_of, country_of = named(organisations), named(countries)
-        holders = {
-            name: holder_of(
-                home, party, name, organisation_of.get(name, default), cards, country_of.get(name)
-            )
-            for name, (party, default) in _HOLDERS.items()
-        }
-        witnesses = _witnesses(home, holders, organisation_of, cards)
-        root = first_root(
-            holders,
-            signing(home, "owner", "log").verify_key,
-            list(witnesses),
-            now=Instant.now(),
-            notice=notice,
-            witnessing={key.name: o for key, o in witnesses.items()},
-            verifier=Digest.of(verifier.build()),
-        )
-        root = next_root(root, holders["host"].key, [DATA_CENTRE], version=1, now=root.issued_at)
-        write_atomic(path, changes.sign_with_all(home, root).to_bytes())
-        write_atomic(home.policy, policy_text(root).encode())
-    document = changes.describe(path)
-    line = f"trust root {document['version']}, signed by {', '.join(document['signers'])}; {home.policy}"
-    if waiting := changes.waiting_for(path, None):
-        document["waiting"] = waiting
-        line += f"\nstill to sign {path}: {waiting}"
-    emit(document, as_json=as_json, line=line)
-
-
-def _witnesses(
-    home: Home, holders: Mapping[str, Holder], organisation_of: Mapping[str, str], cards: Sequence[Path]
-) -> dict[VerifyKey, str]:
-    """Map witness keys to organisations: the owner's witness, those on cards and those in this home."""
-    from mythos.evidence.note import VerifyKey
-
-    defaults = {"witness": "Witness", "host-witness": holders["host"].organisation}
-    witnesses = {
-        own_witness(home).verify_key: organisation_of.get(OWN_WITNESS, holders["owner"].organisation)
-    }
-    for card in map(read_card, cards):
-        witnesses |= {VerifyKey.parse(text): card.organisation for text in card.witnesses}
-    for party, name in _WITNESSES:
-        if len(witnesses) == 1 or (home.path / party / "keys" / f"{name}.key").exists():
-            holder = holder_of(home, party, name, organisation_of.get(name, defaults[name]))
-            witnesses[holder.key] = holder.organisation
-    return witnesses
+    signed = trust.init(
+        home, organisations=named(organisations), countries=named(countries), cards=cards, notice=notice
+    )
+    line = f"trust root 1, signed by {', '.join(signed.envelope.signers)}; {home.policy}"
+    if signed.waiting:
+        line += f"\nstill to sign {signed.path}: {signed.waiting}"
+    emit(describe(signed), as_json=as_json, line=line)
 
 
 @command.command()
-@click.argument("statement", type=_FILE)
-@home_option
-@as_option("owner")
+@click.argument("statement", type=FILE)
 @click.option("--name", help="Which of PARTY's keys. Default: root for the owner, else the party's own.")
 @click.option(
     "--out",
-    type=_OUT,
+    type=OUT,
     help="The file that collects the signatures. Default: STATEMENT, if it is already signed.",
 )
 @click.option("--publish", "append", is_flag=True, help="Append it to the log too, once enough have signed.")
-@log_option
-@json_option
-def sign(
-    statement: Path,
-    home: Home,
-    party: str,
-    name: str | None,
-    out: Path | None,
-    append: bool,
-    log: str | None,
-    as_json: bool,
-) -> None:
+@acting("owner")
+def sign(session: Session, statement: Path, name: str | None, out: Path | None, append: bool) -> None:
     r"""Show a trust root, decoded from the exact bytes to be signed, and sign it.
 
     STATEMENT is a draft, a statement written by `trust draft`, or a file that others have already signed.
@@ -175,74 +93,40 @@ def sign(
     \b
     mythos trust sign next.dsse --as approver-b --publish
     """
-    from mythos._base.files import write_atomic
-    from mythos.evidence.estate import policy_text
-    from mythos.evidence.predicates import TrustRoot
-    from mythos.evidence.statement import Envelope, Statement
-
-    existing, payload = changes.read_to_sign(statement)
-    out = out or (statement if existing else None)
-    if out is None:
-        raise InputError("no output file for the signatures", advice="Add --out FILE.")
-    if out.exists() and out != statement:
-        existing = Envelope.parse(out.read_bytes())
-    root = TrustRoot.of(Statement.parse(payload))
-    say("\n".join(changes.lines(root)))
-    if existing is not None and existing.payload != payload:
-        raise InputError(
-            f"{out} contains signatures for a different trust root", advice="Choose another --out."
-        )
-    signed = existing or Envelope(payload, ())
-    for key in keys_of(home, party, name or ("root" if party == "owner" else party), root, log):
-        signed = signed.add_signature(key)
-    write_atomic(out, signed.to_bytes())
-    if root.version == 1 and not home.policy.exists():
-        write_atomic(home.policy, policy_text(root).encode())
-        say(f"{home.policy} now trusts this trust root")
-    document = changes.describe(out)
+    signed = trust.sign(session.party, statement, name=name, out=out)
+    line = f"{signed.path}: signed by {', '.join(signed.envelope.signers)}"
     if append:
-        document |= changes.append(home, log, out)
-    emit(document, as_json=as_json, line=f"{out}: signed by {', '.join(document['signers'])}")
+        signed = trust.publish(session.party, signed.path)
+        line += f"\n{_published(signed)}"
+    session.emit(describe(signed), line)
 
 
 @command.command()
-@click.argument("envelope", type=_FILE, required=False)
-@home_option
-@log_option
-@json_option
-def publish(envelope: Path | None, home: Home, log: str | None, as_json: bool) -> None:
+@click.argument("envelope", type=FILE, required=False)
+@reading
+def publish(session: Session, envelope: Path | None) -> None:
     """Append a signed trust root to the log (default: the one that `trust init` made)."""
-    path = envelope or changes.folder(home) / "1.dsse"
-    if not path.exists():
-        raise InputError(f"no trust root at {path}", advice="Make it: mythos trust init")
-    document = changes.describe(path) | changes.append(home, log, path)
-    line = f"trust root {document['version']} logged at index {document['index']}"
-    if document.get("announced"):
-        line += f"; announced only: it can be enacted after {document['notice']}"
-    emit(document, as_json=as_json, line=line)
+    signed = trust.publish(session.party, envelope)
+    session.emit(describe(signed), _published(signed))
 
 
 @command.command()
-@home_option
-@log_option
-@json_option
-def show(home: Home, log: str | None, as_json: bool) -> None:
+@reading
+def show(session: Session) -> None:
     """Show the current trust root: roles, keys, organisations and witnesses. --json prints its predicate."""
-    current, announced = changes.in_force(home, log)
-    lines = changes.lines(current)
+    current, announced = trust.in_force(session.party)
+    lines = trust.lines(current)
     for root in announced:
-        lines += ["", "ANNOUNCED, not in force:", *changes.lines(root)]
-    emit(current.to_dict(), as_json=as_json, line="\n".join(lines))
+        lines += ["", "ANNOUNCED, not in force:", *trust.lines(root)]
+    session.emit(current.to_dict(), "\n".join(lines))
 
 
 @command.command()
 @click.option(
-    "--out", type=_OUT, help="Write the policy to this file, to share it. Default: update this home's policy."
+    "--out", type=OUT, help="Write the policy to this file, to share it. Default: update this home's policy."
 )
-@home_option
-@log_option
-@json_option
-def policy(out: Path | None, home: Home, log: str | None, as_json: bool) -> None:
+@reading
+def policy(session: Session, out: Path | None) -> None:
     r"""Write a trust policy for this log with its current witnesses.
 
     Send the file to a newcomer over a channel that nobody else controls. They should compare the keys in it.
@@ -251,43 +135,17 @@ def policy(out: Path | None, home: Home, log: str | None, as_json: bool) -> None
     mythos trust policy                              # after a change of witnesses
     mythos trust policy --out newcomer.policy        # there: mythos trust accept newcomer.policy
     """
-    from mythos._base.files import write_atomic
-
-    text = changes.policy_of_log(home, log)
-    write_atomic(out or home.policy, text.encode())
-    emit({"path": str(out or home.policy), "policy": text}, as_json=as_json, line=text.rstrip())
+    text = trust.write_policy(session.party, out)
+    session.emit({"path": str(out or session.home.policy), "policy": text}, text.rstrip())
 
 
 @command.command()
-@click.argument("file", type=_FILE)
+@click.argument("file", type=FILE)
 @home_option
 @json_option
 def accept(file: Path, home: Home, as_json: bool) -> None:
     """Install FILE, a policy or a first trust root that you were given, as this home's trust policy."""
-    from mythos._base.files import write_atomic
-    from mythos.evidence.estate import policy_text
-    from mythos.evidence.policy import Policy
-    from mythos.evidence.predicates import TrustRoot
-
-    data = file.read_bytes()
-    envelope: Envelope | None = changes.read_envelope(data)
-    if envelope is not None:
-        root: TrustRoot = TrustRoot.of(envelope.statement())
-        if root.version != 1:
-            raise InputError(
-                "not the first trust root",
-                expected="version 1",
-                found=f"version {root.version}",
-                advice="Ask for the policy: mythos trust policy --out FILE",
-            )
-        data = policy_text(root).encode()
-    try:
-        accepted = Policy.parse(data)
-    except MythosError as error:
-        raise InputError(
-            f"{file} is neither a policy nor a signed trust root", found=str(error)[:200]
-        ) from error
-    write_atomic(home.policy, data)
+    accepted = trust.accept(home, file)
     document: dict[str, Any] = {
         "path": str(home.policy),
         "logs": [str(key) for key in accepted.logs],
@@ -296,3 +154,8 @@ def accept(file: Path, home: Home, as_json: bool) -> None:
     }
     listing = "\n".join(f"  {key}" for name in ("logs", "roots", "witnesses") for key in document[name])
     emit(document, as_json=as_json, line=f"{home.policy} trusts:\n{listing}")
+
+
+def _published(signed: trust.SignedRoot) -> str:
+    later = f"; announced only: it can be enacted after {signed.root.notice_seconds} s" * signed.announced
+    return f"trust root {signed.root.version} logged at index {signed.index}{later}"

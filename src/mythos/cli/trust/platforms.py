@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from mythos.cli._session import Session
 from mythos.cli.trust import changes
 from mythos.errors import InputError
-from mythos.home.layout import Home
+from mythos.operations import trust_changes
 
 if TYPE_CHECKING:
     from mythos.custody.hardware import Examined
@@ -49,6 +50,7 @@ _VERDICTS: Final = (
 @click.option("--remove", is_flag=True, help="Remove the platform from the trust root.")
 @changes.draft_options
 def platform(
+    session: Session,
     name: str,
     evidence: Path | None,
     time: str | None,
@@ -60,9 +62,6 @@ def platform(
     earlier: Path | None,
     out: Path,
     without: Sequence[str],
-    home: Home,
-    log: str | None,
-    as_json: bool,
 ) -> None:
     r"""Draft a trust root that defines the platform NAME: its allowed images and minimum firmware.
 
@@ -76,7 +75,7 @@ def platform(
     from mythos.evidence.estate import with_platform
     from mythos.evidence.trust import Trust
 
-    force, root = changes.begun(home, log, earlier)
+    root = trust_changes.begin(session.party, earlier)
     known = (root.platforms or {}).get(name)
     definition: Platform | None = None
     if not remove:
@@ -85,14 +84,14 @@ def platform(
         report = examined(evidence.read_bytes(), _time(time)) if evidence else None
         definition = _platform(known, report, only=only)
         definition = _apply_options(definition, _versions(least), gpus, tolerate)
-    drafted = with_platform(root, name, definition, version=force.version + 1, now=_time(None))
+    drafted = with_platform(root, name, definition, version=root.version, now=_time(None))
     Trust.parse(drafted.to_dict())
     summary = (
         f"the platform {name} is removed"
         if definition is None
         else f"{name}: {len(definition.images)} images, {definition.kind}"
     )
-    changes.drafted(drafted, out, without, as_json, summary)
+    changes.drafted(session, trust_changes.Draft(drafted, summary), out, without)
 
 
 def _platform(known: Platform | None, report: Examined | None, *, only: bool) -> Platform:

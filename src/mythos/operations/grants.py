@@ -1,0 +1,387 @@
+"""Request, approve, issue, show, take and revoke a hub's permission to open sealed weights."""
+
+from __future__ import annotations
+
+import json
+import logging
+import secrets
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import private_folder, write_atomic
+from mythos._base.http import Peer
+from mythos.custody import Record, Refused, owner, read_manifest, read_request, request_digest
+from mythos.custody.approval import SOFTWARE_ONLY, check_new, check_request, describe, request_bytes
+from mythos.custody.approver import refusal
+from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals
+from mythos.custody.inside import Kept
+from mythos.custody.sealed import ANY_HUB
+from mythos.errors import GrantError, HubError, InputError, NetworkError
+from mythos.evidence.predicates import (
+    Approval,
+    Determination,
+    Grant,
+    GrantRequest,
+    HubIdentity,
+    Release,
+    Revocation,
+    Seal,
+)
+from mythos.evidence.statement import Envelope, Subject
+from mythos.home.layout import hub_folder
+from mythos.home.party import Party
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+_USABLE: Final = 3600.0  # seconds that a request must still run to be kept by a second call
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Terms:
+    """What the owner asks for. The fields are the options of `mythos grant request`."""
+
+    weights: str
+    name: str
+    sealed: Path
+    hub: str
+    determination: int
+    purpose: str = "serve"
+    end_use: str | None = None
+    tenant_uses: Mapping[str, str] | None = None
+    days: int = 30
+    lease: int = 86_400
+    opens: int = 1000
+    egress: int = 1 << 30
+    retention: int = 7
+    organisations: int = 2
+    required: Sequence[str] = ()
+    revoked_by: str = "approvers"
+    head_age: int | None = None
+    hardware: Sequence[str] = ()
+    software_only: bool = False
+    older_release: str | None = None
+    override: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """A request as an approver is shown it, and why it cannot be approved, if it cannot."""
+
+    request: GrantRequest
+    shown: list[tuple[str, str]]
+    refused: Refused | None
+    record: Record
+
+
+@dataclass(frozen=True, slots=True)
+class Logged:
+    """The place of a statement in the log."""
+
+    leaf: Digest
+    index: int
+
+
+@dataclass(frozen=True, slots=True)
+class Issued:
+    """A grant in force, and its index in the log."""
+
+    grant: Granted
+    index: int
+
+
+@dataclass(frozen=True, slots=True)
+class Revoked:
+    """A revocation's index in the log, and the latest time at which a lease can still run."""
+
+    grant: Digest
+    index: int
+    readable_until: Instant
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the document that the command and the directive service answer with."""
+        return {"grant": str(self.grant), "index": self.index, "readableUntil": str(self.readable_until)}
+
+
+def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> GrantRequest:
+    """Write a request to `out`. Unless `new`, keep one with the same terms that is already there."""
+    client = party.client()
+    known = min(terms.determination + 1, client.status()["acknowledged"])  # it may have been logged just now
+    record = party.follower(client, own=False).update(at_least=known)
+    wanted = _draft(terms, record)
+    if out.exists() and not new:
+        old = read_request(out.read_bytes())
+        retimed = replace(wanted, not_before=old.not_before, not_after=old.not_after, nonce=old.nonce)
+        if retimed == old and old.not_after.since(wanted.not_before) > _USABLE:
+            wanted = old
+    if refused := check_request(wanted, record) or check_new(wanted, record):
+        raise refusal(refused)
+    write_atomic(out, request_bytes(wanted))
+    if wanted.software_only:
+        _LOG.warning("the host is granted as %s", SOFTWARE_ONLY)
+    return wanted
+
+
+def _draft(terms: Terms, record: Record) -> GrantRequest:
+    seal = read_manifest(terms.sealed)
+    if seal.hub not in {ANY_HUB, terms.hub}:
+        raise GrantError(
+            "sealed for another hub",
+            expected=f"--hub {seal.hub}",
+            found=terms.hub,
+            code="other_hub",
+            advice=f"Have it sealed for that one: --hub {seal.hub} --purpose export:{terms.hub}",
+        )
+    seal_leaf = _seal_leaf(record, seal.digest)
+    law_leaf, law = _determination(record, terms.determination)
+    platforms = (record.root.platforms if record.root else None) or {}
+    if bool(terms.hardware) == terms.software_only and (terms.hardware or platforms):
+        raise InputError(
+            "give exactly one of --hardware and --software-only",
+            found=f"the trust root names {', '.join(platforms) or 'no platform'}",
+        )
+    now = Instant.now()
+    return GrantRequest(
+        version=3,
+        model=terms.name,
+        weights=Digest.parse(terms.weights),
+        manifest=seal.digest,
+        seal=seal_leaf,
+        hub=_hub(record, terms.hub),
+        purpose=terms.purpose,
+        legs=law.legs,
+        determination=law_leaf,
+        not_before=now,
+        not_after=now.plus(terms.days * 86_400),
+        lease_seconds=terms.lease,
+        max_opens=terms.opens,
+        egress_bytes_per_day=terms.egress,
+        retention_days=terms.retention,
+        organisations_required=terms.organisations,
+        override=terms.override,
+        nonce=secrets.token_hex(16),
+        release=seal.release,
+        older_release=terms.older_release,
+        required_organisations=tuple(sorted(set(terms.required))),
+        approvers_revoke=terms.revoked_by == "approvers",
+        head_seconds=terms.head_age,
+        hardware=tuple(terms.hardware),
+        software_only=not terms.hardware,
+        end_use=terms.end_use or ("civil" if terms.tenant_uses else None),
+        tenant_uses=dict(terms.tenant_uses) if terms.tenant_uses else None,
+    )
+
+
+def _seal_leaf(record: Record, manifest: Digest) -> Digest:
+    for entry, seal in record.all(Seal):
+        if seal.manifest == manifest:
+            return Digest(entry.leaf)
+    raise InputError(
+        "the log does not contain the seal",
+        expected=f"the seal with manifest {manifest}",
+        advice="Run `mythos seal` again; it logs what it made.",
+    )
+
+
+def _determination(record: Record, index: int) -> tuple[Digest, Determination]:
+    for entry, law in record.all(Determination):
+        if entry.index == index:
+            return Digest(entry.leaf), law
+    raise InputError(
+        "the log does not contain the determination", expected=f"index {index}", advice="See: mythos log show"
+    )
+
+
+def _hub(record: Record, name: str) -> HubIdentity:
+    keys = [key for keyid, key in record.keys.items() if keyid.partition("+")[0] == name]
+    if len(keys) != 1:
+        raise InputError(f"the trust root names no hub {name!r}", expected="one key of that name")
+    return HubIdentity(name, keys[0].vkey, keys[0].organisation, keys[0].country)
+
+
+def review(party: Party, file: Path) -> Review:
+    """Describe the request in `file` from the exact bytes that an approval would sign."""
+    data, _ = file.read_bytes(), party.key  # without a key, say so before anything is shown
+    wanted, record = read_request(data), party.follower().update()
+    refused = check_request(wanted, record) or check_new(wanted, record)
+    return Review(wanted, describe(data, record), refused, record)
+
+
+def role_in(party: Party, reviewed: Review) -> str:
+    """Return the role in which a party can approve a reviewed request.
+
+    Raises:
+        GrantError: the request is refused.
+        InputError: the party is no approver.
+    """
+    if reviewed.refused:
+        raise refusal(reviewed.refused)
+    keyid, trust = party.key.id, reviewed.record.trust
+    for name, role in trust.roles.items() if trust else ():
+        if keyid in role.keys and Approval.NAME in role.acts:
+            return name
+    raise InputError(f"{keyid} is not an approver", expected="a key that has this role in the trust root")
+
+
+def approve(
+    party: Party, reviewed: Review, *, until: Instant | None = None, max_lease: int | None = None
+) -> Logged:
+    """Sign and log an approval of a reviewed request, with an earlier end or a shorter lease if given."""
+    wanted = reviewed.request
+    act = Approval(
+        request=request_digest(wanted),
+        role=role_in(party, reviewed),
+        organisation=reviewed.record.organisation(party.key.id),
+        not_before=wanted.not_before,
+        not_after=until or wanted.not_after,
+        max_lease_seconds=max_lease or wanted.lease_seconds,
+        override=wanted.override,
+        approved_at=Instant.now(),
+    )
+    place = party.act(f"approval:{act.request}", act.statement(_subject(wanted)))
+    client = party.client()
+    client.wait(place.index + 1)
+    logged = Approval.of(Envelope.parse(client.entries(place.index, place.index + 1)[0]).statement())
+    if (until and logged.not_after > until) or (max_lease and logged.max_lease_seconds > max_lease):
+        raise InputError(
+            "you already approved this request with wider limits, and that approval stands",
+            found=f"until {logged.not_after}, with leases of {logged.max_lease_seconds} s",
+            advice="Ask for a new request, and revoke any grant that is issued for this one.",
+        )
+    return Logged(Digest(place.leaf_hash), place.index)
+
+
+def issue(
+    party: Party,
+    file: Path,
+    *,
+    releases: Mapping[str, str] | None = None,
+    shares: Path | None = None,
+    keys: Path | None = None,
+) -> Issued:
+    """Collect a request's approvals, split a fresh key, log the grant and deposit the shares.
+
+    Args:
+        party: the owner.
+        file: the request.
+        releases: the addresses of release services by key name. Default: the home's own sockets.
+        shares: a folder to write the wrapped shares to, instead of sending them.
+        keys: the keys.json of an adapter that was sealed inside a hub.
+    """
+    wanted, key, view = read_request(file.read_bytes()), party.key, party.follower()
+    record, now = view.update(), Instant.now()
+    quorum = check_approvals(wanted, approvals_of(wanted, record, now), record, max(now, record.time))
+    if isinstance(quorum, Refused):
+        raise refusal(quorum)
+    split = _split(party, wanted, quorum, record, keys)
+    place = party.act(
+        f"grant:{request_digest(wanted)}",
+        lambda: owner.grant_act(wanted, quorum, split, Instant.now()).statement(_subject(wanted)),
+    )
+    granted = check(Digest(place.leaf_hash), view.update(at_least=place.index + 1), now)
+    if isinstance(granted, Refused):
+        raise refusal(granted)
+    for approver, message in owner.deposits(split, granted.leaf, key).items():
+        name = approver.partition("+")[0]
+        if shares is not None:
+            write_atomic(private_folder(shares) / f"{name}.share", message, mode=0o600)
+        else:
+            _post((releases or {}).get(name) or party.home.address(f"release-{name}"), "/v1/share", message)
+    return Issued(granted, place.index)
+
+
+def _split(
+    party: Party, wanted: GrantRequest, quorum: Quorum, record: Record, keys: Path | None
+) -> owner.Issue:
+    if keys is None:
+        epoch = 1 + sum(grant.request.manifest == wanted.manifest for _, grant in record.all(Grant))
+        return owner.prepare(party.home.party(party.name), wanted, quorum, record.keys, epoch=epoch)
+    split = Kept.parse(keys.read_bytes()).issue(wanted.manifest, quorum)
+    if isinstance(split, Refused):
+        raise refusal(split)
+    return split
+
+
+def _post(address: str, path: str, message: bytes) -> None:
+    """Send a signed message to a release service, and raise its refusal."""
+    with Peer(address) as peer:
+        reply = peer.request("POST", path, message)
+    if reply.status == 200:
+        return
+    try:
+        problem = json.loads(reply.body)
+        refused = Refused(problem["code"], problem["message"], problem["found"])
+    except (ValueError, KeyError, TypeError) as error:
+        raise NetworkError(
+            f"the release service at {address} answered with HTTP {reply.status}",
+            advice="Check the address given with --release, then run this command again.",
+        ) from error
+    raise refusal(refused)
+
+
+def show(party: Party, target: str) -> list[tuple[str, object]]:
+    """Describe a request file, or a grant and whether it is valid now, as labelled values."""
+    record = party.follower(own=False).update()
+    if Path(target).is_file():
+        return [*describe(Path(target).read_bytes(), record)]
+    leaf = Digest.parse(target)
+    logged, verdict = record.act(leaf, Grant), check(leaf, record, Instant.now())
+    shown: list[tuple[str, object]] = [*describe(request_bytes(logged[1].request), record)] if logged else []
+    if isinstance(verdict, Refused):
+        return [*shown, ("state", verdict.code), ("reason", verdict.reason), ("cite", verdict.cite)]
+    shown += [("state", "granted"), ("opens", len(record.opens(leaf))), ("until", str(verdict.not_after))]
+    return [*shown, ("proved", _last_attestation(leaf, record))] if verdict.request.hardware else shown
+
+
+def _last_attestation(leaf: Digest, record: Record) -> str:
+    """Describe the host's latest attestation, as logged by an approver."""
+    releases = [release for _, release in record.all(Release) if release.grant == leaf and release.platform]
+    return f"{releases[-1].platform}, by evidence {releases[-1].evidence}" if releases else "nothing yet"
+
+
+def take(party: Party, grant: str, *, hub: str | None = None, wait: float = 60.0) -> Digest:
+    """Switch the party's running hub to another grant for the same sealed weights."""
+    from mythos.hub import open_store  # only a hub's operator pays for importing the hub
+    from mythos.hub.backends.sealed import TAKE, TAKEN
+
+    leaf = Digest.parse(grant)
+    with open_store(hub_folder(party.home, party.name, hub), exclusive=False) as store:
+        store.set_fact(TAKEN, b"")
+        store.set_fact(TAKE, str(leaf).encode())
+        deadline = time.monotonic() + wait
+        while not (answer := store.fact(TAKEN)) and time.monotonic() < deadline:
+            time.sleep(0.1)
+    if not answer:
+        raise HubError(
+            f"the hub did not answer within {wait:g} s",
+            advice="It will use the grant when it starts: mythos serve",
+        )
+    _, problem = json.loads(answer)
+    if problem:
+        raise GrantError("the hub could not switch and keeps its current grant", found=problem)
+    return leaf
+
+
+def revoke(party: Party, grant: str, reason: str) -> Revoked:
+    """Sign and log a revocation."""
+    leaf, key, record = Digest.parse(grant), party.key, party.follower().update()
+    logged = record.act(leaf, Grant)
+    if logged is None:
+        raise InputError("the log contains no such grant", found=grant, advice="See: mythos log show")
+    wanted = logged[1].request
+    if not record.may_revoke([key.id], leaf):
+        others = ", or an organisation that approved it" * wanted.approvers_revoke
+        raise GrantError(
+            f"{key.id} may not revoke this grant", expected=f"the owner{others}", code="other_role"
+        )
+    # Not waited for: whoever can read it obeys it, witnessed or not.
+    place = party.act(
+        f"revocation:{leaf}", Revocation(leaf, reason, Instant.now()).statement(_subject(wanted))
+    )
+    return Revoked(leaf, place.index, min(Instant.now().plus(wanted.lease_seconds), wanted.not_after))
+
+
+def _subject(wanted: GrantRequest) -> Subject:
+    return Subject(wanted.model, wanted.weights)

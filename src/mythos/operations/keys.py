@@ -1,0 +1,171 @@
+"""Make, rotate and list a party's keys, and exchange the public ones on cards."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from mythos._base.files import read_private, write_atomic, write_private
+from mythos.access.countries import country as checked_country
+from mythos.custody.keys import HPKE_SUITE, HpkePrivateKey
+from mythos.errors import EvidenceError, InputError
+from mythos.evidence.estate import Card, Holder, PublicKey
+from mythos.evidence.note import SigningKey, VerifyKey
+from mythos.evidence.predicates import HpkeKey
+from mythos.home.layout import PARTIES, Home, check_party
+from mythos.home.party import Party, own_keys
+
+OWN_WITNESS: Final = "owner-witness"
+"""The key name of the owner's witness, which runs inside the log service."""
+
+
+@dataclass(frozen=True, slots=True)
+class Made:
+    """A key on disk: its public half, its HPKE key if it receives shares, and the ID that it replaces."""
+
+    key: VerifyKey
+    path: Path
+    hpke: HpkeKey | None = None
+    former: str | None = None
+
+
+def new(
+    party: Party,
+    name: str | None = None,
+    *,
+    key_name: str | None = None,
+    kind: str | None = None,
+    hpke: bool = False,
+) -> Made:
+    """Make a signing key, or return the one that exists.
+
+    Args:
+        party: whose key it is.
+        name: its name on disk. Default: the party's.
+        key_name: the name inside the key. Default: `name`.
+        kind: `note` or `cosigner`. Default: a cosigner if the name ends with `witness`.
+        hpke: also make a key for receiving shares.
+    """
+    check_party(party.home, party.name)
+    path = party.home.key(party.name, name)
+    if not path.exists():
+        cosigner = kind == "cosigner" if kind else path.stem.endswith("witness")
+        _write(path, SigningKey.generate(key_name or path.stem, cosigner=cosigner))
+    key = SigningKey.parse(read_private(path).decode()).verify_key
+    write_atomic(path.with_suffix(".pub"), f"{key}\n".encode())
+    if not hpke:
+        return Made(key, path)
+    if not path.with_suffix(".hpke").exists():
+        _write(path.with_suffix(".hpke"), HpkePrivateKey.generate())
+    return Made(key, path, _publish_hpke(path))
+
+
+def rotate(party: Party, name: str | None = None) -> Made:
+    """Replace a key with a new one, and keep the old one beside it."""
+    former, path = own_keys(party.home, party.name, name), party.home.key(party.name, name)
+    archived = path.with_name(f"{path.stem}.former-{len(former):03}.key")
+    key, private = SigningKey.generate(former[0].name, cosigner=former[0].verify_key.cosigns), None
+    if path.with_suffix(".hpke").exists():
+        private = path.with_suffix(".hpke")
+        write_private(archived.with_suffix(".hpke"), private.read_bytes())
+    write_private(archived, path.read_bytes())
+    if private:  # replaced, never removed: a release service may start at this moment
+        _write(private, HpkePrivateKey.generate())
+    _write(path, key)
+    write_atomic(path.with_suffix(".pub"), f"{key.verify_key}\n".encode())
+    return Made(key.verify_key, path, private and _publish_hpke(path), former[0].id)
+
+
+def _write(path: Path, key: SigningKey | HpkePrivateKey) -> None:
+    write_private(path, f"{key.to_text()}\n".encode())
+
+
+def _publish_hpke(path: Path) -> HpkeKey:
+    public = str(HpkePrivateKey.parse(read_private(path.with_suffix(".hpke")).decode()).public)
+    write_atomic(path.with_suffix(".hpke.pub"), f"{public}\n".encode())
+    return HpkeKey(HPKE_SUITE, public)
+
+
+def _public_hpke(path: Path) -> HpkeKey | None:
+    public = path.with_suffix(".hpke.pub")
+    return HpkeKey(HPKE_SUITE, public.read_text(encoding="utf-8").strip()) if public.exists() else None
+
+
+def _public_keys(folder: Path) -> dict[Path, str]:
+    paths = (path for path in sorted(folder.glob("*.pub")) if not path.name.endswith(".hpke.pub"))
+    return {path: path.read_text(encoding="utf-8").strip() for path in paths}
+
+
+def card(party: Party, organisation: str, out: Path, *, country: str | None = None) -> Card:
+    """Write a party's public keys to a file for whoever drafts the trust root."""
+    public = _public_keys(party.home.key(party.name).parent)
+    if not public:
+        raise InputError(
+            f"{party.name} has no keys here", advice=f"Make one: mythos keys new --as {party.name}"
+        )
+    witnesses = tuple(text for text in public.values() if VerifyKey.parse(text).cosigns)
+    keys = tuple(
+        PublicKey(text, _public_hpke(path)) for path, text in public.items() if text not in witnesses
+    )
+    made = Card(
+        1, organisation, checked_country(country, where="--country") if country else None, keys, witnesses
+    )
+    write_atomic(out, (json.dumps(made.to_dict(), indent=1) + "\n").encode())
+    return made
+
+
+def read_card(path: Path) -> Card:
+    """Read a party's card."""
+    try:
+        return Card.from_dict(json.loads(path.read_bytes()))
+    except (ValueError, EvidenceError) as error:
+        raise InputError(
+            f"{path} is not a valid key card", found=str(error)[:200], advice="Make one: mythos keys card"
+        ) from error
+
+
+def listed(home: Home) -> list[tuple[str, str, str]]:
+    """List the party, name and public half of every key in a home."""
+    others = sorted({path.parent.name for path in home.path.glob("*/keys")} - set(PARTIES))
+    keys = [
+        (party, path.stem, text)
+        for party in (*PARTIES, *others)
+        for path, text in _public_keys(home.path / party / "keys").items()
+    ]
+    if not keys:
+        raise InputError(f"no keys in {home.path}", advice="Make one: mythos keys new --as owner")
+    return keys
+
+
+def own_witness(party: Party) -> SigningKey:
+    """Load the key of the owner's own witness, which is made on first use."""
+    if not party.home.key(party.name, OWN_WITNESS).exists():
+        new(party, OWN_WITNESS)
+    return own_keys(party.home, party.name, OWN_WITNESS)[0]
+
+
+def holder_of(
+    party: Party, name: str, organisation: str, cards: Sequence[Path] = (), country: str | None = None
+) -> Holder:
+    """Find a key by name, first on the cards and then in the party's folder.
+
+    Raises:
+        InputError: the key was not found.
+    """
+    for path in cards:
+        if holder := read_card(path).holder(name):
+            return holder
+    path = party.home.path / party.name / "keys" / f"{name}.key"
+    if not path.exists():
+        raise InputError(
+            f"no key {name!r}, neither here nor on a card",
+            advice=f"If {name} belongs to another organisation, ask it to run `mythos keys card --as "
+            f"{party.name} --organisation NAME --out {party.name}.json`, then add --card {party.name}.json. "
+            f"To create the key here: mythos keys new --as {party.name} --name {name}",
+        )
+    key = SigningKey.parse(read_private(path).decode()).verify_key
+    code = checked_country(country, where=f"the country of {name}") if country else None
+    return Holder(key, organisation, _public_hpke(path), code)

@@ -1,0 +1,353 @@
+"""Create, sign, publish and read the trust root, and keep a home's trust policy."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from mythos._base.files import private_folder, read_private, write_atomic
+from mythos.errors import EvidenceError, InputError, MythosError, NoTrustError, NotTrustedError
+from mythos.evidence import verifier
+from mythos.evidence.estate import (
+    DATA_CENTRE,
+    NOTICE,
+    Holder,
+    first_root,
+    in_format_2,
+    next_root,
+    policy_text,
+)
+from mythos.evidence.note import SigningKey, VerifyKey
+from mythos.evidence.policy import Policy, admit
+from mythos.evidence.predicates import TrustRoot
+from mythos.evidence.statement import Envelope, Statement
+from mythos.evidence.trust import Trust, rotate
+from mythos.home.layout import Home
+from mythos.home.party import Party, acts_of, own_keys
+from mythos.operations.keys import OWN_WITNESS, holder_of, own_witness, read_card
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+_HOLDERS: Final = {
+    "owner": ("owner", "Owner"),
+    "root": ("owner", "Owner"),
+    "approver-a": ("approver-a", "Organisation A"),
+    "approver-b": ("approver-b", "Organisation B"),
+    "host": ("host", "Host"),
+}
+"""The keys of a first trust root: the party that has each, and its default organisation."""
+
+_WITNESSES: Final = (("witness", "witness"), ("host", "host-witness"))
+
+
+@dataclass(frozen=True, slots=True)
+class SignedRoot:
+    """A trust root with signatures, in a file.
+
+    Attributes:
+        waiting: the signatures that it still needs, where that was examined.
+        index: its place in the log, once it is published.
+    """
+
+    path: Path
+    envelope: Envelope
+    waiting: str = ""
+    index: int | None = None
+
+    @property
+    def root(self) -> TrustRoot:
+        """The trust root that was signed."""
+        return TrustRoot.of(self.envelope.statement())
+
+    @property
+    def announced(self) -> bool:
+        """Whether it only announces a change, which can be enacted after the notice period."""
+        return bool(self.root.without) and not self.root.notice
+
+
+def init(
+    home: Home,
+    *,
+    organisations: Mapping[str, str] | None = None,
+    countries: Mapping[str, str] | None = None,
+    cards: Sequence[Path] = (),
+    notice: int = NOTICE,
+) -> SignedRoot:
+    """Create the first trust root, sign it with this home's keys and write the policy. Safe to repeat.
+
+    Args:
+        home: the owner's home.
+        organisations: the organisation of each key that is not on a card, by the key's name.
+        countries: likewise the country of a hub.
+        cards: the public keys of the other parties.
+        notice: the notice period for changes, in seconds.
+    """
+    path, organisations, countries = _folder(home) / "1.dsse", organisations or {}, countries or {}
+    if not path.exists():
+        holders = {
+            name: holder_of(
+                Party(home, party), name, organisations.get(name, default), cards, countries.get(name)
+            )
+            for name, (party, default) in _HOLDERS.items()
+        }
+        witnesses = _witnesses(home, holders, organisations, cards)
+        root = first_root(
+            holders,
+            own_keys(home, "owner", "log")[0].verify_key,
+            list(witnesses),
+            now=Instant.now(),
+            notice=notice,
+            witnessing={key.name: organisation for key, organisation in witnesses.items()},
+            verifier=Digest.of(verifier.build()),
+        )
+        root = next_root(root, holders["host"].key, [DATA_CENTRE], version=1, now=root.issued_at)
+        write_atomic(path, _sign_with_all(home, root).to_bytes())
+        write_atomic(home.policy, policy_text(root).encode())
+    envelope = Envelope.parse(path.read_bytes())
+    return SignedRoot(path, envelope, _waiting_for(envelope, None))
+
+
+def _witnesses(
+    home: Home, holders: Mapping[str, Holder], organisations: Mapping[str, str], cards: Sequence[Path]
+) -> dict[VerifyKey, str]:
+    """Map witness keys to organisations: the owner's witness, those on cards and those in this home."""
+    defaults = {"witness": "Witness", "host-witness": holders["host"].organisation}
+    own = own_witness(Party(home, "owner")).verify_key
+    witnesses = {own: organisations.get(OWN_WITNESS, holders["owner"].organisation)}
+    for card in map(read_card, cards):
+        witnesses |= {VerifyKey.parse(text): card.organisation for text in card.witnesses}
+    for party, name in _WITNESSES:
+        if len(witnesses) == 1 or (home.path / party / "keys" / f"{name}.key").exists():
+            holder = holder_of(Party(home, party), name, organisations.get(name, defaults[name]))
+            witnesses[holder.key] = holder.organisation
+    return witnesses
+
+
+def upgrade(
+    party: Party, *, organisations: Mapping[str, str], notice: int = NOTICE, out: Path | None = None
+) -> TrustRoot | SignedRoot:
+    """Upgrade the trust root to format 2. Return the one in force, or the file that others must sign."""
+    home, (current, _) = party.home, in_force(party)
+    if current.notice_seconds is None:
+        own = own_witness(party).verify_key
+        known = {VerifyKey.parse(key.vkey).name: key.organisation for key in current.keys.values()}
+        defaults = {"host-witness": known.get("host", "Host"), OWN_WITNESS: known.get("owner", "Owner")}
+        names = [*(VerifyKey.parse(text).name for text in current.witnesses), own.name]
+        witnessing = {name: organisations.get(name, defaults.get(name, "Witness")) for name in names}
+        updated = in_format_2(current, witnessing, notice=notice, now=Instant.now(), witnesses=[own])
+        updated = replace(updated, verifier=Digest.of(verifier.build()))
+        path, envelope = out or _folder(home) / f"{updated.version}.dsse", _sign_with_all(home, updated)
+        write_atomic(path, envelope.to_bytes())
+        if waiting := _waiting_for(envelope, current):
+            return SignedRoot(path, envelope, waiting)
+        current = publish(party, path).root
+    write_policy(party)
+    return current
+
+
+def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None = None) -> SignedRoot:
+    """Show a trust root, decoded from the exact bytes to be signed, and sign it.
+
+    Args:
+        party: who signs.
+        file: a draft, a statement, or a file that others have signed.
+        name: which of the party's keys. Default: `root` for the owner, else the party's own.
+        out: the file that collects the signatures. Default: `file`, if it is already signed.
+    """
+    existing, payload = _read_to_sign(file)
+    out = out or (file if existing else None)
+    if out is None:
+        raise InputError("no output file for the signatures", advice="Add --out FILE.")
+    if out.exists() and out != file:
+        existing = Envelope.parse(out.read_bytes())
+    root = TrustRoot.of(Statement.parse(payload))
+    _LOG.info("%s", "\n".join(lines(root)))
+    if existing is not None and existing.payload != payload:
+        raise InputError(
+            f"{out} contains signatures for a different trust root", advice="Choose another --out."
+        )
+    signed = existing or Envelope(payload, ())
+    for key in _signers(party, name or ("root" if party.name == "owner" else party.name), root):
+        signed = signed.add_signature(key)
+    write_atomic(out, signed.to_bytes())
+    if root.version == 1 and not party.home.policy.exists():
+        write_atomic(party.home.policy, policy_text(root).encode())
+        _LOG.info("%s now trusts this trust root", party.home.policy)
+    return SignedRoot(out, signed)
+
+
+def _signers(party: Party, name: str, root: TrustRoot) -> list[SigningKey]:
+    """Return the keys a party signs a trust root with: its current key and, in a rotation, the old one."""
+    first, *former = own_keys(party.home, party.name, name)
+    if root.version == 1 or not former:
+        return [first]
+    known = root.keys.keys() | in_force(party)[0].keys.keys()
+    return [key for key in (first, *former) if key.id in known] or [first]
+
+
+def publish(party: Party, file: Path | None = None) -> SignedRoot:
+    """Append a signed trust root to the log. Default: the one that `init` made."""
+    path = file or _folder(party.home) / "1.dsse"
+    if not path.exists():
+        raise InputError(f"no trust root at {path}", advice="Make it: mythos trust init")
+    envelope = read_envelope(path.read_bytes())
+    if envelope is None:
+        raise InputError(f"{path} is not a signed trust root", advice="Sign it: mythos trust sign")
+    signed, client = SignedRoot(path, envelope), party.client()
+    announced = signed.announced  # refuses any other statement before it is logged
+    [place] = client.append([envelope.to_bytes()])
+    if announced:
+        write_atomic(announcement_checkpoint(path), client.wait(place.index + 1).encode())
+    return replace(signed, index=place.index)
+
+
+def announcement_checkpoint(path: Path) -> Path:
+    """Return the file that stores the first checkpoint to include the announcement in `path`."""
+    return path.with_name(f"{path.name}.announced")
+
+
+def in_force(party: Party) -> tuple[TrustRoot, list[TrustRoot]]:
+    """Return the trust root in force according to the log, and any announced successors."""
+    roots = [TrustRoot.of(envelope.statement()) for envelope in _roots(party)]
+    enacted = [root for root in roots if root.notice or not root.without]
+    if not enacted:
+        raise InputError("the log has no trust root yet", advice="Run: mythos trust publish")
+    return enacted[-1], [root for root in roots if root not in enacted and root.version > enacted[-1].version]
+
+
+def _roots(party: Party) -> list[Envelope]:
+    return [act for act in acts_of(party.home, party.log) if act.statement().act == TrustRoot.NAME]
+
+
+def write_policy(party: Party, out: Path | None = None) -> str:
+    """Write a policy for this log from the trust roots that the home's current policy accepts."""
+    path = party.home.policy
+    if not path.exists():
+        raise NoTrustError(
+            f"no policy at {path}", advice="Install one that you were given: mythos trust accept"
+        )
+    policy, trust, trusted = Policy.parse(path.read_bytes()), None, list[TrustRoot]()
+    for envelope in _roots(party):
+        entry, trust = admit(policy, trust, -1, envelope.to_bytes())
+        if entry.trusted:
+            trusted.append(TrustRoot.of(entry.statement))
+    text = policy_text(*trusted)
+    write_atomic(out or path, text.encode())
+    return text
+
+
+def accept(home: Home, file: Path) -> Policy:
+    """Install a policy, or the policy of a first trust root, as the home's."""
+    data = file.read_bytes()
+    if (envelope := read_envelope(data)) is not None:
+        root = TrustRoot.of(envelope.statement())
+        if root.version != 1:
+            raise InputError(
+                "not the first trust root",
+                expected="version 1",
+                found=f"version {root.version}",
+                advice="Ask for the policy: mythos trust policy --out FILE",
+            )
+        data = policy_text(root).encode()
+    try:
+        accepted = Policy.parse(data)
+    except MythosError as error:
+        raise InputError(
+            f"{file} is neither a policy nor a signed trust root", found=str(error)[:200]
+        ) from error
+    write_atomic(home.policy, data)
+    return accepted
+
+
+def _waiting_for(envelope: Envelope, before: TrustRoot | None) -> str:
+    """Describe the signatures that a trust root still needs; empty if it can be published."""
+    statement = envelope.statement()
+    trust = None if before is None else Trust.parse(before.to_dict())
+    first = Trust.parse(statement.predicate)
+    keys = [first.keys[keyid] for keyid in sorted(first.roles["root"].keys)]
+    try:
+        rotate(trust, envelope, statement, keys, first.roles["root"].threshold)
+    except NotTrustedError as error:
+        return f"{error.expected}, found {error.found}"
+    return ""
+
+
+def _sign_with_all(home: Home, root: TrustRoot) -> Envelope:
+    """Sign a trust root with every key in this home that it lists and whose signature may count."""
+    paths = (path for path in sorted(home.path.glob("*/keys/*.key")) if path.stem != "transcripts")
+    listed = [key for path in paths if (key := SigningKey.parse(read_private(path).decode())).id in root.keys]
+    root_keys = root.roles["root"].keys
+    spoken_for = {root.keys[key.id].organisation for key in listed if key.id in root_keys}
+    signers = [
+        key
+        for key in listed
+        if key.id in root_keys or (root.version > 1 and root.keys[key.id].organisation not in spoken_for)
+    ]
+    return Envelope.sign(root.statement(), *signers)
+
+
+def read_envelope(data: bytes) -> Envelope | None:
+    """Parse an envelope, or return None if the bytes are not one."""
+    try:
+        return Envelope.parse(data)
+    except EvidenceError:
+        return None
+
+
+def _read_to_sign(path: Path) -> tuple[Envelope | None, bytes]:
+    """Return the file's envelope (None if it is unsigned) and the payload to sign."""
+    data = path.read_bytes()
+    if (envelope := read_envelope(data)) is not None:
+        return envelope, envelope.payload
+    try:
+        return None, Statement.parse(data).to_bytes()
+    except EvidenceError:
+        return None, read_draft(path).statement().to_bytes()
+
+
+def read_draft(path: Path) -> TrustRoot:
+    """Read an edited predicate and check that it is self-consistent."""
+    try:
+        root = TrustRoot.from_dict(json.loads(path.read_bytes()))
+    except ValueError as error:
+        raise InputError(f"{path} is not JSON", found=str(error)) from error
+    Trust.parse(root.to_dict())
+    return root
+
+
+def _folder(home: Home) -> Path:
+    return private_folder(home.party("owner") / "trust")
+
+
+def lines(root: TrustRoot) -> list[str]:
+    """Format a trust root for display: who may sign what, with which keys."""
+    output = [f"trust root {root.version} of {root.log.origin}, {root.issued_at}"]
+    if root.notice_seconds is not None:
+        output[0] += (
+            "; thresholds count organisations, a change that one has not signed needs "
+            f"{root.notice_seconds} s of notice"
+        )
+    for name, role in root.roles.items():
+        output.append(f"  {name:12} {role.threshold} of {', '.join(role.keys)}: {', '.join(role.acts)}")
+    for keyid, key in root.keys.items():
+        location = f", hub in {key.country}" if key.country else ""
+        output.append(f"  {key.organisation} is responsible for {keyid}{location}")
+    for keyid, organisation in (root.witness_organisations or {}).items():
+        output.append(f"  {organisation} witnesses with {keyid}")
+    for name, platform in (root.platforms or {}).items():
+        minimum = ", ".join(f"{part} {version}" for part, version in platform.least.items())
+        gpus = f", {platform.gpus} graphics processors" if platform.gpus else ""
+        output.append(
+            f"  {name} may open what is granted to it: {platform.kind}, firmware from {minimum}{gpus}"
+        )
+        for image in platform.images:
+            output.append(
+                "    image " + ", ".join(f"{register} {value}" for register, value in image.items())
+            )
+    if root.without:
+        output.append(f"  NOT SIGNED by {', '.join(root.without)}")
+    return output

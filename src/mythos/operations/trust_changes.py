@@ -1,0 +1,133 @@
+"""Draft the next version of the trust root, for `operations.trust` to sign and publish."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from mythos._base.files import write_atomic
+from mythos.errors import InputError
+from mythos.evidence.estate import Holder, next_root, with_successor, with_witness, without_key
+from mythos.evidence.note import Checkpoint, Note, VerifyKey, encode64
+from mythos.evidence.predicates import Notice, Signed, TrustRoot
+from mythos.home.party import Party
+from mythos.operations.keys import holder_of, read_card
+from mythos.operations.trust import announcement_checkpoint, in_force, read_draft, read_envelope
+from mythos.units import Instant
+
+
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """An unsigned trust root, what it changes, and the roles of a key that it adds."""
+
+    root: TrustRoot
+    summary: str = ""
+    roles: tuple[str, ...] = ()
+
+    def write(self, out: Path, without: Sequence[str] = ()) -> None:
+        """Write it for the signers. `without` names the organisations that cannot or will not sign."""
+        root = replace(self.root, without=tuple(sorted(without)))
+        write_atomic(out, json.dumps(root.to_dict(), indent=1).encode())
+
+
+def begin(party: Party, earlier: Path | None = None) -> TrustRoot:
+    """Return what a change starts from: the trust root in force or an earlier draft, as the next version."""
+    current, _ = in_force(party)
+    root = read_draft(earlier) if earlier else current
+    return replace(root, version=current.version + 1, issued_at=Instant.now(), notice=None)
+
+
+def add(
+    party: Party,
+    root: TrustRoot,
+    name: str,
+    *,
+    roles: Sequence[str] = (),
+    organisation: str | None = None,
+    country: str | None = None,
+    cards: Sequence[Path] = (),
+) -> Draft:
+    """Add a key or a witness, or give a known key more roles."""
+    if organisation is None and not any(read_card(card).holder(name) for card in cards):
+        holder = VerifyKey.parse(root.keys[_signing_key_id(root, name)].vkey)  # a known key keeps its details
+    else:
+        holder = holder_of(Party(party.home, name), name, organisation or "", cards, country)
+    key = holder.key if isinstance(holder, Holder) else holder
+    if isinstance(holder, Holder) and key.cosigns:
+        root = with_witness(root, key, holder.organisation, version=root.version, now=root.issued_at)
+        return Draft(root, f"{name} is witness", ("witness",))
+    if not roles:
+        raise InputError("no role given for the key", advice="Add --role NAME.")
+    root = next_root(root, holder, roles, version=root.version, now=root.issued_at)
+    held = tuple(role for role, definition in root.roles.items() if key.id in definition.keys)
+    return Draft(root, f"{name} is {', '.join(held)}", held)
+
+
+def remove(root: TrustRoot, name: str) -> Draft:
+    """Remove a key or a witness, by name or ID."""
+    keyid = _key_id(root, name)
+    return Draft(without_key(root, keyid, version=root.version, now=root.issued_at), f"{keyid} is removed")
+
+
+def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ()) -> Draft:
+    """Replace a key with the new one of the same name, from a card or from this home."""
+    former = _signing_key_id(root, name)
+    holder = holder_of(Party(party.home, name), name, root.keys[former].organisation, cards)
+    if holder.key.id == former:
+        raise InputError(
+            f"there is no new key: {former} is already in the trust root", advice="Run: mythos keys rotate"
+        )
+    holder = replace(holder, country=root.keys[former].country)
+    root = with_successor(root, former, holder, version=root.version, now=root.issued_at)
+    return Draft(root, f"{holder.key.id} replaces {former}")
+
+
+def enact(party: Party, announced: Path) -> Draft:
+    """Attach proof that the notice period has passed to an announced trust root."""
+    envelope, since = read_envelope(announced.read_bytes()), announcement_checkpoint(announced)
+    if envelope is None:
+        raise InputError(f"{announced} is not a signed trust root", expected="the file that was published")
+    root, client = TrustRoot.of(envelope.statement()), party.client()
+    [place] = client.append([envelope.to_bytes()])  # idempotent: returns the announcement's existing index
+    if not since.exists():
+        raise InputError(
+            f"the cosigned checkpoint from the day of the announcement is missing: {since}",
+            advice="Any checkpoint that covers it will do: one from a dossier, a receipt or a witness.",
+        )
+    text = since.read_text(encoding="utf-8")
+    hashes = client.inclusion(place.index, Checkpoint.parse(Note.parse(text).text).size)
+    notice = Notice(
+        signatures=tuple(Signed(keyid, encode64(signature)) for keyid, signature in envelope.signatures),
+        index=place.index,
+        hashes=tuple(map(encode64, hashes)),
+        since=text,
+        until=client.checkpoint("witnessed"),
+    )
+    return Draft(replace(root, notice=notice), "in force once it is signed and published")
+
+
+def _key_id(root: TrustRoot, name: str) -> str:
+    """Resolve a key name or ID to the key ID."""
+    key_ids = [*root.keys, *(root.witness_organisations or {})]
+    matches = [keyid for keyid in key_ids if name in {keyid, keyid.rpartition("+")[0]}]
+    if len(matches) != 1:
+        raise InputError(
+            f"the trust root has {len(matches)} keys called {name!r}",
+            expected="one",
+            found=", ".join(matches or key_ids),
+        )
+    return matches[0]
+
+
+def _signing_key_id(root: TrustRoot, name: str) -> str:
+    """Resolve a key name or ID to the key ID, refusing a witness's key."""
+    keyid = _key_id(root, name)
+    if keyid not in root.keys:
+        raise InputError(
+            f"{keyid} is a witness, which has no roles and cannot be rotated in one step",
+            advice=f"To replace it, add the new key with `mythos trust add {name} --card FILE`, "
+            f"then run `mythos trust remove {keyid}`.",
+        )
+    return keyid
