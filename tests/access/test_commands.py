@@ -17,6 +17,7 @@ from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import DirectiveAcknowledgement
 from mythos.evidence.statement import Envelope
 from mythos.home.layout import Home
+from mythos.operations.access import fetch_ledger
 from mythos.units import Digest, Instant
 
 from . import population
@@ -337,7 +338,7 @@ def test_an_evening(home, files):
         f"{order['index']:012d}.{LETTER}.yaml",
         f"{relief['index']:012d}.{RELIEF}.yaml",
     ]
-    held = access.fetch_ledger(Home(home), None).held
+    held = fetch_ledger(Home(home), None).held
     acknowledge(home, relief, held.head)
     told = at_home(home, directive.command, "status", LETTER)
     assert [
@@ -369,7 +370,7 @@ def test_a_confidential_text_stays_out_of_the_log(home, files):
     with LogClient(Home(home).address("log")) as client:
         [entry] = client.entries(told["index"], told["index"] + 1)
     assert Envelope.parse(entry).statement().predicate["document"] is None
-    ledger = access.fetch_ledger(Home(home), None)
+    ledger = fetch_ledger(Home(home), None)
     assert ledger.held.law.by_id["secret-order"].source == "nobody may read this sentence"
 
 
@@ -401,7 +402,7 @@ def test_records_are_proven_and_replayed(home, files):
     from mythos.access.record import Record, minute_root
 
     with LogClient(Home(home).address("log")) as client:
-        ledger = access.fetch_ledger(Home(home), None)
+        ledger = fetch_ledger(Home(home), None)
         decider, lo = Decider(ledger.held.law, Entities.of([]), ledger.lineage_at(ledger.size)), Instant.now()
         records = []
         for line in PERSONS:

@@ -158,6 +158,6 @@ def test_the_persons_file_is_rewritten_under_a_lock(tmp_path: Path, monkeypatch:
         os.close(other)
         attempts.append(path.name)
 
-    monkeypatch.setattr("mythos.cli.access.tokens._save_person", save)
+    monkeypatch.setattr("mythos.operations.tokens._save_person", save)
     accept(tmp_path, fresh())
     assert attempts == ["persons.jsonl"]

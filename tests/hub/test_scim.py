@@ -21,13 +21,13 @@ from mythos.access.identity.directory import Tenant, open_directory
 from mythos.access.identity.scim import ENTERPRISE, PERSON, PERSON_TEXT, USER
 from mythos.access.people import UNKNOWN, Facts, Person
 from mythos.cli import access
-from mythos.cli.access.directory import directory_file
 from mythos.cli.serve.directives import obeying
 from mythos.errors import AccessError, InputError
 from mythos.home.layout import Home
 from mythos.hub.policy.people_replica import RosterReplica
 from mythos.hub.policy.people_sync import Roster
 from mythos.hub.scim import endpoint, schema, storage
+from mythos.operations.people import directory_file
 
 GROUP = "urn:ietf:params:scim:schemas:core:2.0:Group"
 BASE = "http://hub/scim/v2"

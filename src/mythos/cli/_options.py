@@ -19,6 +19,17 @@ FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 
 
+def stacked(*options: Callable[[Any], Any]) -> Callable[[_F], _F]:
+    """Join options into one decorator; the help lists them in this order."""
+
+    def decorate(function: _F) -> _F:
+        for option in reversed(options):
+            function = option(function)
+        return function
+
+    return decorate
+
+
 def _to_home(_context: click.Context, _parameter: click.Parameter, path: Path) -> Home:
     return open_home(path)
 

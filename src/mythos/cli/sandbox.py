@@ -17,9 +17,10 @@ from mythos.cli._output import say
 from mythos.cli._session import Session, acting
 from mythos.cli.adapt import known_graph, limit_lines, limits_as_json
 from mythos.cli.adapt.options import training_options
-from mythos.cli.data._options import pack_of, pack_option, region_option, store_of
+from mythos.cli.data._options import pack_option, region_option
 from mythos.cli.train import limit_spinning
 from mythos.home.layout import Home, hardware_folder
+from mythos.operations.data_rights import pack_of, store_of
 
 if TYPE_CHECKING:
     from mythos.custody import Follower

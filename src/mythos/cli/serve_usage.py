@@ -103,9 +103,9 @@ def _head(path: Path) -> bytes:
 
 
 def _read(home: Home, party: str, hub: str | None, month: datetime) -> list[TenantUsage]:
-    from mythos.cli.access.site import Span
     from mythos.hub import open_store
     from mythos.hub.storage.usage_statement import summarise
+    from mythos.operations.site_report import Span
 
     if not home.path.exists() or not (hub_folder(home, party, hub) / "hub.db").exists():
         raise InputError(f"no such hub has run in {home.path}", advice="Check --home, --as and --hub.")

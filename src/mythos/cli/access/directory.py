@@ -2,40 +2,21 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option
+from mythos.access.identity.directory import Member
+from mythos.cli._options import FILE, as_option, home_option, json_option
 from mythos.cli._output import emit, say
-from mythos.errors import AccessError
 from mythos.home.layout import Home
-
-if TYPE_CHECKING:
-    from mythos.access.identity.directory import Member, Tenant
+from mythos.operations import people
 
 employers_option = click.option(
     "--employers",
-    type=click.Path(path_type=Path, exists=True, dir_okay=False),
+    type=FILE,
     help="A JSON object that maps SCIM `organization` values to entity ids.",
 )
-
-
-def directory_file(home: Home, party: str) -> Path:
-    """Where a host keeps provisioned users."""
-    return home.party(party) / "directives" / "directory.db"
-
-
-def read_employers(path: Path) -> dict[str, str]:
-    """Read the file given to `--employers`."""
-    from mythos.access.people import read_object
-
-    employers = read_object(path.read_bytes(), where=path.name)
-    if not all(isinstance(entity, str) and entity for entity in employers.values()):
-        raise AccessError(f"{path.name} must map names to entity ids", expected='{"Acme KK": "acme"}')
-    return employers
 
 
 @click.group()
@@ -51,15 +32,7 @@ def directory() -> None:
 @home_option
 @as_option("host")
 @json_option
-def connect(
-    tenant: str,
-    days: float | None,
-    employers: Path | None,
-    issuer: str | None,
-    home: Home,
-    party: str,
-    as_json: bool,
-) -> None:
+def connect(tenant: str, home: Home, party: str, as_json: bool, **settings: Any) -> None:
     r"""Print the bearer token for TENANT's directory.
 
     Running it again replaces the token. Users, and settings that you do not give, are kept.
@@ -67,16 +40,7 @@ def connect(
     \b
     mythos access directory connect acme --days 90
     """
-    from mythos.access.identity.directory import Tenant, open_directory
-
-    given: dict[str, Any] = {
-        "days": days,
-        "issuer": issuer,
-        "employers": employers and read_employers(employers),
-    }
-    changes = {name: value for name, value in given.items() if value is not None}
-    with open_directory(directory_file(home, party), write=True) as store:
-        token = store.connect(replace(store.tenants().get(tenant, Tenant(tenant)), **changes))
+    token = people.connect(people.directory_file(home, party), tenant, **settings)
     say("The token is shown only once. The SCIM base URL is the hub's address followed by /scim/v2.")
     emit({"tenant": tenant, "token": token}, as_json=as_json, line=token)
 
@@ -88,13 +52,7 @@ def connect(
 @json_option
 def users(tenant: str, home: Home, party: str, as_json: bool) -> None:
     """List TENANT's users with their person ids, which are the names for their API keys."""
-    from mythos.access.identity.directory import open_directory
-
-    path = directory_file(home, party)
-    _connected(path, tenant)
-    with open_directory(path) as store:
-        members = [member for member in store.members() if member.tenant == tenant]
-    members.sort(key=lambda member: member.person.id)
+    members = people.members(people.directory_file(home, party), tenant)
     rows = [
         member.person.to_dict() | {"user_name": member.user_name, "state": _state(member)}
         for member in members
@@ -113,17 +71,7 @@ def confirm(tenant: str, person: str | None, home: Home, party: str, as_json: bo
 
     This restarts their validity and restores facts that a Shared Signal withdrew. It reactivates nobody.
     """
-    from mythos.access.identity.directory import open_directory
-    from mythos.units import Instant
-
-    path = directory_file(home, party)
-    settings = _connected(path, tenant)
-    with open_directory(path, write=True) as store:
-        count = store.confirm(settings, person, Instant.now())
-    if person is not None and not count:
-        raise AccessError(
-            f"no user has the id {person!r}", advice=f"Run: mythos access directory users {tenant}"
-        )
+    count = people.confirm(people.directory_file(home, party), tenant, person)
     emit({"confirmed": count}, as_json=as_json, line=f"users confirmed: {count}")
 
 
@@ -135,23 +83,8 @@ def confirm(tenant: str, person: str | None, home: Home, party: str, as_json: bo
 @json_option
 def disconnect(tenant: str, home: Home, party: str, as_json: bool) -> None:
     """Revoke TENANT's token and erase its users. Their API keys are refused from then on."""
-    from mythos.access.identity.directory import open_directory
-
-    path = directory_file(home, party)
-    settings = _connected(path, tenant)
-    with open_directory(path, write=True) as store:
-        store.disconnect(settings)
+    people.disconnect(people.directory_file(home, party), tenant)
     emit({"disconnected": tenant}, as_json=as_json, line=f"{tenant} is disconnected")
-
-
-def _connected(path: Path, name: str) -> Tenant:
-    from mythos.access.identity.directory import open_directory
-
-    if path.exists():
-        with open_directory(path) as store:
-            if tenant := store.tenants().get(name):
-                return tenant
-    raise AccessError(f"{name!r} has no directory", advice=f"Run: mythos access directory connect {name}")
 
 
 def _state(member: Member) -> str:

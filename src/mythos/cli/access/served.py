@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.access.site import accelerators
+from mythos.cli._options import FILE, as_option, home_option, json_option, log_option, stacked
 from mythos.cli._output import emit
 from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.operations import compliance
+from mythos.operations.site_report import Look, Place, Span
+from mythos.units import Instant
 
-if TYPE_CHECKING:
-    from mythos.cli.access.site import Look
-
-_FILE = click.Path(path_type=Path, exists=True, dir_okay=False)
 _SHOWN = 8
-_F = TypeVar("_F", bound=Callable[..., Any])
+_site = click.argument("site", type=FILE)
+_at_site = stacked(_site, home_option, as_option("host"), log_option)
+_as_officer = stacked(_site, home_option, as_option("owner"), log_option)
 
 
 @click.group()
@@ -27,17 +30,6 @@ def served() -> None:
 
     SITE is a YAML file that lists the site's accelerators and linked sites, and names the table of owners.
     """
-
-
-def _at_site(function: _F, party: str = "host") -> _F:
-    """Add SITE, `--home`, `--as` and `--log`."""
-    for option in (log_option, as_option(party), home_option, click.argument("site", type=_FILE)):
-        function = option(function)
-    return function
-
-
-def _as_officer(function: _F) -> _F:
-    return _at_site(function, "owner")
 
 
 @served.command()
@@ -51,9 +43,6 @@ def show(site: Path, home: Home, party: str, log: str | None, period: str | None
     mythos access served show site.yaml
     mythos access served show site.yaml --period 2026-11 --json
     """
-    from mythos.cli.access.site import Place, Span
-    from mythos.units import Instant
-
     now = Instant.now()
     span = Span.of(period, now)
     look = Place(home, party, site, log).look(span, now)
@@ -94,12 +83,9 @@ def resolve(
     mythos access served resolve site.yaml initech --disposition false-match \
         --reason "Register extract seen on 3 December 2026: owned by its two founders, both in Osaka."
     """
-    from mythos.cli.access.screening import sign_case
-    from mythos.cli.access.site import Place
-    from mythos.units import Instant
-
     path = Place(home, "host", site, log).open_case(tenant, reason, Instant.now(), period)
-    appended = sign_case(path, disposition, home, party, log)
+    with Party(home, party, log) as officer:
+        appended = compliance.dispose(officer, path, disposition)
     result = {"tenant": tenant, "disposition": disposition, "case": str(path), "index": appended.index}
     emit(
         result,
@@ -122,9 +108,6 @@ def state(site: Path, home: Home, party: str, log: str | None, period: str, as_j
     \b
     mythos access served state site.yaml --period 2026-11
     """
-    from mythos.cli.access.site import Place, Span
-    from mythos.units import Instant
-
     appended = Place(home, party, site, log).state(Span.parse(period), Instant.now())
     emit(
         {"period": period, "index": appended.index},
@@ -142,9 +125,6 @@ def recount(site: Path, home: Home, party: str, log: str | None, period: str | N
 
     Exit status 1 when a whole day differs in its tokens.
     """
-    from mythos.cli.access.site import Place, Span
-    from mythos.units import Instant
-
     now = Instant.now()
     days = Place(home, party, site, log).recount(Span.of(period, now), now)
     different = [one for one in days if one["receipts"] != one["recorded"]]
@@ -164,8 +144,6 @@ def recount(site: Path, home: Home, party: str, log: str | None, period: str | N
 @json_option
 def devices(as_json: bool) -> None:
     """List the built-in accelerators. Give the figures of any others in the site file."""
-    from mythos.access.site import accelerators
-
     rows = [
         {"device": name, "tops": one.tops, "bits": one.bits, "tpp": int(one.tpp), "source": one.source}
         for name, one in accelerators().items()

@@ -4,29 +4,18 @@ from __future__ import annotations
 
 import atexit
 import gc
-from datetime import date
-from pathlib import Path
 from typing import Any
 
 import click
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
-from mythos.cli.ask.rights import confirmed, decision, model_options, place_option, reader
-from mythos.home.layout import Home
+from mythos.cli.ask.options import data_options
 
 
 @click.command()
 @click.argument("question")
-@click.option(
-    "--data",
-    "folder",
-    required=True,
-    type=click.Path(path_type=Path),
-    help="A folder of tables and documents.",
-)
-@click.option("--as", "person", metavar="PERSON", help="Who is asking: an id from `people` in catalog.yaml.")
-@model_options
+@data_options
 @click.option(
     "--yes",
     "reading",
@@ -36,22 +25,10 @@ from mythos.home.layout import Home
     metavar="[N]",
     help="Confirm how QUESTION was just read (reading N of two), so that it needs no model again.",
 )
-@place_option
 @click.option("--show-sources", is_flag=True, help="Print the query or document of every part.")
 @home_option
 @json_option
-def command(
-    question: str,
-    folder: Path,
-    person: str | None,
-    hub: str | None,
-    model: str | None,
-    reading: int | None,
-    region: str | None,
-    show_sources: bool,
-    home: Home,
-    as_json: bool,
-) -> None:
+def command(question: str, reading: int | None, show_sources: bool, as_json: bool, **inquiry: Any) -> None:
     r"""Answer QUESTION, in English or Japanese, from the tables and documents of a folder.
 
     With --hub, a language model turns the question into SQL, which is checked and run here; the model sees
@@ -65,19 +42,10 @@ def command(
     mythos ask "How many orders were shipped in April 2025?" --data folder-of-csv --json
     mythos ask "Which region grew fastest, and why?" --data company --as aoi --hub http://127.0.0.1:8642
     """
-    from mythos._base.files import private_folder
-    from mythos.synthesis.ask import Asker
-    from mythos.synthesis.tables.infer_catalog import load_catalog
-    from mythos.synthesis.tables.view import view_for
+    from mythos.operations.asking import Inquiry
 
     atexit.register(gc.freeze)  # a last collection would take a tenth of the time of a cached answer
-    today = date.today()  # noqa: DTZ011 (the asker's own day)
-    cache = private_folder(home.cache / "ask")
-    view = view_for(load_catalog(folder, today=today, cache=cache), person)
-    decide = decision(folder, region, home, today)
-    kept = confirmed(home, folder, person)
-    with Asker(view, cache=cache, model=reader(hub, model), decide=decide, kept=kept) as asker:
-        response = asker.answer(question) if reading is None else asker.confirm(question, reading)
+    response = Inquiry(**inquiry).answer(question, confirm=reading)
     emit(response, as_json=as_json, line=_line(response, sources=show_sources))
 
 

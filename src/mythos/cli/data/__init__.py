@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
-import json
 import sys
 from datetime import date
 from pathlib import Path
@@ -11,28 +9,17 @@ from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option
-from mythos.cli._output import emit, say
+from mythos.cli._options import FILE, as_option, home_option, json_option
+from mythos.cli._output import emit
 from mythos.cli._session import Session, acting
-from mythos.cli.data._options import (
-    FILE,
-    PURPOSES,
-    adoption_file,
-    append_act,
-    day_option,
-    no_log_option,
-    pack_of,
-    pack_option,
-    region_option,
-    salt_of,
-    shown,
-    store_of,
-)
+from mythos.cli.data._options import PURPOSES, day_option, no_log_option, pack_option, region_option, shown
 from mythos.cli.data.catalogs import catalog
 from mythos.cli.data.make import recipe, synthesise
 from mythos.cli.data.optout import opt_outs
 from mythos.cli.data.out import export, takedown, where
 from mythos.home.layout import Home
+from mythos.operations import data_rights
+from mythos.operations.data_rights import pack_of
 
 
 @click.group(short_help="Check rights; admit, process, export and take down data.")
@@ -64,17 +51,10 @@ def adopt(by: str, folder: Path | None, on: date, party: str, home: Home, as_jso
     \b
     mythos data adopt --by "YOUR NAME, counsel"
     """
-    from mythos._base.files import write_private
-    from mythos.data import Adoption, read_pack, shipped
-
-    pack = shipped() if folder is None else read_pack(folder)
-    adoption = Adoption(str(pack.digest), by, on)
-    pack.adopted(adoption)
-    body = {"pack": adoption.pack, "by": adoption.by, "on": str(adoption.on)}
-    text = "".join(f"{name}: {json.dumps(value, ensure_ascii=False)}\n" for name, value in body.items())
-    write_private(adoption_file(home, party), text.encode())
+    pack = data_rights.adopt(home, party, folder, by=by, on=on)
     gaps = "".join(f"\n  not verified: {gap}" for gap in pack.head.unverified)
-    emit({"id": pack.head.id, **body}, as_json=as_json, line=f"{pack.head.id} adopted by {by} on {on}{gaps}")
+    document = {"id": pack.head.id, "pack": str(pack.digest), "by": by, "on": str(on)}
+    emit(document, as_json=as_json, line=f"{pack.head.id} adopted by {by} on {on}{gaps}")
 
 
 @command.command()
@@ -91,14 +71,11 @@ def adopt(by: str, folder: Path | None, on: date, party: str, home: Home, as_jso
 def decide(
     records: Path,
     purposes: tuple[Any, ...],
-    region: str,
-    to: str | None,
-    third_party: bool | None,
     folder: Path | None,
-    on: date,
     party: str,
     home: Home,
     as_json: bool,
+    **options: Any,
 ) -> None:
     r"""Show what the rules allow for each record of a YAML file, and under which clause.
 
@@ -106,18 +83,8 @@ def decide(
     mythos data decide records.yaml --region JP
     mythos data decide records.yaml --region JP --purpose export --to US --third-party --json
     """
-    from mythos.data import Place
-    from mythos.data import decide as over_record
-    from mythos.data.admit import read_records
-
     pack = pack_of(folder, home, party)
-    inside = Place(region, region, third_party=False)
-    moved = Place(region, to, third_party) if to else inside
-    decisions = [
-        (name, over_record(item, purpose, moved if purpose == "export" else inside, pack, on))
-        for name, item in read_records(records).items()
-        for purpose in purposes or PURPOSES
-    ]
+    decisions = data_rights.decide_records(records, purposes or PURPOSES, pack, **options)
     lines = "\n".join(f"{name}  {item.purpose}: {item.words}" for name, item in decisions)
     emit({"decisions": shown(decisions)}, as_json=as_json, line=lines)
 
@@ -133,18 +100,7 @@ def decide(
 @day_option
 @no_log_option
 @acting("owner")
-def admit(
-    session: Session,
-    documents: Path,
-    records: Path,
-    name: str | None,
-    purposes: tuple[Any, ...],
-    region: str,
-    restore: str | None,
-    folder: Path | None,
-    on: date,
-    no_log: bool,
-) -> None:
+def admit(session: Session, folder: Path | None, no_log: bool, **options: Any) -> None:
     r"""Check the rights of documents and store them in their country. Appends dataset-admitted.
 
     Each line of DOCUMENTS is {"id", "text", "record", "twin"}; `record` may be left out when there is one,
@@ -153,23 +109,8 @@ def admit(
     \b
     mythos data admit manuals/documents.jsonl --records manuals/records.yaml --region JP
     """
-    from mythos.data import admit as admission
-    from mythos.units import Instant
-
-    known = admission.read_records(records)
-    only = next(iter(known)) if len(known) == 1 else None
     pack = pack_of(folder, session.home, session.party.name)
-    requested = purposes or ("train",)
-    lines = admission.read_documents(documents, only)
-    store = store_of(session.home, session.party.name)
-    result = admission.admit(
-        name or documents.stem, lines, known, requested, store, region, pack, on, restore=restore or ""
-    )
-    index = None
-    if result.dataset:
-        digest = str(result.dataset.digest)
-        act = result.dataset.act(None, Instant.now())
-        index = append_act(session, act, result.dataset.name, digest, f"dataset:{digest}", no_log=no_log)
+    result, index = data_rights.admit(session.party, pack=pack, logged=not no_log, **options)
     body = {
         "dataset": str(result.dataset.digest) if result.dataset else None,
         "documents": len(result.dataset.documents) if result.dataset else 0,
@@ -208,51 +149,27 @@ def admit(
 @home_option
 @json_option
 def run(
-    dataset: str,
-    region: str,
-    purpose: Any,
     languages: tuple[str, ...],
     tokenizer: Path | None,
     named: bool,
-    workers: int,
     address: str | None,
     folder: Path | None,
-    on: date,
     party: str,
     home: Home,
     as_json: bool,
+    **options: Any,
 ) -> None:
     r"""Run the pipeline over a dataset, in its country; two runs give the same digest.
 
     \b
     mythos data run sha256:… --region JP --language ja --language en --tokenizer tokenizer.json
     """
-    from mythos.data import shards
-    from mythos.data.admit import Dataset
-    from mythos.data.run import Pipeline, in_pool, process, table
-    from mythos.units import Digest
+    from mythos.data.run import Pipeline
+    from mythos.operations import data_runs
 
-    store, pack = store_of(home, party), pack_of(folder, home, party)
-    admitted = Dataset.load(store, region, Digest.parse(dataset))
     pipeline = Pipeline(languages, tokenizer=str(tokenizer) if tokenizer else None, named=named)
-    say(f"{len(admitted.documents)} documents …")
-    runner = _on_ray(address, region) if address else in_pool(workers)
-    facts = {
-        "name": admitted.name,
-        "dataset": dataset,
-        "region": region,
-        "purpose": purpose,
-        "on": str(on),
-        "pack": str(pack.digest),
-        "pipeline": pipeline.document(),
-    }
-    with store.held(region):
-        rows = process(table(store, admitted, purpose, pack, on), pipeline, runner, salt_of(home, party))
-        result = shards.write(rows, store.region(region) / "runs", facts)
-    removed: dict[str, int] = {}
-    for step in rows.column("removed").to_pylist():
-        if step:
-            removed[step] = removed.get(step, 0) + 1
+    pack = pack_of(folder, home, party)
+    result, removed = data_runs.run(home, party, pipeline=pipeline, pack=pack, ray=address, **options)
     body = {
         "run": str(result.digest),
         "path": str(result.folder),
@@ -265,13 +182,5 @@ def run(
     emit(body, as_json=as_json, line=f"{body['run']}\n{line}")
 
 
-def _on_ray(address: str, region: str) -> Any:
-    from mythos.data.ray import in_ray
-
-    ray: Any = importlib.import_module("ray")
-    ray.init(address=address, log_to_driver=False)
-    return in_ray(region)
-
-
-for _one in (where, takedown, export, recipe, synthesise, catalog, opt_outs):
-    command.add_command(_one)
+for _command in (where, takedown, export, recipe, synthesise, catalog, opt_outs):
+    command.add_command(_command)

@@ -9,9 +9,9 @@ from typing import Any
 
 import click
 
-from mythos.cli._options import json_option
+from mythos.cli._options import FILE, json_option
 from mythos.cli._output import emit, say
-from mythos.cli.data._options import FILE, day_option
+from mythos.cli.data._options import day_option
 
 
 @click.command()

@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from datetime import date
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
 
 import click
 
-from mythos.cli._options import json_option
+from mythos.cli._options import FILE, json_option
 from mythos.cli._output import emit
-from mythos.cli.data._options import FILE, day_option
-
-if TYPE_CHECKING:
-    from mythos.data.optout import Captured
-
-_ABSENT: Final = "absent"
-_PLACES: Final = ("robots", "tdmrep", "headers", "page", "asset")
+from mythos.cli.data._options import day_option
+from mythos.operations import data_rights
 
 
 @click.command("opt-outs")
@@ -43,40 +36,10 @@ def opt_outs(records: Path, name: str, url: str, on: date, as_json: bool, **plac
     mythos data opt-outs records.yaml --record example --url https://example.jp/a --robots robots.txt \
       --tdmrep absent --headers head.txt --page page.html --asset absent
     """
-    from mythos._base.files import write_atomic
-    from mythos.data.admit import read_records
-    from mythos.data.optout import Capture, read
-    from mythos.errors import InputError
-
-    known = read_records(records)
-    if name not in known:
-        raise InputError("no such record", expected=", ".join(sorted(known))[:200], found=name[:80])
-    result = read(Capture(url, **{place: _captured(places[place]) for place in _PLACES}))
-    known[name] = result.into(known[name], on)
-    body = {key: one.document() for key, one in known.items()}
-    write_atomic(records, json.dumps(body, ensure_ascii=False, indent=1).encode() + b"\n")
+    result = data_rights.record_opt_outs(records, name, url, places, on)
     statuses = {key: getattr(result.opt_out, key) for key in ("robots", "tdmrep", "c2pa")}
-    evidence = [str(one) for one in result.evidence]
+    evidence = list(map(str, result.evidence))
     line = ", ".join(f"{key}: {value or 'not known'}" for key, value in statuses.items())
     emit(
         {"record": name, "opt_out": statuses, "on": str(on), "evidence": evidence}, as_json=as_json, line=line
     )
-
-
-def _captured(value: str | None) -> Captured:
-    from mythos.data.c2pa import LARGEST
-    from mythos.data.optout import ABSENT, UNLOOKED
-    from mythos.errors import InputError
-
-    if value is None:
-        return UNLOOKED
-    if value == _ABSENT:
-        return ABSENT
-    try:
-        with open(value, "rb") as file:
-            data = file.read(LARGEST + 1)
-    except OSError as error:
-        raise InputError(
-            "no such capture", expected=f"a file, or {_ABSENT}", found=f"{value[:200]}: {error.strerror}"
-        ) from error
-    return data

@@ -2,27 +2,18 @@
 
 from __future__ import annotations
 
-import hashlib
 import sys
 from pathlib import Path
+from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option
+from mythos.cli._options import FILE, as_option, home_option, json_option
 from mythos.cli._output import emit
 from mythos.cli._session import Session, acting
-from mythos.cli.data._options import (
-    FILE,
-    append_act,
-    no_log_option,
-    pack_of,
-    pack_option,
-    region_option,
-    run_of,
-    shown,
-    store_of,
-)
+from mythos.cli.data._options import no_log_option, pack_option, region_option, shown
 from mythos.home.layout import Home
+from mythos.operations.data_rights import pack_of
 
 
 @click.command()
@@ -41,17 +32,11 @@ def where(
     \b
     mythos data where sha256:… --region JP --tokens 0:1000:1010 --tokenizer tokenizer.json
     """
-    from mythos.data.export import dataset_of
-    from mythos.data.lineage import where as over_run
-    from mythos.errors import InputError
+    from mythos.operations import data_runs
 
-    parts = tokens.split(":")
-    if len(parts) != 3 or not all(part.isascii() and part.isdigit() and len(part) < 16 for part in parts):
-        raise InputError("not a range of tokens", expected="SHARD:FIRST:END", found=tokens[:60])
-    store, loaded = run_of(home, party, region, run)
-    records = dataset_of(store, region, loaded).records
-    shard, start, end = map(int, parts)
-    spans = over_run(loaded, shard, start, end, str(tokenizer) if tokenizer else None)
+    spans = data_runs.where(
+        home, party, run, region=region, tokens=tokens, tokenizer=str(tokenizer) if tokenizer else None
+    )
     body = [
         {
             "id": span.id,
@@ -59,10 +44,10 @@ def where(
             "bytes": None if span.byte_start is None else [span.byte_start, span.byte_end],
             "text": str(span.text_digest),
             "record": span.record,
-            "source": records[span.record].source,
-            "licence": records[span.record].licence,
+            "source": record.source,
+            "licence": record.licence,
         }
-        for span in spans
+        for span, record in spans
     ]
     lines = "\n".join(
         f"{b['tokens']}  {b['id']}  bytes {b['bytes']}  {b['source']} ({b['licence']})" for b in body
@@ -82,31 +67,11 @@ def takedown(session: Session, names: tuple[str, ...], region: str, reason: str,
     \b
     mythos data takedown httpd/install --region JP --reason "asked by the author"
     """
-    from mythos.data.lineage import takedown as over_store
-    from mythos.home.party import acts_of
-    from mythos.units import Instant
+    from mythos.operations import data_runs
 
-    affected = over_store(
-        store_of(session.home, session.party.name),
-        region,
-        names,
-        [] if no_log else acts_of(session.home, session.party.log),
+    affected, indices = data_runs.takedown(
+        session.party, names, region=region, reason=reason, logged=not no_log
     )
-    digest, now = str(affected.documents[0]), Instant.now()
-    key_hash = hashlib.sha256(
-        "".join(str(d) for d in (*affected.documents, *affected.shards, *affected.models)).encode()
-    )
-    indices = [
-        append_act(
-            session,
-            act,
-            "takedown",
-            digest,
-            f"takedown:{region}:{key_hash.hexdigest()}:{n}",
-            no_log=no_log,
-        )
-        for n, act in enumerate(affected.acts(reason, now))
-    ]
     body = {
         "documents": [str(d) for d in affected.documents],
         "ids": list(affected.ids),
@@ -135,16 +100,7 @@ def takedown(session: Session, names: tuple[str, ...], region: str, reason: str,
 @pack_option
 @no_log_option
 @acting("owner")
-def export(
-    session: Session,
-    run: str,
-    region: str,
-    to: str,
-    third_party: bool | None,
-    issuer: str,
-    folder: Path | None,
-    no_log: bool,
-) -> None:
+def export(session: Session, folder: Path | None, no_log: bool, **options: Any) -> None:
     r"""Export a run to another country if every record allows it; appends data-export.
 
     Today's rules apply. Exit status 1 means the export was refused and nothing was copied.
@@ -152,19 +108,10 @@ def export(
     \b
     mythos data export sha256:… --region JP --to US --third-party --issuer "Example KK"
     """
-    from mythos.data.admit import Dataset
-    from mythos.data.export import export as over_run
-    from mythos.units import Digest, Instant
+    from mythos.operations import data_runs
 
-    store, loaded = run_of(session.home, session.party.name, region, run)
-    dataset = Dataset.load(store, region, Digest.parse(loaded.manifest["dataset"]))
-    pack, on = pack_of(folder, session.home, session.party.name), Instant.now().datetime.date()
-    result = over_run(store, loaded, dataset, to, pack, on, third_party=third_party, issuer=issuer)
-    index = None
-    if result.folder:
-        act = result.act(to, loaded.manifest["purpose"], Instant.now())
-        key = f"export:{run}:{to}:{result.digest}"
-        index = append_act(session, act, loaded.manifest["name"], run, key, no_log=no_log)
+    pack = pack_of(folder, session.home, session.party.name)
+    result, index = data_runs.export(session.party, pack=pack, logged=not no_log, **options)
     body = {
         "moved": result.folder is not None,
         "path": str(result.folder) if result.folder else None,

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import click
 
 from mythos.cli._options import as_option, home_option, log_option
 from mythos.cli._output import say
-from mythos.errors import NetworkError
 from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.operations import directives
+from mythos.operations.access import kept_directive
 
 
 @click.command()
@@ -55,21 +57,15 @@ def command(
     from mythos.home.party import READ, policy_of, signing_key
     from mythos.services import serve
     from mythos.services.directives import Board, directives_app
-    from mythos.units import Digest
 
     policy, key = policy_of(home), signing_key(home, party)
-    documents = home.party("owner") / "directives"
-
-    def document(digest: Digest) -> bytes | None:
-        path = documents / f"{digest.hex}.yaml"
-        return path.read_bytes() if path.exists() else None
 
     def make_board() -> Board:
         return Board(
             log or home.address("log"),
             key,
             policy,
-            document,
+            partial(kept_directive, home),
             lease=lease,
             readmit=frozenset(readmit),
             memory=home.party(party) / READ,
@@ -82,9 +78,7 @@ def command(
         )
 
     def issue(data: bytes) -> dict[str, Any]:
-        from mythos.cli.directive.signing import issue_directive
-
-        return issue_directive(home, party, log, data, where="the posted directive", unmatched=True)
+        return directives.issue(Party(home, party, log), data, where="the posted directive", unmatched=True)
 
     def revoke(grant: str, reason: str) -> dict[str, Any]:
         from mythos.cli.grant import revoke_grant
@@ -93,16 +87,3 @@ def command(
 
     say(f"directive service of {key.id}: {listen_address}")
     serve(directives_app(make_board, issue, revoke) if sign else directives_app(make_board), listen_address)
-
-
-def ask_service(home: Home, method: str, path: str) -> dict[str, Any] | None:
-    """Query the home's directive service. Return None if it is not running or has no answer."""
-    from mythos._base.http import Peer
-
-    with Peer(home.address("directives"), timeout=10) as peer:
-        try:
-            reply = peer.request(method, path)
-        except NetworkError:
-            return None
-    document: dict[str, Any] | None = json.loads(reply.body) if reply.status == 200 else None
-    return document

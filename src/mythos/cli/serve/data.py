@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from mythos.cli.ask.rights import RECORDS
 from mythos.errors import InputError
 from mythos.home.layout import Home
+from mythos.operations.data_rights import RECORDS
 
 if TYPE_CHECKING:
     from mythos.hub.asking.pool import Data, Rights
@@ -54,9 +54,9 @@ def _rights(folder: Path, region: str | None, home: Home, party: str) -> Rights:
         raise InputError(f"{RECORDS} has rights by place", expected="--region CC", found="no --region")
 
     def rights() -> Mapping[str, Sequence[str]] | None:
-        from mythos.cli.data._options import pack_of
         from mythos.data import Place, decide
         from mythos.data.admit import read_records
+        from mythos.operations.data_rights import pack_of
         from mythos.units import Instant
 
         if not path.is_file():

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from mythos.cli._output import say
-from mythos.cli.access.directory import directory_file
 from mythos.errors import AccessError, InputError, NoTrustError
 from mythos.home.layout import Home
+from mythos.operations.people import directory_file
 
 if TYPE_CHECKING:
     from starlette.routing import Route

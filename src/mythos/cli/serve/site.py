@@ -22,9 +22,9 @@ def watching(home: Home, party: str, site: Path | None, log: str | None) -> Watc
     if site is None:
         return None
     from mythos.access.served import rule_on
-    from mythos.cli.access.site import Place, Span
     from mythos.errors import MythosError
     from mythos.hub.storage.served import Watch
+    from mythos.operations.site_report import Place, Span
     from mythos.units import Instant
 
     place, stated = Place(home, party, site, log), set[Span]()
@@ -54,7 +54,7 @@ def reporting(home: Home, party: str, site: Path | None, log: str | None) -> Rep
     """Return the function that builds the console's report, or None without a site file."""
     if site is None:
         return None
-    from mythos.cli.access.site import Place, Span
+    from mythos.operations.site_report import Place, Span
     from mythos.units import Instant
 
     def report(period: str) -> dict[str, Any]:

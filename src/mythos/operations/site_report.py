@@ -4,31 +4,37 @@ from __future__ import annotations
 
 import base64
 import json
+import logging
 import secrets
 from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from mythos._base.files import private_folder, write_private
+from mythos._base.files import private_folder, read_private, write_private
 from mythos.access.owners import PRESUMED, Owners, read_owners
 from mythos.access.served import Flag, Judgement, Notice, Rule, Tally, Use, count, judge, percent, rule_on
 from mythos.access.site import Site, read_site
-from mythos.cli._output import say
+from mythos.custody.record import Record as Read
 from mythos.errors import ClockError, InputError, MythosError, NotTrustedError
+from mythos.evidence import Envelope
+from mythos.evidence.client import Appended
+from mythos.evidence.monitor import act_of
+from mythos.evidence.policy import admit
+from mythos.evidence.predicates import ScreeningDisposition, Served, TrustRoot
+from mythos.evidence.statement import canonical, commit
 from mythos.home.layout import Home
-from mythos.home.party import act_once
+from mythos.home.party import Party, act_once, policy_of, signing_key
+from mythos.hub.storage.receipts import Vault
+from mythos.hub.storage.served import Record
 from mythos.regimes.facts import plain
 from mythos.units import Digest, Instant
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+_LOG: Final = logging.getLogger(__name__)
 
-    from mythos.custody.record import Record as Read
-    from mythos.evidence.client import Appended
-    from mythos.hub.storage.served import Record
 
 WINDOW: Final = 30
 """Days of usage that determine the main user during the current month."""
@@ -189,7 +195,7 @@ class Place:
                 "no hub of this site has a database yet", advice="Start one, or name its hub.db in `hubs`."
             )
         for path in own if named else ():
-            with _open(path) as record:
+            with Record(path) as record:
                 if path.resolve() in named or ((copy := record.copy()) and copy.resolve() in named):
                     raise InputError(
                         "a hub of this home would be counted twice",
@@ -212,7 +218,7 @@ class Place:
         paths = self.databases(site)
         tally = count(_uses(paths, since, until), owners)
         with ExitStack() as stack:
-            records = [stack.enter_context(_open(path)) for path in paths]
+            records = [stack.enter_context(Record(path)) for path in paths]
             keys = [item for record in records for item in record.tenants().items()]
             missing = (
                 [h for record in records for h in record.missing(since, min(until, now))] if hours else []
@@ -264,7 +270,7 @@ class Place:
         try:
             dispositions = list(self._dispositions())
         except MythosError as error:
-            say(f"the officers' decisions cannot be read, so every flag stays open: {error}")
+            _LOG.warning("the officers' decisions cannot be read, so every flag stays open: %s", error)
             return {}
         latest = dict[str, str]()
         for digest, disposition, at in dispositions:
@@ -274,15 +280,10 @@ class Place:
 
     def _dispositions(self) -> Iterator[tuple[Digest, str, Instant]]:
         """Yield the log's dispositions that have an authorised signer, in order."""
-        from mythos.cli._session import log_client
-        from mythos.evidence.monitor import act_of
-        from mythos.evidence.policy import admit
-        from mythos.evidence.predicates import ScreeningDisposition, TrustRoot
-        from mythos.home.party import follower, policy_of
-
         policy, trust = policy_of(self.home), None
-        with log_client(self.home, self.log) as client:
-            acts = follower(self.home, client, self.party).monitor.read(client.checkpoint("witnessed")).acts
+        with Party(self.home, self.party, self.log) as party:
+            client = party.client()
+            acts = party.follower(client).monitor.read(client.checkpoint("witnessed")).acts
         for index, data in acts:
             if act_of(data) not in {TrustRoot.NAME, ScreeningDisposition.NAME}:
                 continue
@@ -324,16 +325,11 @@ class Place:
             ClockError: it is over by this machine's clock, and not by the witnesses'.
             NotTrustedError: the trust root does not let this key say it.
         """
-        from mythos.cli._session import log_client
-        from mythos.evidence import Envelope
-        from mythos.evidence.predicates import Served
-        from mythos.home.party import follower, signing_key
-
         key, (since, until) = signing_key(self.home, self.party), span.times
         if now < until:
             raise InputError(f"{span.name} is not over", expected=f"{until} or later", found=str(now))
-        with log_client(self.home, self.log) as client:
-            read = follower(self.home, client, self.party).update()
+        with Party(self.home, self.party, self.log) as party:
+            read = party.follower().update()
         _check_may_state(read, key.verify_key.id, span, until)
 
         def make() -> bytes:
@@ -352,7 +348,7 @@ class Place:
                 missing_hours=len(look.missing),
             )
             with ExitStack() as stack:
-                records = [stack.enter_context(_open(path)) for path in self.databases(look.site)]
+                records = [stack.enter_context(Record(path)) for path in self.databases(look.site)]
                 models = {one for record in records for one in record.models(since, until)}
             about = sorted(models, key=lambda one: (one.name, str(one.digest)))
             return Envelope.sign(act.statement(*about), key).to_bytes()
@@ -365,9 +361,6 @@ class Place:
 
         Only complete days count: the oldest retained day may have lost transcripts, and today is not over.
         """
-        from mythos._base.files import read_private
-        from mythos.hub.storage.receipts import Vault
-
         site, _ = self.read(now)
         since, until = span.times
         receipts, recorded = Counter[int](), Counter[int]()
@@ -375,7 +368,7 @@ class Place:
             secret = path.with_name("keys") / "transcripts.key"
             if not secret.is_file():
                 continue  # a copy: its transcripts open where its hub is
-            with _open(path) as record:
+            with Record(path) as record:
                 kept = Counter[int]()
                 for use in record.recount(Vault(bytes.fromhex(read_private(secret).decode())), since, until):
                     kept[use.day] += use.tokens
@@ -420,14 +413,8 @@ def _with_affiliates(judgement: Judgement, owners: Owners, day: date) -> Judgeme
 def _uses(paths: Sequence[Path], since: Instant, until: Instant) -> Iterator[Use]:
     """Usage by day and tenant, from every hub's database."""
     for path in paths:
-        with _open(path) as record:
+        with Record(path) as record:
             yield from record.uses(since, until)
-
-
-def _open(path: Path) -> Record:
-    from mythos.hub.storage.served import Record
-
-    return Record(path)
 
 
 def _case_key(owners: Owners, tenant: str, doubt: str, day: date) -> str:
@@ -447,8 +434,6 @@ def _read_case(path: Path) -> tuple[bytes, Mapping[str, Any]]:
 
 
 def _commitment(salt: bytes, case: Mapping[str, Any]) -> Digest:
-    from mythos.evidence.statement import canonical, commit
-
     return Digest(commit(salt, _LABEL, canonical(dict(case))))
 
 

@@ -1,0 +1,108 @@
+"""Ask a folder of tables and documents one question, or many for a report. Needs the extra `synthesis`."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+from dataclasses import dataclass
+from datetime import date
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.extras import install_command
+from mythos._base.files import private_folder, write_private
+from mythos.errors import InputError
+from mythos.home.layout import Home
+from mythos.operations.data_rights import document_rights
+from mythos.synthesis.ask import Asker
+from mythos.synthesis.readers.endpoint import Complete, endpoint
+from mythos.synthesis.reports import pages
+from mythos.synthesis.reports.report import Heading, Report, planned, questions, report
+from mythos.synthesis.tables.infer_catalog import load_catalog
+from mythos.synthesis.tables.sources import bounded_bytes
+from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.terms import View
+from mythos.synthesis.text.passages import Decide
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Inquiry:
+    """Who asks which folder, and which model reads the questions.
+
+    Attributes:
+        person: an id from the catalogue's `people`.
+        hub: an OpenAI-compatible endpoint; without it, only simple questions are read.
+        model: the model at `hub`. Default: the first it lists.
+        region: the country where the data is read, for a folder with rights.
+    """
+
+    home: Home
+    folder: Path
+    person: str | None = None
+    hub: str | None = None
+    model: str | None = None
+    region: str | None = None
+
+    def answer(self, question: str, *, confirm: int | None = None) -> dict[str, Any]:
+        """Answer a question; with `confirm`, keep that reading of it, so that it needs no model again."""
+        view = view_for(load_catalog(self.folder, today=_today(), cache=self._cache), self.person)
+        name = hashlib.sha256(f"{self.folder.resolve()}\n{self.person or ''}".encode()).hexdigest()[:32]
+        decide, kept = self._rights(), self.home.party("asked") / f"{name}.jsonl"
+        with Asker(view, cache=self._cache, model=self._reader(), decide=decide, kept=kept) as asker:
+            return asker.answer(question) if confirm is None else asker.confirm(question, confirm)
+
+    def report(self, file: str, out: Path, *, html: bool) -> Report:
+        """Answer a file of questions, or those that a model plans from one sentence, in one document."""
+        catalog = load_catalog(self.folder, today=_today(), cache=self._cache)
+        if out.exists() and Path(file).exists() and out.samefile(file):
+            raise InputError("the report would replace its questions", found=str(out))
+        if catalog.everybody_sees_all and out.resolve().is_relative_to(self.folder.resolve()):
+            raise InputError("the report would become one of the folder's documents", found=str(out))
+        view, reader = view_for(catalog, self.person), self._reader()
+        entries = _entries(file, view, reader)
+        with Asker(view, cache=self._cache, model=reader, decide=self._rights()) as asker:
+            made = report(entries, asker, view, _LOG.info)
+        write_private(out, (pages.html(made) if html else pages.markdown(made)).encode())
+        if html and any(asked.chart for asked in made.asked) and find_spec("vl_convert") is None:
+            _LOG.warning("charts are left out; to have them: %s", install_command("synthesis"))
+        return made
+
+    @property
+    def _cache(self) -> Path:
+        return private_folder(self.home.cache / "ask")
+
+    def _reader(self) -> Complete | None:
+        if self.hub is None and self.model is not None:
+            raise InputError(
+                "a model without its address", expected="--hub URL", found=f"--model {self.model[:80]}"
+            )
+        return None if self.hub is None else endpoint(self.hub, self.model)
+
+    def _rights(self) -> Decide | None:
+        allowed = document_rights(self.folder, self.region, self.home, _today())
+        return None if allowed is None else lambda document, purpose: allowed(document.file, purpose)
+
+
+def _today() -> date:
+    return date.today()  # noqa: DTZ011 (the asker's own day)
+
+
+def _entries(file: str, view: View, complete: Complete | None) -> list[Heading | str]:
+    """The questions of a file, or of a report that one sentence asks for."""
+    if Path(file).is_file():
+        try:
+            return questions(bounded_bytes(Path(file)).decode())
+        except UnicodeDecodeError as error:
+            raise InputError("the questions are not UTF-8", found=file) from error
+    if " " not in file.strip() and file.isascii():
+        raise InputError("there is no such file of questions", found=file)
+    if complete is None:
+        raise InputError(
+            "a report from one sentence needs a model that plans it",
+            expected="--hub URL, or a file of questions",
+            found=file[:120],
+        )
+    return planned(file, view, complete)

@@ -1,0 +1,72 @@
+"""A compliance officer's work: decide a case, and apply a rule of ownership."""
+
+from __future__ import annotations
+
+import base64
+import json
+import logging
+from collections.abc import Iterable
+from datetime import datetime
+from pathlib import Path
+from typing import Final
+
+from mythos.access.people import json_lines
+from mythos.access.screening.cases import check_disposition
+from mythos.access.screening.ownership import Owned, reach, rules, stake
+from mythos.errors import AccessError, InputError
+from mythos.evidence.client import Appended
+from mythos.evidence.predicates import ScreeningDisposition
+from mythos.evidence.statement import Statement, Subject, canonical, commit
+from mythos.home.party import Party
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+def dispose(officer: Party, case: Path, disposition: str) -> Appended:
+    """Sign an officer's disposition of a case and append it to the log."""
+    word = check_disposition(disposition)
+    digest, listed = case_digests(case)
+
+    def statement() -> Statement:
+        act = ScreeningDisposition(
+            case=digest,
+            disposition=word,
+            officer=str(officer.key.verify_key),
+            list_digest=listed,
+            decided_at=Instant.now(),
+        )
+        return act.statement(Subject("screening-case", digest))
+
+    return officer.act(f"screening:{digest}:{word}", statement)
+
+
+def case_digests(path: Path) -> tuple[Digest, Digest]:
+    """Return a case file's commitment and the digest of the list it was screened against."""
+    try:
+        document = json.loads(path.read_bytes())
+        salt, case = base64.b64decode(document["salt"], validate=True), document["case"]
+        return Digest(commit(salt, "screening-case", canonical(case))), Digest.parse(case["list"])
+    except (ValueError, KeyError, TypeError, RecursionError) as error:
+        raise InputError(
+            f"{path} is not a case file", advice="Give a file that `mythos access screen --cases` wrote."
+        ) from error
+
+
+def ownership(entity: str, stakes: Path, listed: Iterable[str], *, rule: str, day: str) -> Owned:
+    """Find whether listed parties own so much of an entity that a rule reaches it on a day."""
+    if rule not in rules():
+        raise AccessError("unknown ownership rule", expected=", ".join(rules()), found=rule[:60])
+    try:
+        on = datetime.strptime(day, "%Y-%m-%d").date()  # noqa: DTZ007 (a day, not an instant)
+    except ValueError as error:
+        raise InputError("not a date", expected="2025-10-15", found=day[:40]) from error
+    holdings = [
+        stake(document, where=at) for document, at in json_lines(stakes.read_bytes(), where=stakes.name)
+    ]
+    ids = frozenset(name.strip() for name in listed if name.strip())
+    if not ids:
+        raise InputError("--listed is empty", expected="ids, separated by commas")
+    if unused := sorted(ids - {holding.owner for holding in holdings} - {entity}):
+        _LOG.warning("listed ids that own nothing in --stakes: %s", ", ".join(unused)[:300])
+    return reach(entity, holdings, ids, rules()[rule], on)

@@ -1,0 +1,178 @@
+"""A data holder's rights: adopt the rules, record opt-outs, decide purposes, admit documents."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date
+from pathlib import Path
+from typing import Final
+
+from mythos._base.files import write_atomic, write_private
+from mythos.data import (
+    Adoption,
+    Decision,
+    Pack,
+    Place,
+    Purpose,
+    decide,
+    optout,
+    read_adoption,
+    read_pack,
+    shipped,
+)
+from mythos.data import admit as admission
+from mythos.data.c2pa import LARGEST
+from mythos.data.optout import ABSENT, UNLOOKED, Captured
+from mythos.data.store import Store
+from mythos.errors import DataError, InputError
+from mythos.evidence.statement import Subject
+from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.units import Instant
+
+RECORDS: Final = "records.yaml"
+"""The file of rights beside a folder's catalogue."""
+
+_LOG: Final = logging.getLogger(__name__)
+_ABSENT: Final = "absent"
+
+
+def store_of(home: Home, party: str) -> Store:
+    """The data store of a party."""
+    return Store(home.party(party) / "data")
+
+
+def _adoption_file(home: Home, party: str) -> Path:
+    """Where a party keeps its adoption."""
+    return home.party(party) / "data-pack.yaml"
+
+
+def pack_of(folder: Path | None, home: Home, party: str) -> Pack:
+    """The pack with its adoption, if any. An adoption of another version is reported and ignored."""
+    pack = shipped() if folder is None else read_pack(folder)
+    path = _adoption_file(home, party)
+    if not path.exists():
+        return pack
+    try:
+        return pack.adopted(read_adoption(path))
+    except DataError as error:
+        _LOG.warning("mythos: %s", error)
+        return pack
+
+
+def adopt(home: Home, party: str, folder: Path | None, *, by: str, on: date) -> Pack:
+    """Record who approved this exact pack: the one in `folder`, or the shipped one."""
+    pack = shipped() if folder is None else read_pack(folder)
+    adopted = pack.adopted(Adoption(str(pack.digest), by, on))
+    body = {"pack": str(pack.digest), "by": by, "on": str(on)}
+    text = "".join(f"{name}: {json.dumps(value, ensure_ascii=False)}\n" for name, value in body.items())
+    write_private(_adoption_file(home, party), text.encode())
+    return adopted
+
+
+def decide_records(
+    records: Path,
+    purposes: Sequence[Purpose],
+    pack: Pack,
+    *,
+    region: str,
+    on: date,
+    to: str | None = None,
+    third_party: bool | None = None,
+) -> list[tuple[str, Decision]]:
+    """Decide each purpose for each record of a file; `to` and `third_party` describe an export."""
+    inside = Place(region, region, third_party=False)
+    moved = Place(region, to, third_party) if to else inside
+    return [
+        (name, decide(record, purpose, moved if purpose == "export" else inside, pack, on))
+        for name, record in admission.read_records(records).items()
+        for purpose in purposes
+    ]
+
+
+def document_rights(
+    folder: Path, region: str | None, home: Home, on: date
+) -> Callable[[str, Purpose], bool] | None:
+    """Return whether a file of a folder may be used for a purpose; None where the folder has no records.
+
+    A document without a record is neither retrieved nor quoted, and so is every one until somebody adopts the
+    rules (`mythos data adopt`).
+
+    Raises:
+        InputError: there are records, and nobody said where the data is read.
+    """
+    path = folder / RECORDS
+    if not path.is_file():
+        return None
+    if region is None:
+        raise InputError(f"{RECORDS} has rights by place", expected="--region CC", found="no --region")
+    records, pack = admission.read_records(path), pack_of(None, home, "owner")
+    here = Place(region, region, third_party=False)
+    return lambda file, purpose: (
+        file in records and decide(records[file], purpose, here, pack, on).outcome == "allow"
+    )
+
+
+def admit(
+    holder: Party,
+    documents: Path,
+    records: Path,
+    pack: Pack,
+    *,
+    region: str,
+    on: date,
+    name: str | None = None,
+    purposes: Sequence[Purpose] = (),
+    restore: str | None = None,
+    logged: bool = True,
+) -> tuple[admission.Admitted, int | None]:
+    """Check the rights of documents and store them in their country. Return also the index in the log."""
+    known = admission.read_records(records)
+    lines = admission.read_documents(documents, next(iter(known)) if len(known) == 1 else None)
+    store = store_of(holder.home, holder.name)
+    result = admission.admit(
+        name or documents.stem,
+        lines,
+        known,
+        purposes or ("train",),
+        store,
+        region,
+        pack,
+        on,
+        restore=restore or "",
+    )
+    if not ((dataset := result.dataset) and logged):
+        return result, None
+    statement = dataset.act(None, Instant.now()).statement(Subject(dataset.name, dataset.digest))
+    return result, holder.act(f"dataset:{dataset.digest}", statement).index
+
+
+def record_opt_outs(
+    records: Path, name: str, url: str, captures: Mapping[str, str | None], on: date
+) -> optout.Found:
+    """Read the opt-outs in captured files (paths, or `absent`), and write them into one record of a file."""
+    known = admission.read_records(records)
+    if name not in known:
+        raise InputError("no such record", expected=", ".join(sorted(known))[:200], found=name[:80])
+    found = optout.read(optout.Capture(url, **{place: _captured(path) for place, path in captures.items()}))
+    known[name] = found.into(known[name], on)
+    body = {key: record.document() for key, record in known.items()}
+    write_atomic(records, json.dumps(body, ensure_ascii=False, indent=1).encode() + b"\n")
+    return found
+
+
+def _captured(value: str | None) -> Captured:
+    if value is None:
+        return UNLOOKED
+    if value == _ABSENT:
+        return ABSENT
+    try:
+        with open(value, "rb") as file:
+            data = file.read(LARGEST + 1)
+    except OSError as error:
+        raise InputError(
+            "no such capture", expected=f"a file, or {_ABSENT}", found=f"{value[:200]}: {error.strerror}"
+        ) from error
+    return data
