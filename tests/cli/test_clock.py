@@ -10,11 +10,11 @@ from click.testing import CliRunner
 
 from mythos._base.files import write_private
 from mythos.cli import cli
-from mythos.cli.clock import check_clock
 from mythos.errors import ClockError
 from mythos.evidence.log import Log
 from mythos.evidence.note import Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
+from mythos.home.clock import check_clock
 from mythos.home.layout import Home
 
 DAY = 86_400
@@ -92,7 +92,7 @@ def test_nothing_is_taken_back_while_the_log_runs(home: Home) -> None:
 
 
 def test_months_off_are_named(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
-    from mythos.cli import clock
+    from mythos.home import clock
 
     later = clock.Instant.now().plus(94 * DAY)
     monkeypatch.setattr(clock.Instant, "now", lambda: later)

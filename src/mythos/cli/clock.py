@@ -2,29 +2,17 @@
 
 from __future__ import annotations
 
-import os
-import time
-from collections.abc import Generator
-from contextlib import closing, contextmanager
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
 import click
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
-from mythos.errors import ClockError, InputError
+from mythos.evidence.clock import span
+from mythos.home import clock
+from mythos.home.clock import check_clock as check_clock
 from mythos.home.layout import Home
 from mythos.units import Instant
-
-if TYPE_CHECKING:
-    from mythos.evidence.witness import Witness
-
-WAIT: Final = 60.0
-"""The longest time, in seconds, that startup waits for a slow clock to catch up."""
-
-_DAY: Final = 86_400.0
-_MICROS: Final = 1_000_000
 
 
 @click.command()
@@ -46,9 +34,7 @@ def command(mend: bool, home: Home, as_json: bool) -> None:
     mythos clock
     mythos clock --mend --home /srv/mythos
     """
-    from mythos.evidence.clock import span
-
-    now, last = Instant.now(), last_signed(home)
+    now, last = Instant.now(), clock.last_signed(home)
     document: dict[str, Any] = {"now": str(now), "lastSigned": str(last) if last else None}
     if last is None:
         emit(document, as_json=as_json, line=f"{now}; nothing was signed in {home.path} yet")
@@ -58,106 +44,9 @@ def command(mend: bool, home: Home, as_json: bool) -> None:
     relation = "behind" if ahead > 0 else "after"
     line = f"{now}; last signed at {last}: this clock is {span(ahead)} {relation} it"
     if mend:
-        document["mended"] = counts = _mend(home, now) if ahead > 0 else {}
+        document["mended"] = counts = clock.mend(home, now) if ahead > 0 else {}
         summary = ", ".join(f"{count} {kind}" for kind, count in counts.items())
         line += f"\nreset: {summary or 'nothing is dated in the future'}"
     elif ahead > 0:
         line += f"\nIf this clock is right: mythos clock --mend --home {home.path}"
     emit(document, as_json=as_json, line=line)
-
-
-def last_signed(home: Home) -> Instant | None:
-    """Return the latest witness timestamp known to this home, or `None` if there is none."""
-    from mythos.evidence.note import Note
-    from mythos.evidence.policy import Policy
-
-    seconds = [0]
-    for witness in _witnesses(home):
-        with witness as opened:
-            seconds.append(opened.latest)
-    head = home.path / "log" / "witnessed"
-    if head.exists() and home.policy.exists():
-        witness_keys = Policy.parse(home.policy.read_bytes()).witnesses.values()
-        seconds += [signature.time for signature in Note.parse(head.read_bytes()).verified(witness_keys)]
-    return Instant(max(seconds) * _MICROS) if any(seconds) else None
-
-
-def check_clock(home: Home, *, wait: float = WAIT) -> str:
-    """Check the clock before anything is signed. Return a notice if the home was idle for over a day.
-
-    Waits for a clock that is up to `wait` seconds behind to catch up.
-
-    Raises:
-        ClockError: the clock is behind the last signed time, so new signatures would be rejected.
-    """
-    from mythos.evidence.clock import span
-
-    last, now = last_signed(home), Instant.now()
-    if last is None:
-        return ""
-    gap = now.since(last)
-    if gap < -wait:
-        raise ClockError(
-            f"this machine's clock is {span(gap)} behind this home",
-            expected=f"{last} or later, the last time that was signed",
-            found=str(now),
-            advice="Correct the clock. If it is correct and was ahead earlier, run: mythos clock --mend "
-            f"--home {home.path}",
-            code="clock_behind",
-        )
-    time.sleep(max(0.0, -gap))
-    if gap > _DAY:
-        return f"This home was last active {span(gap)} ago, at {last}; this machine's clock says {now}."
-    return ""
-
-
-@contextmanager
-def _open_witness(path: Path) -> Generator[Witness]:
-    from mythos._base.files import read_private
-    from mythos.evidence.note import SigningKey
-    from mythos.evidence.witness import Witness
-
-    key = SigningKey.parse(read_private(path.parent / "keys" / f"{path.stem}.key").decode())
-    with closing(Witness(path, key, {})) as witness:
-        yield witness
-
-
-def _witnesses(home: Home) -> list[Any]:
-    """Return a context manager for each witness whose database is in this home."""
-    databases = [
-        path for path in home.path.glob("*/*.db") if (path.parent / "keys" / f"{path.stem}.key").exists()
-    ]
-    return [_open_witness(path) for path in sorted(databases)]
-
-
-def _mend(home: Home, now: Instant) -> dict[str, int]:
-    """Discard signatures dated after `now` and return their counts by kind.
-
-    Raises:
-        MythosError: this home's log or one of its hubs is running.
-    """
-    from mythos._base.files import lock
-    from mythos.evidence.store import Store
-    from mythos.hub import open_store
-
-    seconds = now.micros // _MICROS
-    counts = {"cosigned heads": 0, "witnesses": 0, "proofs of receipts": 0}
-    log = home.path / "log"
-    if (log / "log.db").exists():
-        try:
-            lock_fd = lock(log / "lock")
-        except BlockingIOError as error:
-            raise InputError(f"the log of {home.path} is running", advice="Stop it first.") from error
-        with closing(Store(log / "log.db")) as store:
-            counts["cosigned heads"] = store.forget_cosignatures(seconds)
-            (log / "witnessed").unlink(missing_ok=True)  # rebuilt from the remaining cosignatures
-        os.close(lock_fd)
-    for path in home.path.glob("*/**/hub.db"):
-        with open_store(path.parent, exclusive=True) as hub:
-            counts["proofs of receipts"] += hub.forget_proofs(seconds)
-    for witness in _witnesses(home):
-        with witness as opened:
-            counts["witnesses"] += opened.set_back(seconds)
-    for cache in home.path.glob("**/judged-log.json"):
-        cache.unlink()
-    return counts

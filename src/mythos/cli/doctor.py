@@ -2,37 +2,21 @@
 
 from __future__ import annotations
 
-import os
-import sqlite3
 import sys
-import tempfile
 from dataclasses import asdict
-from datetime import UTC, date, datetime
-from pathlib import Path
-from typing import TYPE_CHECKING, Final
 
 import click
 
-from mythos._base import extras
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
-from mythos.errors import ClockError, HomeError, MythosError
-from mythos.home.layout import PARTIES, Home
-
-if TYPE_CHECKING:
-    from mythos.engines.machine import Finding
-
-_PUBLIC_FOLDERS: Final = frozenset({"sealed", "tile", "dossier", "blobs", "trained"})
-"""Folders that need not be private: they contain ciphertext, proofs and dossier content."""
-
-_PRIVATE_FOLDERS: Final = frozenset({*PARTIES, "log", "run", "cache", "tenant", "receipts"})
-_SECRET_SUFFIXES: Final = frozenset({".key", ".hpke", ".keys", ".share", ".shares", ".keyring"})
-_MAX_PATHS_SHOWN: Final = 6
+from mythos.home.doctor import examine, make_private
+from mythos.home.doctor import examine_home as examine_home
+from mythos.home.layout import DEFAULT_PORT, Home
 
 
 @click.command()
 @home_option
-@click.option("--port", default=8642, show_default=True, help="The port the hub would use.")
+@click.option("--port", default=DEFAULT_PORT, show_default=True, help="The port the hub would use.")
 @click.option("--fix", is_flag=True, help="Make the home's folders and keys private to you.")
 @json_option
 def command(home: Home, port: int, fix: bool, as_json: bool) -> None:
@@ -43,17 +27,9 @@ def command(home: Home, port: int, fix: bool, as_json: bool) -> None:
     mythos doctor --home /srv/mythos --port 8642 --json
     mythos doctor --home /srv/mythos --fix
     """
-    from mythos.engines.machine import examine
-
     if fix:
-        say(f"made private: {_make_private(home.path)} folders and keys")
-    findings = [
-        *examine(home.path, port),
-        *examine_home(home),
-        _clock(home),
-        examine_law(datetime.now(UTC).date()),
-        _extras(),
-    ]
+        say(f"made private: {make_private(home.path)} folders and keys")
+    findings = examine(home, port)
     lacking = [finding for finding in findings if finding.verdict == "lacking"]
     if as_json:
         emit({"ready": not lacking, "findings": [asdict(finding) for finding in findings]}, as_json=True)
@@ -62,126 +38,3 @@ def command(home: Home, port: int, fix: bool, as_json: bool) -> None:
             advice = f"  {finding.advice}" if finding.advice else ""
             emit(None, as_json=False, line=f"{finding.verdict:8} {finding.name:11} {finding.found}{advice}")
     sys.exit(1 if lacking else 0)
-
-
-def examine_home(home: Home) -> list[Finding]:
-    """Check that an existing home is usable by `mythos up`."""
-    return [_writable(home.path), _permissions(home.path)] if home.path.exists() else []
-
-
-def _writable(home: Path) -> Finding:
-    from mythos.engines.machine import Finding
-
-    try:
-        with tempfile.TemporaryFile(dir=home):
-            return Finding("home", "ok", f"{home} can be written")
-    except OSError as error:
-        advice = "Make it writable (mount -o remount,rw; chown), or choose another with --home."
-        return Finding("home", "lacking", f"cannot write into {home}: {error.strerror}", advice)
-
-
-def _permissions(home: Path) -> Finding:
-    from mythos.engines.machine import Finding
-
-    paths = exposed(home)
-    if not paths:
-        return Finding("permissions", "ok", "its folders and keys are private")
-    shown = ", ".join(str(path.relative_to(home)) for path in paths[:_MAX_PATHS_SHOWN])
-    more = f" and {len(paths) - _MAX_PATHS_SHOWN} more" if len(paths) > _MAX_PATHS_SHOWN else ""
-    return Finding(
-        "permissions",
-        "lacking" if any(_is_refused(home, path) for path in paths) else "weaker",
-        f"other users can access {len(paths)} folders and keys: {shown}{more}",
-        f"Run: mythos doctor --fix --home {home} (and replace keys that others could read)",
-    )
-
-
-def _is_refused(home: Path, path: Path) -> bool:
-    """Whether commands refuse to use this path while other users can access it."""
-    return (
-        path.suffix in _SECRET_SUFFIXES
-        or path == home
-        or (path.parent == home and path.name in _PRIVATE_FOLDERS)
-    )
-
-
-def _clock(home: Home) -> Finding:
-    from mythos.cli.clock import check_clock
-    from mythos.engines.machine import Finding
-
-    try:
-        notice = check_clock(home, wait=0)
-        return Finding("home's time", "ok", notice or "not ahead of this machine's clock")
-    except ClockError as error:
-        return Finding("home's time", "lacking", error.message, error.advice)
-    except (MythosError, OSError, sqlite3.Error) as error:
-        reason = error.message if isinstance(error, MythosError) else error  # another check gives the advice
-        return Finding("home's time", "weaker", f"cannot be read: {reason}")
-
-
-def examine_law(today: date) -> Finding:
-    """Check that the rules in force were recently verified against their sources, since laws change."""
-    from mythos.engines.machine import Finding
-    from mythos.regimes import shipped
-    from mythos.regimes.instrument import STALE_AFTER_DAYS
-
-    in_force = [rule for rule in shipped().instruments if rule.in_force(today)]
-    stale = [rule for rule in in_force if rule.is_stale(today)]
-    if not stale:
-        return Finding(
-            "law", "ok", f"{len(in_force)} rules in force, verified in the last {STALE_AFTER_DAYS} days"
-        )
-    summary = (
-        f"{len(stale)} of {len(in_force)} rules in force were last verified over {STALE_AFTER_DAYS} days ago"
-    )
-    return Finding(
-        "law",
-        "weaker",
-        summary,
-        "List them with `mythos regimes list`, and read their sources before you rely on them.",
-    )
-
-
-def _extras() -> Finding:
-    from mythos.engines.machine import Finding
-
-    missing = [name for name in extras.EXTRAS if not extras.is_installed(name)]
-    installed = ", ".join(name for name in extras.EXTRAS if name not in missing) or "none"
-    advice = f"Optional: {', '.join(missing)}. Add one: {extras.install_command('NAME')}" if missing else ""
-    return Finding("extras", "ok", installed, advice)
-
-
-def exposed(home: Path) -> list[Path]:
-    """List the folders and keys of a home that should be private but that other users can access."""
-    paths = [home] if home.stat().st_mode & 0o077 else []
-    for folder, folders, files in os.walk(home):
-        folders[:] = sorted(set(folders) - _PUBLIC_FOLDERS)
-        names = [*folders, *(name for name in sorted(files) if Path(name).suffix in _SECRET_SUFFIXES)]
-        paths += [path for name in names if _mode(path := Path(folder, name)) & 0o077]
-    return paths
-
-
-def _mode(path: Path) -> int:
-    return 0 if path.is_symlink() else path.stat().st_mode & 0o777
-
-
-def _make_private(home: Path) -> int:
-    """Make exposed folders and keys private and return their count.
-
-    Also removes other users' write access to everything in the home.
-
-    Raises:
-        HomeError: the file system does not support permissions.
-    """
-    paths = exposed(home)
-    for path in paths:
-        path.chmod(path.stat().st_mode & 0o700)
-    for path in home.rglob("*"):
-        if _mode(path) & 0o022:
-            path.chmod(_mode(path) & 0o755)
-    if remaining := exposed(home):
-        raise HomeError(
-            f"other users can still access {remaining[0]}",
-            advice="Its file system does not support permissions (FAT, some network drives): move the home.",
-        )
-    return len(paths)

@@ -1,0 +1,186 @@
+"""Examine this machine and a home, and fix what is safe to fix.
+
+A check returns a `Finding` and raises nothing. Those of the machine alone are in `engines/machine.py`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sqlite3
+import tempfile
+from dataclasses import replace
+from datetime import UTC, date, datetime
+from pathlib import Path
+from typing import Final
+
+from mythos._base import extras
+from mythos._base.resources import read_setting
+from mythos.engines import machine
+from mythos.engines.machine import Finding
+from mythos.errors import ClockError, HomeError, MythosError
+from mythos.home.clock import check_clock
+from mythos.home.layout import PARTIES, Home
+from mythos.regimes import shipped
+from mythos.regimes.instrument import STALE_AFTER_DAYS
+
+_PUBLIC_FOLDERS: Final = frozenset({"sealed", "tile", "dossier", "blobs", "trained"})
+"""Folders that need not be private: they contain ciphertext, proofs and dossier content."""
+
+_PRIVATE_FOLDERS: Final = frozenset({*PARTIES, "log", "run", "cache", "tenant", "receipts"})
+_SECRET_SUFFIXES: Final = frozenset({".key", ".hpke", ".keys", ".share", ".shares", ".keyring"})
+_MAX_PATHS_SHOWN: Final = 6
+_LISTENING: Final = "0A"
+"""The state of a listening socket in /proc/net/tcp."""
+
+
+def examine(home: Home, port: int) -> list[Finding]:
+    """Run all checks, for a hub that listens on `port` or is to do so."""
+    findings = machine.examine(home.path, port)
+    if any(finding.verdict == "lacking" for finding in findings) and _serves(home, port):
+        findings = [_while_serving(finding, port) for finding in findings]
+    return [*findings, *examine_home(home), _clock(home), examine_law(datetime.now(UTC).date()), _extras()]
+
+
+def _while_serving(finding: Finding, port: int) -> Finding:
+    """Allow for what the home's own hub has taken."""
+    if finding.name == "port":
+        return Finding("port", "ok", f"this home's hub listens on {port}")
+    if finding.name == "memory" and finding.verdict == "lacking":
+        return replace(finding, verdict="weaker", advice="Little is left beside this home's hub.")
+    return finding
+
+
+def _serves(home: Home, port: int) -> bool:
+    """Whether the process that listens on `port` also holds one of this home's locks."""
+    rows = [
+        line.split()
+        for name in ("tcp", "tcp6")
+        for line in read_setting(Path("/proc/net", name)).splitlines()
+    ]
+    sockets = {
+        f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}") and row[3] == _LISTENING
+    }
+    paths = [home.path / "up.lock", *home.path.glob("*/hub.lock"), *home.path.glob("*/hubs/*/hub.lock")]
+    locks = {str(path.resolve()) for path in paths}
+    return any(held & sockets and held & locks for held in map(_open_files, Path("/proc").glob("[0-9]*")))
+
+
+def _open_files(process: Path) -> set[str]:
+    """Return what a process has open; nothing if it has ended or is another user's."""
+    files: set[str] = set()
+    with contextlib.suppress(OSError):
+        for descriptor in (process / "fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                files.add(str(descriptor.readlink()))
+    return files
+
+
+def examine_home(home: Home) -> list[Finding]:
+    """Check that an existing home is usable by `mythos up`."""
+    return [_writable(home.path), _permissions(home.path)] if home.path.exists() else []
+
+
+def _writable(home: Path) -> Finding:
+    try:
+        with tempfile.TemporaryFile(dir=home):
+            return Finding("home", "ok", f"{home} can be written")
+    except OSError as error:
+        advice = "Make it writable (mount -o remount,rw; chown), or choose another with --home."
+        return Finding("home", "lacking", f"cannot write into {home}: {error.strerror}", advice)
+
+
+def _permissions(home: Path) -> Finding:
+    paths = exposed(home)
+    if not paths:
+        return Finding("permissions", "ok", "its folders and keys are private")
+    shown = ", ".join(str(path.relative_to(home)) for path in paths[:_MAX_PATHS_SHOWN])
+    more = f" and {len(paths) - _MAX_PATHS_SHOWN} more" if len(paths) > _MAX_PATHS_SHOWN else ""
+    return Finding(
+        "permissions",
+        "lacking" if any(_is_refused(home, path) for path in paths) else "weaker",
+        f"other users can access {len(paths)} folders and keys: {shown}{more}",
+        f"Run: mythos doctor --fix --home {home} (and replace keys that others could read)",
+    )
+
+
+def _is_refused(home: Path, path: Path) -> bool:
+    """Whether commands refuse to use this path while other users can access it."""
+    return (
+        path.suffix in _SECRET_SUFFIXES
+        or path == home
+        or (path.parent == home and path.name in _PRIVATE_FOLDERS)
+    )
+
+
+def _clock(home: Home) -> Finding:
+    try:
+        notice = check_clock(home, wait=0)
+        return Finding("home's time", "ok", notice or "not ahead of this machine's clock")
+    except ClockError as error:
+        return Finding("home's time", "lacking", error.message, error.advice)
+    except (MythosError, OSError, sqlite3.Error) as error:
+        reason = error.message if isinstance(error, MythosError) else error  # another check gives the advice
+        return Finding("home's time", "weaker", f"cannot be read: {reason}")
+
+
+def examine_law(today: date) -> Finding:
+    """Check that the rules in force were recently verified against their sources, since laws change."""
+    in_force = [rule for rule in shipped().instruments if rule.in_force(today)]
+    stale = [rule for rule in in_force if rule.is_stale(today)]
+    if not stale:
+        return Finding(
+            "law", "ok", f"{len(in_force)} rules in force, verified in the last {STALE_AFTER_DAYS} days"
+        )
+    summary = (
+        f"{len(stale)} of {len(in_force)} rules in force were last verified over {STALE_AFTER_DAYS} days ago"
+    )
+    return Finding(
+        "law",
+        "weaker",
+        summary,
+        "List them with `mythos regimes list`, and read their sources before you rely on them.",
+    )
+
+
+def _extras() -> Finding:
+    missing = [name for name in extras.EXTRAS if not extras.is_installed(name)]
+    installed = ", ".join(name for name in extras.EXTRAS if name not in missing) or "none"
+    advice = f"Optional: {', '.join(missing)}. Add one: {extras.install_command('NAME')}" if missing else ""
+    return Finding("extras", "ok", installed, advice)
+
+
+def exposed(home: Path) -> list[Path]:
+    """List the folders and keys of a home that should be private but that other users can access."""
+    paths = [home] if home.stat().st_mode & 0o077 else []
+    for folder, folders, files in os.walk(home):
+        folders[:] = sorted(set(folders) - _PUBLIC_FOLDERS)
+        names = [*folders, *(name for name in sorted(files) if Path(name).suffix in _SECRET_SUFFIXES)]
+        paths += [path for name in names if _mode(path := Path(folder, name)) & 0o077]
+    return paths
+
+
+def _mode(path: Path) -> int:
+    return 0 if path.is_symlink() else path.stat().st_mode & 0o777
+
+
+def make_private(home: Path) -> int:
+    """Make exposed folders and keys private and return their count.
+
+    Also removes other users' write access to everything in the home.
+
+    Raises:
+        HomeError: the file system does not support permissions.
+    """
+    paths = exposed(home)
+    for path in paths:
+        path.chmod(path.stat().st_mode & 0o700)
+    for path in home.rglob("*"):
+        if _mode(path) & 0o022:
+            path.chmod(_mode(path) & 0o755)
+    if remaining := exposed(home):
+        raise HomeError(
+            f"other users can still access {remaining[0]}",
+            advice="Its file system does not support permissions (FAT, some network drives): move the home.",
+        )
+    return len(paths)
