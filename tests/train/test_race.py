@@ -6,6 +6,7 @@ import time
 from dataclasses import asdict, replace
 from pathlib import Path
 
+import numpy as np
 import pytest
 from click.testing import CliRunner
 from hypothesis import given
@@ -18,7 +19,7 @@ import torch
 from mythos.cli import train as train_command
 from mythos.errors import InputError, MachineError, TrainError
 from mythos.model import Tokenizer
-from mythos.train import Corpus, load_config
+from mythos.train import Corpus, load_config, ngrams
 from mythos.train import race as race_module
 from mythos.train import rows as rows_module
 from mythos.train.config import Config, Rates
@@ -33,11 +34,13 @@ from mythos.train.race import (
     interval,
     race,
     race_curves,
+    summary,
     tune,
 )
 from mythos.train.rows import Bench, Candidate, Result, read_rows, workers
 
 CANDIDATES = PROTOCOLS[1].candidates
+RATIO = "flop_ratio_at_equal_loss"
 SMALL = Path(__file__).parent / "small.toml"
 
 
@@ -171,7 +174,9 @@ def test_a_race_stops_and_goes_on(quick: Config, tmp_path: Path, monkeypatch: py
     assert len(told) == len(read_rows(rows))
     assert {len(found[name]) for name in ("baseline", "same_shape", "mythos")} == {3}
     assert {swept["runs"] for swept in found["sweep"].values()} == {4}, "1 + a step for each group"
-    assert found["flop_ratio_at_equal_loss"] > 0
+    assert found["ngram_reference"]["mean"] < min(loss for c in race_curves(found).values() for _, loss in c)
+    assert found["flop_ratio_at_equal_loss"] is found["flop_ratio_same_shape"] is None
+    assert summary(found).splitlines()[-1].startswith("no ratio")
     assert found["counted_is_closed_form"] is True
     assert len(race_curves(found)) == 3
     assert json.loads(json.dumps(found)) == found
@@ -207,7 +212,12 @@ def test_a_race_stops_and_goes_on(quick: Config, tmp_path: Path, monkeypatch: py
     ],
 )
 def test_a_duel_runs_only_what_its_ratio_needs(gain, shares, bound) -> None:
+    counted = 40 - math.log(1e12) + 1e-6
+
     class Known(Bench):
+        def reference(self):
+            return {"en": counted}
+
         def measure(self, candidate, runs):
             factor = gain if candidate.name == "mythos" else 1.0
             return [
@@ -221,6 +231,20 @@ def test_a_duel_runs_only_what_its_ratio_needs(gain, shares, bound) -> None:
     assert [int(row["flop"]) / 1e12 for row in found["mythos"]] == pytest.approx(shares)
     assert found["flop_ratio_at_equal_loss"] == pytest.approx(min(gain, 4.0))
     assert found["flop_ratio_at_equal_loss_bound"] == bound
+    assert f"{min(gain, 4.0):.2f} (one seed)" in summary(found)
+    counted -= 2e-6  # now just better than the baseline's last loss
+    assert duel(Known(load_config("race"), Path("none"), print), flop=1e12, seeds=1)[RATIO] is None
+
+
+@pytest.mark.parametrize("length", [0, 1, 3, 7, 40])
+def test_the_reference_gives_probabilities_and_sees_only_its_row(length) -> None:
+    random = np.random.default_rng(length)
+    training, before = random.integers(0, 6, 400), random.integers(0, 3, length)
+    rows = [np.append(before, token) for token in range(7)]  # the last token was never seen
+    last = [chance[-1] for chance in ngrams.probabilities(training, rows, 7)]
+    assert sum(last) == pytest.approx(1)
+    assert min(last) > 0
+    assert ngrams.probabilities(training, rows[3:4], 7)[0][-1] == last[3]
 
 
 def test_a_duel_gives_each_side_its_own_tokenizer(quick: Config, tmp_path: Path) -> None:

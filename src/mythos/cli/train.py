@@ -292,14 +292,16 @@ def race(
     seconds: float | None,
     as_json: bool,
 ) -> None:
-    r"""Compare the operations that Mythos and tuned baselines need to reach the same loss.
+    r"""Compare the operations that Mythos and baselines need to reach the same loss.
+
+    A 5-gram model with a cache is scored beside them. No ratio is given at a loss worse than its own.
 
     \b
     mythos train race --budget-flop 3e13 --documents corpus.jsonl --rows race.jsonl --svg race.svg
     """
     from mythos.train import load_config
     from mythos.train.plot import curves_svg, draw
-    from mythos.train.race import PROTOCOLS, duel, race_curves
+    from mythos.train.race import PROTOCOLS, duel, race_curves, summary
     from mythos.train.race import race as run_race
     from mythos.train.rows import Bench
     from mythos.train.rows import workers as start_workers
@@ -323,12 +325,7 @@ def race(
             "The race", "operations", "bits per byte, ja and en", curves, logarithmic=True, alike=seeds
         )
         draw(svg, picture)
-    low, high = results["flop_ratio_at_equal_loss_interval"]
-    line = (
-        f"operations of the tuned Llama-style baseline over Mythos's at equal bits per byte: "
-        f"{results['flop_ratio_at_equal_loss']:.2f} ({low:.2f} to {high or 'unknown'}, {seeds} seeds)"
-    )
-    emit(results, as_json=as_json, line=line)
+    emit(results, as_json=as_json, line=summary(results))
 
 
 def ignore(_: Any) -> None:

@@ -103,7 +103,7 @@ def _task(
         validation = pages, tokenizer.encode_documents([page.text for page in pages])
         parts = held_out_parts(validation, config.data, length, rows.rows_per_epoch)
     else:
-        training, validation = _splits(corpus, tokenizer, config.data.held_out)
+        training, validation = splits(corpus, tokenizer, config.data.held_out)
         rows = Feed(training[1], length, config.seed)
         parts = held_out_parts(validation, config.data, length, len(training[0]))
     model = initial_model(config, rows, start)
@@ -165,7 +165,7 @@ Split = tuple[Sequence[Document], Sequence[Tokens]]
 
 
 @lru_cache(maxsize=1)
-def _splits(corpus: Corpus, tokenizer: Tokenizer, held_out: float) -> tuple[Split, Split]:
+def splits(corpus: Corpus, tokenizer: Tokenizer, held_out: float) -> tuple[Split, Split]:
     """Split and tokenise a corpus. Cached, since a sweep trains on the same text many times."""
     training, validation = corpus.split(held_out)
     return (

@@ -4,6 +4,8 @@ Three candidates train with the same rows, tokenizer, schedule and sizes. Each g
 sweep: for one parameter group after another, a grid around the starting rate, then more points near the best.
 Each then runs its full schedule at several budgets and seeds. Only the ends of completed schedules are
 compared, by the operations (including the optimiser's) that Mythos needs to reach a baseline's final loss.
+No ratio is given at a loss worse than that of a table of counts (`mythos.train.ngrams`): it would only say
+which candidate learns to count sooner.
 
 Finished runs are saved in a file (`mythos.train.rows`), so the race can be stopped and resumed at any time.
 A `duel` is the short form for a CPU: two candidates at known rates, and only the runs that the ratio needs.
@@ -20,6 +22,7 @@ from itertools import pairwise
 from typing import Any, Final, Literal
 
 from mythos.train.config import Rates
+from mythos.train.ngrams import ORDER
 from mythos.train.rows import Bench, Candidate, Result
 
 GROUPS: Final = ("matrices", "head", "embedding")
@@ -204,8 +207,9 @@ def race(bench: Bench, protocol: Protocol, *, flop: float, seeds: int) -> dict[s
     }
     document["sweep"] = {name: outcomes[name][0] for name in arms}
     document["counted_is_closed_form"] = all(outcomes[name][2] for name in arms)
+    document["ngram_reference"] = reference = _reference(bench)
     for against, key in (("llama", "flop_ratio_at_equal_loss"), ("same-shape", "flop_ratio_same_shape")):
-        document |= compare(outcomes[against][1], outcomes["mythos"][1], key)
+        document |= compare(outcomes[against][1], outcomes["mythos"][1], key, reference["mean"])
     return document
 
 
@@ -240,7 +244,13 @@ def duel(bench: Bench, *, flop: float, seeds: int) -> dict[str, Any]:
     ours = [result for target in baseline for result in _enclose(bench, target, flop)]
     document: dict[str, Any] = {"baseline": _rows(baseline), "mythos": _rows(ours)}
     document["counted_is_closed_form"] = all(map(bench.closed, (*baseline, *ours)))
-    return document | compare(baseline, ours, "flop_ratio_at_equal_loss")
+    document["ngram_reference"] = reference = _reference(bench)
+    return document | compare(baseline, ours, "flop_ratio_at_equal_loss", reference["mean"])
+
+
+def _reference(bench: Bench) -> dict[str, Any]:
+    bits = bench.reference()
+    return {"bits": bits, "mean": sum(bits.values()) / len(bits)}
 
 
 def _enclose(bench: Bench, target: Result, flop: float) -> list[Result]:
@@ -257,9 +267,11 @@ def _rows(results: Sequence[Result]) -> list[dict[str, Any]]:
     return [asdict(result) | {"flop": str(result.flop)} for result in results]
 
 
-def compare(baseline: Sequence[Result], other: Sequence[Result], key: str) -> dict[str, Any]:
-    """The ratio seed by seed (same seed, same rows of tokens), its mean, interval and bounds."""
+def compare(baseline: Sequence[Result], other: Sequence[Result], key: str, counted: float) -> dict[str, Any]:
+    """Return the ratio by seed, its mean, interval and bounds; None if taken at a loss above `counted`."""
     by_seed = [(points(baseline, seed), points(other, seed)) for seed in sorted({r.seed for r in other})]
+    if any(max(curve)[1] > counted for pair in by_seed for curve in pair):
+        return {key: None, f"{key}_interval": [None, None], f"{key}_by_seed": [], f"{key}_bound": ""}
     ratios = [flop_ratio(*pair) for pair in by_seed]
     mean, low, high = interval([ratio for ratio, _ in ratios])
     return {
@@ -268,6 +280,20 @@ def compare(baseline: Sequence[Result], other: Sequence[Result], key: str) -> di
         f"{key}_by_seed": [ratio for ratio, _ in ratios],
         f"{key}_bound": "".join(sorted({bound for _, bound in ratios})),
     }
+
+
+def summary(document: Mapping[str, Any]) -> str:
+    """Say what a race found: the reference, each side's last loss, and the ratio if there is one."""
+    lines = [f"{document['ngram_reference']['mean']:.3f} bits per byte: {ORDER}-gram counts with a cache"]
+    for name, curve in race_curves(document).items():
+        candidate, seed = name.split()
+        lines.append(f"{curve[-1][1]:.3f} bits per byte: {candidate}, seed {seed}, {curve[-1][0]:.2e} FLOP")
+    if (ratio := document["flop_ratio_at_equal_loss"]) is None:
+        return "\n".join([*lines, "no ratio: counting does better than the loss at which it would be taken"])
+    low, high = document["flop_ratio_at_equal_loss_interval"]
+    spread = f"{low:.2f} to {high:.2f} over the seeds" if high else "one seed"
+    found = f"operations of the Llama-style baseline over Mythos's at equal bits per byte: {ratio:.2f}"
+    return "\n".join([*lines, f"{found} ({spread})"])
 
 
 def points(results: Sequence[Result], seed: int) -> list[tuple[float, float]]:
@@ -280,6 +306,6 @@ def race_curves(document: Mapping[str, Any]) -> dict[str, list[tuple[float, floa
     curves: dict[str, list[tuple[float, float]]] = {}
     for name in ("baseline", "same_shape", "mythos"):
         for row in document.get(name, ()):
-            mean = sum(row["bits"].values()) / len(row["bits"])
+            mean = sum(row["bits"].values()) / len(row["bits"]) if row["bits"] else math.inf
             curves.setdefault(f"{name} {row['seed']}", []).append((float(row["flop"]), mean))
     return {name: sorted(line) for name, line in curves.items()}

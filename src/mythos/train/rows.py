@@ -28,10 +28,11 @@ from mythos.compute import read
 from mythos.errors import InputError, TrainError
 from mythos.model import Tokenizer
 from mythos.model.shape import Family
+from mythos.train import ngrams
 from mythos.train.config import Config, Init, ModelConfig, Rates, RunConfig
 from mythos.train.documents import Corpus, read_corpus
 from mythos.train.loop import Listener, Row
-from mythos.train.pretrain import train
+from mythos.train.pretrain import held_out_parts, splits, train
 from mythos.train.run import prepare_tokenizer
 from mythos.units import Flop
 
@@ -179,6 +180,14 @@ class Bench:
                 raise
         rows = read_rows(self.rows)
         return [rows[str(job.config.digest)] for job in jobs]
+
+    def reference(self) -> dict[str, float]:
+        """Return the bits per byte, by language, that counting reaches with the baseline's tokenizer."""
+        config = replace(self.base, model=replace(self.base.model, superwords=0.0))
+        corpus, tokenizer = _text(config, self.rows.with_suffix(".work"))
+        (documents, tokens), validation = splits(corpus, tokenizer, config.data.held_out)
+        parts = held_out_parts(validation, config.data, config.model.seq_len, len(documents))
+        return ngrams.bits_per_byte(tokens, parts, tokenizer.vocab)
 
     def closed(self, result: Result) -> bool:
         """Whether a finished run's count is the shape's closed form, to the last digit."""
