@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from mythos.custody.recipe import describe_recipe, fault_of
 from mythos.custody.record import Record
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.predicates import Determination, GrantRequest, Platform, Seal
@@ -76,6 +77,7 @@ def check_request(request: GrantRequest, record: Record) -> Refused | None:
     """
     refused = (
         _check_limits(request)
+        or _check_recipe(request)
         or _check_seal(request, record)
         or _check_hub(request, record)
         or _check_determination(request, record)
@@ -212,6 +214,13 @@ def _check_limits(request: GrantRequest) -> Refused | None:
     return None
 
 
+def _check_recipe(request: GrantRequest) -> Refused | None:
+    if request.recipe is None:
+        return None
+    fault = fault_of(request.recipe) if request.purpose == "serve" else "is only for the purpose serve"
+    return Refused("recipe", f"the recipe {fault}", "request.recipe") if fault else None
+
+
 def _check_seal(request: GrantRequest, record: Record) -> Refused | None:
     logged = record.act(request.seal, Seal)
     if logged is None:
@@ -328,6 +337,7 @@ def describe(data: bytes, record: Record) -> list[tuple[str, str]]:
         ("hub", f"{request.hub.name} of {request.hub.organisation}, {VerifyKey.parse(request.hub.key).id}"),
         ("country", request.hub.country or NO_COUNTRY),
         ("host", _describe_host(request, record)),
+        *(describe_recipe(request.recipe) if request.recipe else ()),
         ("route", route(request)),
         (
             "law",

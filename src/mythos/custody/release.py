@@ -25,6 +25,7 @@ from mythos.custody.hardware import Examiner, Proven, release_about, renewal_abo
 from mythos.custody.keys import HpkePrivateKey, HpkePublicKey, Keyring, combine
 from mythos.custody.lease import Clock, Lease, Renewers, Term
 from mythos.custody.memory import wipe
+from mythos.custody.recipe import recipe_digest
 from mythos.custody.record import Record
 from mythos.custody.sealed import ANY_HUB, SealManifest
 from mythos.errors import (
@@ -117,8 +118,8 @@ class Handover:
 class _Share(Part):
     """The wrapped payload. The share authenticates the other fields, because only its holder knows it.
 
-    So the engine learns here, not from its front, for which hub and purpose it opens, and whose keys count.
-    All shares must say the same: no approver alone decides who renews.
+    So the engine learns here, not from its front, for which hub, purpose and recipe it opens, and whose keys
+    count. All shares must say the same: no approver alone decides who renews.
     """
 
     approver: str
@@ -131,6 +132,7 @@ class _Share(Part):
     signed_at: Instant
     mnemonic: str
     renewers: Renewers | None = None
+    recipe: Digest | None = None
 
 
 def sign_message(message: Predicate, about: Digest, key: SigningKey) -> bytes:
@@ -347,6 +349,7 @@ def answer(
         signed_at=handover.decided_at,
         mnemonic=mnemonic,
         renewers=renewers,
+        recipe=granted.request.recipe and recipe_digest(granted.request.recipe),
     )
     info = release_info(handover.digest, vkey, granted.not_after)
     wrapped = HpkePublicKey.parse(handover.request.engine_key).wrap(canonical(share.to_dict()), info)
@@ -388,7 +391,13 @@ class EngineRelease:
         return self._key
 
     def combine(
-        self, answers: Sequence[bytes], *, request: bytes, manifest: bytes, purpose: str = "serve"
+        self,
+        answers: Sequence[bytes],
+        *,
+        request: bytes,
+        manifest: bytes,
+        purpose: str = "serve",
+        recipe: Digest | None = None,
     ) -> tuple[dict[str, bytearray], Lease]:
         """Open the shares, rebuild the key, unwrap the data keys of this manifest.
 
@@ -397,13 +406,14 @@ class EngineRelease:
             request: the exact bytes of the signed request that they answer.
             manifest: the exact bytes of seal.json.
             purpose: what this engine does with it; `export` for `export:HUB`.
+            recipe: the digest of the recipe that it is going to run; None for Mythos's own engine.
 
         Returns:
             Data keys by id (wipe them after opening), and the lease that the approvers gave.
 
         Raises:
             CustodyError: a share was wrapped to another engine, or for another request.
-            GrantError: the approvers granted another purpose.
+            GrantError: the approvers granted another purpose or recipe.
             QuorumSplitError: too few organisations, or shares of another split or epoch.
             SealError: the keyring is for another manifest or hub.
         """
@@ -420,6 +430,11 @@ class EngineRelease:
         if self.purpose.partition(":")[0] != purpose:
             raise GrantError(
                 "the grant is for another purpose", expected=purpose, found=self.purpose, code="other_purpose"
+            )
+        if others := {share.recipe for share, _ in opened} - {recipe}:
+            granted, offered = (str(digest or "Mythos's own engine") for digest in (others.pop(), recipe))
+            raise GrantError(
+                "the grant is for another recipe", expected=granted, found=offered, code="other_recipe"
             )
         keyring, seal = Keyring.parse(data), SealManifest.parse(manifest)
         hubs = {keyring.hub, seal.hub} - {ANY_HUB}

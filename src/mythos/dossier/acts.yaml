@@ -159,6 +159,9 @@ grant:
     request.retentionDays: {en: "Transcripts kept", ja: "記録の保存", unit: days}
     request.endUse: {en: "Declared end use", ja: "申告された最終用途"}
     request.tenantUses: {en: "End uses of single tenants", ja: "テナント別の最終用途"}
+    request.recipe.command: {en: "Engine that gets the weights", ja: "重みを受け取るエンジン"}
+    request.recipe.digest: {en: "Digest of the engine's files", ja: "エンジンのファイルのダイジェスト"}
+    request.recipe.walls: {en: "Weakest walls allowed", ja: "許容される最も弱い隔離"}
     request.override: {en: "Override", ja: "例外の理由"}
     request.softwareOnly: {en: "Software only, so the host can read the weights", ja: "ソフトウェアのみ(ホストは重みを読める)"}
     request.hardware: {en: "The host has to prove that it is", ja: "ホストが証明すべきハードウェア"}

@@ -26,6 +26,7 @@ from mythos.evidence.predicates import (
     Grant,
     GrantRequest,
     HubIdentity,
+    Recipe,
     Release,
     Revocation,
     Seal,
@@ -64,6 +65,7 @@ class Terms:
     software_only: bool = False
     older_release: str | None = None
     override: str | None = None
+    recipe: Recipe | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,6 +173,7 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
         software_only=not terms.hardware,
         end_use=terms.end_use or ("civil" if terms.tenant_uses else None),
         tenant_uses=dict(terms.tenant_uses) if terms.tenant_uses else None,
+        recipe=terms.recipe,
     )
 
 

@@ -64,6 +64,31 @@ class HubIdentity(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Recipe(Record):
+    """The stock server that gets the plain weights, and the walls around it.
+
+    `files` are the paths on the hub that hold the server, and `digest` is over their contents; with `image`
+    they are one whole root file system. `command` and `environment` may name `{model}`, `{adapter}` and
+    `{port}`. `devices` are CDI names. `walls` is the weakest level that is allowed. `server` says which
+    dialect of OpenAI's API it speaks, and `model` which name it is asked for.
+    """
+
+    server: str
+    command: tuple[str, ...]
+    environment: dict[str, str]
+    files: tuple[str, ...]
+    digest: Digest
+    walls: str
+    slots: int
+    image: bool = False
+    devices: tuple[str, ...] = ()
+    model: str = "{model}"
+    vision: bool = False
+    scratch_bytes: int = 16 << 30
+    patience_seconds: int = 300
+
+
+@dataclass(frozen=True, slots=True)
 class GrantRequest(Record):
     """Everything an approver agrees to. `seal` and `determination` are leaf hashes of their acts.
 
@@ -76,6 +101,8 @@ class GrantRequest(Record):
 
     `end_use` declares what the hub's tenants use the model for, and `tenant_uses` the exceptions, by a
     tenant's pseudonym. Auditors compare requests with them; the hub refuses nothing on their account.
+
+    With a `recipe`, the weights open only for that server in a cell; without, only in Mythos's own engine.
     """
 
     version: int
@@ -105,6 +132,7 @@ class GrantRequest(Record):
     software_only: bool = False
     end_use: str | None = None
     tenant_uses: dict[str, str] | None = None
+    recipe: Recipe | None = None
 
 
 @dataclass(frozen=True, slots=True)

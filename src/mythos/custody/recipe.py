@@ -1,0 +1,76 @@
+"""Check and describe a grant's recipe: which stock server gets the plain weights, behind which walls."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+import shlex
+from typing import Final
+
+from mythos.evidence.predicates import Recipe
+from mythos.evidence.statement import canonical
+from mythos.units import Digest
+
+FULL, SHARED_USER, NO_NAMESPACES = "full", "shared-user", "no-namespaces"
+WALLS: Final = {
+    FULL: "a user and namespaces of its own; on that machine only root can read the weights",
+    SHARED_USER: "WEAKER: another user than root, such as the front's, can read the weights",
+    NO_NAMESPACES: "WEAKEST: the engine has the machine's network, and every user there can reach its port",
+}
+"""The levels of walls, strongest first, and what an approver is told about each."""
+
+SERVERS: Final = ("vllm", "sglang", "llamacpp", "transformers", "other")
+_VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_DEVICE: Final = re.compile(r"[a-z0-9.-]+/[\w.-]+=[\w.:-]+", re.ASCII)
+_MAX_SLOTS: Final = 4096
+
+
+def recipe_digest(recipe: Recipe) -> Digest:
+    """Return the digest by which shares, statements and receipts name a recipe."""
+    return Digest.of(canonical(recipe.to_dict()))
+
+
+def suffices(walls: str, allowed: str) -> bool:
+    """Tell whether a level of walls is at least as strong as the one that a recipe allows."""
+    return list(WALLS).index(walls) <= list(WALLS).index(allowed)
+
+
+def fault_of(recipe: Recipe) -> str | None:
+    """Say why a recipe cannot run, or could mislead whoever reads it; None if it is sound."""
+    program, environment = "".join(recipe.command[:1]), recipe.environment
+    texts = (*recipe.command, *environment.values(), *recipe.files, recipe.model)
+    pinned = recipe.image or any(f"{program}/".startswith(f"{path}/") for path in recipe.files)
+    rules = {
+        f"needs walls of {', '.join(WALLS)}": recipe.walls in WALLS,
+        f"needs a server of {', '.join(SERVERS)}": recipe.server in SERVERS,
+        "holds a character that cannot be shown": all(map(str.isprintable, texts)),
+        "needs absolute paths for its program and files": all(map(_is_plain, (program, *recipe.files))),
+        "needs a program among its files": pinned and "=" not in program,
+        "names more than one image, or none": not recipe.image or len(recipe.files) == 1,
+        "needs namespaces for its image": not recipe.image or recipe.walls != NO_NAMESPACES,
+        "names a variable that cannot be one": all(map(_VARIABLE.fullmatch, environment)),
+        "needs devices by CDI name, like nvidia.com/gpu=all": all(map(_DEVICE.fullmatch, recipe.devices)),
+        f"needs 1 to {_MAX_SLOTS} slots": 1 <= recipe.slots <= _MAX_SLOTS,
+        "needs scratch space and patience": recipe.scratch_bytes > 0 and recipe.patience_seconds > 0,
+    }
+    return next((fault for fault, holds in rules.items() if not holds), None)
+
+
+def _is_plain(path: str) -> bool:
+    return re.match("/[^/]", path) is not None and posixpath.normpath(path) == path
+
+
+def describe_recipe(recipe: Recipe) -> list[tuple[str, str]]:
+    """Describe a recipe for an approver. Nothing that decides what runs is left out."""
+    if fault := fault_of(recipe):
+        return [("recipe", f"UNSOUND: it {fault}")]
+    variables = (f"{name}={shlex.quote(value)}" for name, value in sorted(recipe.environment.items()))
+    files = shlex.join(recipe.files)
+    pinned = f"the image {files}" if recipe.image else f"{files}, beside the host's /usr, which is not pinned"
+    return [
+        ("recipe", f"{recipe_digest(recipe)}, {recipe.server}, {recipe.slots} requests at once"),
+        ("command", " ".join([*variables, shlex.join(recipe.command)])),
+        ("engine", f"{recipe.digest} of {pinned}"),
+        ("devices", ", ".join(recipe.devices) or "none"),
+        ("walls", f"{recipe.walls} ({WALLS[recipe.walls]})"),
+    ]

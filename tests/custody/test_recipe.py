@@ -1,0 +1,67 @@
+"""A grant's recipe: approvers read all of it, and their shares open for no other."""
+
+from dataclasses import replace
+
+import pytest
+
+from mythos.custody.approval import check_request
+from mythos.custody.recipe import recipe_digest
+from mythos.custody.release import EngineRelease
+from mythos.evidence.predicates import Recipe
+from mythos.units import Digest
+
+from .test_release import DEKS, SEAL, handed
+from .test_request import shown
+from .world import World, refused
+
+RECIPE = Recipe(
+    "vllm", ("/opt/v/bin/vllm", "serve", "{model}"), {"A": "b c"}, ("/opt/v",), Digest.of(b"files"), "full", 8
+)
+
+
+def test_an_approver_reads_command_files_devices_and_walls():
+    world = World()
+    recipe = replace(RECIPE, walls="shared-user", devices=("nvidia.com/gpu=0",))
+    read = shown(world.request(recipe=recipe), world)
+    assert str(recipe_digest(recipe)) in read["recipe"]
+    assert read["command"] == "A='b c' /opt/v/bin/vllm serve '{model}'"
+    assert read["engine"].startswith(
+        f"{recipe.digest} of /opt/v, beside the host's /usr, which is not pinned"
+    )
+    assert read["devices"] == "nvidia.com/gpu=0"
+    assert "WEAKER" in read["walls"]
+    assert "recipe" not in shown(world.request(), world)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"walls": "none"}, {"server": "x"}, {"command": ()}, {"command": ("vllm",)}, {"slots": 0},
+        {"command": ("/opt/v/../../bin/sh",)}, {"command": ("/opt/vile/vllm",)}, {"files": ("/",)},
+        {"command": ("/opt/v/x", "\x1b[2K")}, {"command": ("/opt/v/x=1", "/bin/sh")}, {"devices": ("/dev/vda",)},
+        {"environment": {"-S x": "1"}}, {"environment": {"A": "\u202e"}}, {"image": True, "files": ()},
+        {"image": True, "walls": "no-namespaces"}, {"scratch_bytes": 0},
+    ],
+    ids=str,
+)  # fmt: skip
+def test_an_unsound_recipe_cannot_be_approved(change):
+    world = World()
+    request = world.request(recipe=replace(RECIPE, **change))
+    assert check_request(request, world.record()).code == "recipe"
+    assert shown(request, world)["recipe"].startswith("UNSOUND")
+
+
+@pytest.mark.attack("host", "opens the weights for another engine than the grant's recipe", "other_recipe")
+@pytest.mark.parametrize("granted", [None, RECIPE])
+def test_shares_open_for_the_granted_recipe_alone(granted):
+    world, engine = World(), EngineRelease()
+    request, answers = handed(engine, world, world.granted(recipe=granted))
+
+    def open_for(recipe):
+        digest = recipe and recipe_digest(recipe)
+        return engine.combine(answers, request=request, manifest=SEAL.to_bytes(), recipe=digest)[0]
+
+    for other in (None if granted else RECIPE, replace(RECIPE, walls="shared-user")):
+        with refused("other_recipe"):
+            open_for(other)
+    assert open_for(granted) == DEKS
