@@ -166,7 +166,7 @@ def test_children_end_with_their_parent_even_by_sigkill(tmp_path: Path) -> None:
     script = (
         "import sys, time\n"
         "from pathlib import Path\n"
-        "from mythos.cli import processes\n"
+        "from mythos.home import supervisor as processes\n"
         "processes.command_line = lambda argv: [sys.executable, '-c', 'import time; time.sleep(60)']\n"
         f"supervisor = processes.Supervisor(Path({str(tmp_path / 'run')!r}))\n"
         "supervisor.start('sleeper', [])\n"

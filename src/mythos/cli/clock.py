@@ -10,7 +10,6 @@ from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
 from mythos.evidence.clock import span
 from mythos.home import clock
-from mythos.home.clock import check_clock as check_clock
 from mythos.home.layout import Home
 from mythos.units import Instant
 

@@ -10,7 +10,6 @@ import click
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.home.doctor import examine, make_private
-from mythos.home.doctor import examine_home as examine_home
 from mythos.home.layout import DEFAULT_PORT, Home
 
 

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from mythos.cli._session import Session, acting
 from mythos.cli.adapt.options import threads_option
-from mythos.cli.train import RunLogger, limit_spinning
-
-if TYPE_CHECKING:
-    from mythos.evidence import Statement
-    from mythos.train.answers import Answered
+from mythos.cli.train import limit_spinning
 
 
 @click.command()
@@ -46,17 +42,7 @@ if TYPE_CHECKING:
 @threads_option
 @click.option("--append", is_flag=True, help="Append an evaluation about MODEL to the log.")
 @acting("owner")
-def command(
-    session: Session,
-    model: str,
-    data: str,
-    against: str | None,
-    size: int,
-    length: int,
-    tasks: int,
-    threads: int,
-    append: bool,
-) -> None:
+def command(session: Session, **options: Any) -> None:
     r"""Score MODEL on text it was not trained on, in bits per byte for each language.
 
     Lines with an answer are tasks: MODEL also answers them, and is checked against the known answers.
@@ -67,74 +53,10 @@ def command(
     mythos evaluate regional.gguf --data tasks/documents.jsonl
     """
     limit_spinning()
-    import torch
+    from mythos.operations import adaptation
 
-    from mythos.train import read_corpus
-    from mythos.train.answers import answer_tasks
-    from mythos.train.base import load_base
-    from mythos.train.score import evaluation, score
-    from mythos.units import Instant
-    from mythos.weights import resolve
-
-    if threads:
-        torch.set_num_threads(threads)
-    documents = read_corpus(data).documents
-    if append:
-        RunLogger.of(session)  # fails before the scoring if the key or the log is missing
-    device = "cuda" if torch.cuda.is_available() else "cpu"
-    base = load_base(resolve(model, session.home.cache))
-    base.model.to(device)
-    scores = score(base, documents, size=size, length=length)
-    answered = answer_tasks(base, documents, tasks)
-    document: dict[str, Any] = {"weights": str(base.weights), "bits_per_byte": {}, "tasks": {}}
-    other_scores = None
-    other_answers: dict[str, Answered] = {}
-    if against is not None:
-        second = load_base(resolve(against, session.home.cache))
-        second.model.to(device)
-        other_scores = score(second, documents, size=size, length=length)
-        other_answers = answer_tasks(second, documents, tasks)
-        document["against"] = str(second.weights)
-    for language, result in answered.items():
-        document["tasks"][language] = {
-            "asked": result.asked,
-            "right": result.right,
-            "interval": [f"{end:.4f}" for end in result.interval],
-        } | ({"against": other_answers[language].right} if other_answers else {})
-    for language, result in scores.items():
-        row: dict[str, Any] = {
-            "value": f"{result.value:.4f}",
-            "interval": [f"{end:.4f}" for end in result.interval],
-            "pages": len(result.bits),
-            "bytes": str(int(result.bytes.sum())),
-        }
-        if other_scores is not None:
-            ratio, low, high = result.ratio(other_scores[language])
-            row |= {"against": f"{other_scores[language].value:.4f}", "ratio": f"{ratio:.4f}"}
-            row["ratio_interval"] = [f"{low:.4f}", f"{high:.4f}"]
-        document["bits_per_byte"][language] = row
-    if append:
-        statement = evaluation(base.path.stem, base, scores, Instant.now(), answered)
-        document["statements"] = [_append(session, statement)]
+    document = adaptation.evaluate(session.party, **options)
     session.emit(document, _lines(document))
-
-
-def _append(session: Session, statement: Statement) -> int:
-    """Log an evaluation unless the same results are logged already, and return its index."""
-    from mythos.evidence import Envelope, canonical
-    from mythos.units import Digest
-
-    key, results = (
-        f"{statement.act}:{statement.subjects[0].digest}",
-        canonical(statement.predicate["results"]),
-    )
-    index = session.party.act(key, statement).index
-    with session.party.client() as client:
-        [entry] = client.entries(index, index + 1)
-    if canonical(Envelope.parse(entry).statement().predicate["results"]) == results:
-        return index
-    # The plain key belongs to the first evaluation of these weights, such as the one that `adapt` logs.
-    return session.party.act(f"{key}:{Digest.of(results)}", statement).index
 
 
 def _lines(document: dict[str, Any]) -> str:

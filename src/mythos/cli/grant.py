@@ -258,11 +258,5 @@ def revoke(session: Session, grant: str, reason: str) -> None:
     session.emit(revoked.to_dict(), f"revoked; readable at the hub until {revoked.readable_until} at most")
 
 
-def revoke_grant(home: Home, party: str, log: str | None, grant: str, reason: str) -> dict[str, Any]:
-    """Sign and log a revocation; return its index and until when the weights can still be read."""
-    with Party(home, party, log) as revoker:
-        return grants.revoke(revoker, grant, reason).to_dict()
-
-
 def _table(rows: Sequence[tuple[str, object]]) -> str:
     return "\n".join(f"  {label:10} {value}" for label, value in rows)

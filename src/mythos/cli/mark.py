@@ -3,25 +3,19 @@
 from __future__ import annotations
 
 import sys
-import tempfile
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
 from mythos.cli._options import as_option, home_option, json_option
-from mythos.cli._output import emit, say
-from mythos.cli.model import progress
-from mythos.errors import InputError, WeightsError
+from mythos.cli._output import emit
+from mythos.cli._progress import progress
 from mythos.home.layout import Home
-
-if TYPE_CHECKING:
-    from mythos.marks.code import Code
-    from mythos.marks.detect import Finding
-    from mythos.marks.embed import Original
-    from mythos.weights import Manifest
+from mythos.marks.detect import Finding
+from mythos.marks.registry import Registry
+from mythos.operations import marks
 
 _original = click.option(
     "--original",
@@ -58,28 +52,7 @@ def find(file: Path, model: str, more_hubs: Sequence[str], home: Home, party: st
     \b
     mythos mark find leaked.gguf --original ./my-model
     """
-    from mythos.marks.detect import find_marks, open_suspect
-    from mythos.marks.registry import Registry
-    from mythos.weights import resolve
-
-    try:
-        suspect, registry = open_suspect(file), Registry(home.path / party)
-    except WeightsError as error:  # its exit status would read as "no mark"
-        raise InputError(
-            error.message, expected=error.expected, found=error.found, advice=error.advice
-        ) from error
-    original = open_original(resolve(model, home.cache))
-    code, copies = registry.code(original.tensors), registry.copies()
-    hubs = sorted({*more_hubs, *(copy.hub for copy in copies if copy.tensors == original.tensors)})
-    if not hubs:
-        raise InputError(
-            f"no marked copy was made from {model}",
-            expected=" or ".join(sorted({f"{copy.name} ({copy.original})" for copy in copies})),
-            found=str(original.root),
-            advice="Give --original the weights that `mythos seal --mark` was given.",
-        )
-    with progress("comparing") as report:
-        finding = find_marks(suspect, original, code, hubs, report)
+    finding, original = marks.find(home, party, file, model, progress, more_hubs)
     document = {"hubs": finding.hubs, "original": str(original.root), "marked": len(original.marked)}
     emit(document | asdict(finding), as_json=as_json, line=_describe(finding, len(original.marked)))
     if not finding.hubs:
@@ -99,31 +72,8 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str, as_json:
     \b
     mythos mark copy --original ./my-model.gguf --hub tokyo --out tokyo.gguf
     """
-    from mythos.marks.registry import Registry
-    from mythos.weights import resolve
-
-    if out.exists() or out.is_symlink():
-        raise InputError(f"{out} already exists", advice="Choose another --out.")
-    registry, original = Registry(home.path / party), open_original(resolve(model, home.cache))
-    code = registry.code(original.tensors)
-    sealed = next((one for one in registry.copies() if (one.original, one.hub) == (original.root, hub)), None)
-    if sealed is None:
-        raise InputError(
-            f"no marked copy of {model} was sealed for the hub {hub!r}",
-            found=str(original.root),
-            advice="See which were: mythos mark list",
-        )
-    refuse_inside(out, original.path)
-    out.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix=f".{out.name}.", dir=out.parent) as folder:
-        path, files = make_copy(original, code, hub, Path(folder))
-        if files.root != sealed.weights:
-            raise WeightsError(
-                "the copy differs from the sealed one", expected=str(sealed.weights), found=str(files.root)
-            )
-        path.chmod(0o700 if path.is_dir() else 0o600)
-        path.rename(out)
-    emit({"path": str(out), "weights": str(files.root)}, as_json=as_json, line=f"{out}  {files.root}")
+    weights = marks.regenerate(home, party, model, hub, out, progress)
+    emit({"path": str(out), "weights": str(weights)}, as_json=as_json, line=f"{out}  {weights}")
 
 
 @command.command("list")
@@ -132,40 +82,10 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str, as_json:
 @json_option
 def list_copies(home: Home, party: str, as_json: bool) -> None:
     """List the marked copies that were sealed in this home."""
-    from mythos.marks.registry import Registry
-
     copies = Registry(home.path / party).copies()
     lines = [f"{copy.name} for {copy.hub}: {copy.weights}, from {copy.original}" for copy in copies]
     line = "\n".join(lines) or "No marked copies. `mythos seal --mark` makes one."
     emit({"copies": [copy.to_dict() for copy in copies]}, as_json=as_json, line=line)
-
-
-def open_original(path: Path) -> Original:
-    """Check and hash an original, showing progress."""
-    from mythos.marks.embed import Original
-
-    with progress("hashing") as report:
-        return Original.open(path, report)
-
-
-def make_copy(original: Original, code: Code, hub: str, folder: Path) -> tuple[Path, Manifest]:
-    """Write a hub's copy into `folder` and hash it, showing progress."""
-    from mythos.marks.embed import write_copy
-    from mythos.weights import identify
-
-    for name in original.left_out:
-        say(f"left out of the copy, since it may hold unmarked weights: {name}")
-    path = folder / original.path.resolve().name
-    with progress("marking") as report:
-        write_copy(original, code, hub, path, report)
-    with progress("hashing the copy") as report:
-        return path, identify(path, progress=report)
-
-
-def refuse_inside(out: Path, original: Path) -> None:
-    """Refuse to write into the original's folder, which would change its digest."""
-    if out.resolve().is_relative_to(original.resolve()):
-        raise InputError(f"{out} is inside the original", advice="Choose another --out.")
 
 
 def _describe(finding: Finding, marked: int) -> str:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import click
 
+from mythos import weights
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
+from mythos.cli._progress import progress
 from mythos.cli._session import Session, acting
 from mythos.home.layout import Home
+from mythos.operations import models
+from mythos.units import Bytes
 
 _PATH = click.Path(path_type=Path, exists=True)
 
@@ -32,13 +35,10 @@ def fetch(model: str, home: Home, as_json: bool) -> None:
     mythos model fetch smollm2
     mythos model fetch ./my-model.gguf
     """
-    from mythos.units import Bytes
-    from mythos.weights import identify, resolve
-
     local = Path(model).exists()
     with progress(f"fetching {model}") as on_progress:
-        path = resolve(model, Path() if local else home.cache, progress=on_progress).resolve()
-    manifest = identify(path)
+        path = weights.resolve(model, Path() if local else home.cache, progress=on_progress).resolve()
+    manifest = weights.identify(path)
     digest = manifest.resources[0].digest if path.is_file() else manifest.root
     document = {
         "path": str(path),
@@ -65,31 +65,11 @@ def identify(session: Session, path: Path, name: str, version: str, licence: str
     \b
     mythos model identify ./my-model.gguf --name my-model --licence Apache-2.0
     """
-    from mythos.evidence import Subject
-    from mythos.evidence.predicates import Count, ModelIdentity
-    from mythos.units import Instant
-    from mythos.weights import identify as hash_files
-    from mythos.weights import read_contents
-
-    contents = read_contents(path)
-    with progress("hashing") as on_progress:
-        manifest = hash_files(path, progress=on_progress)
-    metadata = contents.metadata
-    stated = licence or metadata.get("general.license")
-    act = ModelIdentity(
-        name=name,
-        version=version,
-        manifest=manifest.to_predicate(),
-        format=next(iter(contents.formats), "other"),
-        licence=str(stated) if stated else None,
-        source=None,
-        parameters=Count(contents.parameters) if contents.headers else None,
-        architecture=str(metadata["general.architecture"]) if "general.architecture" in metadata else None,
-        identified_at=Instant.now(),
-    )
-    place = session.party.act(
-        f"model-identity:{manifest.root}:{name}:{version}", act.statement(Subject(name, manifest.root))
-    )
+    with progress("hashing") as report:
+        found = models.identify(
+            session.party, path, name=name, version=version, licence=licence, progress=report
+        )
+    manifest, act = found.manifest, found.act
     document = {
         "weights": str(manifest.root),
         "name": name,
@@ -97,7 +77,7 @@ def identify(session: Session, path: Path, name: str, version: str, licence: str
         "bytes": int(manifest.size or 0),
         "format": act.format,
         "parameters": str(act.parameters) if act.parameters is not None else None,
-        "index": place.index,
+        "index": found.index,
     }
     session.emit(document, f"{manifest.root}  {name}, {len(manifest.resources)} files")
 
@@ -116,15 +96,7 @@ def identify(session: Session, path: Path, name: str, version: str, licence: str
 @click.option("--licence", help="SPDX identifier, such as Apache-2.0.")
 @click.option("--no-log", is_flag=True, help="Log nothing.")
 @acting("owner")
-def export(
-    session: Session,
-    folder: Path,
-    out: Path,
-    precision: Any,
-    name: str | None,
-    licence: str | None,
-    no_log: bool,
-) -> None:
+def export(session: Session, folder: Path, out: Path, no_log: bool, **options: Any) -> None:
     r"""Convert a Hugging Face FOLDER to one GGUF file, which is faster to serve on a CPU.
 
     For LlamaForCausalLM, Qwen2ForCausalLM and Qwen3ForCausalLM with a byte-level BPE tokenizer; another model
@@ -134,31 +106,12 @@ def export(
     \b
     mythos model export runs/regional/regional --out regional.gguf
     """
-    from mythos.cli.train import RunLogger
-    from mythos.compute.declare import untrained
-    from mythos.evidence import Subject
-    from mythos.evidence.predicates import Derivation
-    from mythos.evidence.predicates.weights import Parent
-    from mythos.model import plan_export, write_export
-    from mythos.units import Instant
-    from mythos.weights import identify as hash_files
-
-    clerk, called = None if no_log else RunLogger.of(session), name or folder.resolve().name
-    began = Instant.now()
-    plan = plan_export(folder, name=called, licence=licence)
-    write_export(plan, out, precision=precision)
-    weights = hash_files(out).root
-    for note in plan.notes:
+    made = models.export(session.party, folder, out, logged=not no_log, **options)
+    for note in made.notes:
         say(f"note: {note}")
-    indices: list[int] = []
-    if clerk:
-        parents, described = (Parent(plan.weights, "base"),), f"GGUF {precision} of a Hugging Face folder"
-        derived = Derivation("quantise", parents, described, ended := Instant.now())
-        about = Subject(called, weights)
-        indices = clerk.finish(weights, [act.statement(about) for act in (derived, untrained(began, ended))])
-    document = {"path": str(out), "weights": str(weights), "parent": str(plan.weights)}
-    document |= {"precision": precision, "notes": list(plan.notes), "statements": indices}
-    session.emit(document, f"{out}  {weights}")
+    document = {"path": str(out), "weights": str(made.weights), "parent": str(made.parent)}
+    document |= {"precision": options["precision"], "notes": made.notes, "statements": made.statements}
+    session.emit(document, f"{out}  {made.weights}")
 
 
 @command.command()
@@ -169,11 +122,8 @@ def show(path: Path, as_json: bool) -> None:
 
     Of a folder that holds its weights in several layouts, those that a loader reads are counted.
     """
-    from mythos.weights import identify as hash_files
-    from mythos.weights import read_contents
-
-    contents = read_contents(path)
-    manifest = hash_files(path)
+    contents = weights.read_contents(path)
+    manifest = weights.identify(path)
     document: dict[str, Any] = {
         "weights": str(manifest.root),
         "files": [{"name": r.name, "digest": str(r.digest), "bytes": r.size} for r in manifest.resources],
@@ -186,27 +136,3 @@ def show(path: Path, as_json: bool) -> None:
     lines += [f"  {item['name']}  {item['bytes']} bytes  {item['digest']}" for item in document["files"]]
     lines += [f"  {k}: {str(v)[:80]}" for k, v in document["metadata"].items()]
     emit(document, as_json=as_json, line="\n".join(lines))
-
-
-class progress:  # noqa: N801 (reads as a verb)
-    """A progress bar on standard error while something counts bytes; silent when it is no terminal."""
-
-    def __init__(self, title: str) -> None:
-        from rich.console import Console
-        from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TransferSpeedColumn
-
-        console = Console(stderr=True)
-        columns = (TextColumn(title), BarColumn(), DownloadColumn(), TransferSpeedColumn())
-        self._bar = Progress(*columns, console=console, transient=True, disable=not console.is_terminal)
-
-    def __enter__(self) -> Callable[[int, int], None]:
-        self._bar.start()
-        task = self._bar.add_task("", total=None)
-
-        def show_progress(done: int, total: int) -> None:
-            self._bar.update(task, completed=done, total=total)
-
-        return show_progress
-
-    def __exit__(self, *_: object) -> None:
-        self._bar.stop()

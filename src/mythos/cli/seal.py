@@ -8,8 +8,8 @@ from typing import Any
 
 import click
 
+from mythos.cli._progress import progress
 from mythos.cli._session import Session, acting
-from mythos.cli.model import progress
 from mythos.operations import sealing
 
 

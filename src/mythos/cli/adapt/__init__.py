@@ -3,24 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from mythos.cli._output import say
+from mythos.cli._options import FOLDER
+from mythos.cli._progress import ProgressLine
 from mythos.cli._session import Session, acting
-from mythos.cli.adapt.options import training_options
-from mythos.cli.train import ProgressLine, RunByDefault, RunLogger, ignore, limit_spinning
-from mythos.home.layout import Home
+from mythos.cli.adapt.options import settings_of, training_options
+from mythos.cli.train import RunByDefault, limit_spinning
+from mythos.units import Flop
 
 if TYPE_CHECKING:
-    from mythos.compute.lineage import Graph
     from mythos.compute.modified import Limit
     from mythos.train.adapt import Adapted
-
-_FOLDER = click.Path(path_type=Path, exists=True, file_okay=False)
 
 
 @click.group(cls=RunByDefault)
@@ -59,7 +57,6 @@ def run(
     model: str,
     data: str,
     lora: bool,
-    minutes: float,
     also: str | None,
     out: Path | None,
     resume: bool,
@@ -71,67 +68,30 @@ def run(
     \b
     mythos adapt ./model.gguf --data manuals.jsonl --also english.jsonl --minutes 10 --json
     """
-    from mythos.train import Listener, read_corpus
-    from mythos.train.adapt import Adaptation, adapt
-    from mythos.train.base import load_base
-    from mythos.train.config import RunConfig
-    from mythos.weights import resolve
+    from mythos.operations import adaptation
+    from mythos.train import Listener
 
-    corpus, other = read_corpus(data), read_corpus(also) if also else None
-    logger = None if no_log else RunLogger.of(session)
-    base = load_base(resolve(model, session.home.cache))
-    schedule = RunConfig(
-        steps=options["steps"],
-        rows=options["rows"],
-        seconds=minutes * 60,
-        threads=options["threads"],
-        snapshot_every=50,
-    )
-    same = {name: options[name] for name in ("rate", "length", "held_out", "beta")}
-    settings = Adaptation(options["name"], schedule, rank=options["rank"] if lora else 0, **same)
-    known = known_graph(session.home, session.party.log, str(base.weights), model, logged=logger is not None)
-    with ProgressLine(options["steps"]) as progress:
-        listener = Listener(
-            step=progress.show, snapshot=logger.snapshot if logger else ignore, say=progress.say
-        )
-        adapted = adapt(
-            base,
-            corpus,
-            out or Path("runs") / settings.name,
+    settings = settings_of(options, snapshot_every=50)
+    settings = settings if lora else replace(settings, rank=0)
+    folder = out or Path("runs") / settings.name
+    with ProgressLine(settings.run.steps) as progress:
+        listener = Listener(step=progress.show, say=progress.say)
+        adapted, indices = adaptation.adapt(
+            session.party,
+            model,
+            data,
             settings,
-            also=other,
-            known=known,
+            folder,
+            listener,
+            also=also,
             resume=resume,
-            key=logger.key if logger else None,
-            listener=listener,
+            logged=not no_log,
         )
-    indices = logger.finish(adapted.weights, adapted.statements) if logger else []
     document = _document(adapted) | {"name": settings.name, "statements": indices}
     session.emit(document, _lines(document))
 
 
-def known_graph(
-    home: Home, log: str | None, weights: str, model: str | None = None, *, logged: bool = True
-) -> Graph:
-    """The base's lineage and compute from the log, falling back to its developer's published figure."""
-    from mythos.compute import declare
-    from mythos.compute.lineage import Figure, Graph
-    from mythos.home.party import acts_of
-    from mythos.units import Digest, Instant
-
-    graph = Graph({}, {})
-    if logged:
-        graph = Graph.of(acts_of(home, log))
-    digest = Digest.parse(weights)
-    if digest in graph.figures or model != "smollm2":
-        return graph
-    figure = Figure(declare.declared(*declare.preset(model), Instant.now()), frozenset())
-    return Graph(graph.edges, {**graph.figures, digest: figure}, graph.names)
-
-
 def _document(adapted: Adapted) -> dict[str, Any]:
-    from mythos.units import Flop
-
     history = adapted.history
     bits = {
         language: {"before": f"{adapted.before[language]:.4f}", "after": f"{adapted.after[language]:.4f}"}
@@ -189,7 +149,7 @@ def limit_lines(limits: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 @command.command()
-@click.argument("adapter", type=_FOLDER)
+@click.argument("adapter", type=FOLDER)
 @click.option("--base", "model", required=True, help="The exact model that the adapter was trained on.")
 @click.option("--out", type=click.Path(path_type=Path, file_okay=False), required=True, help="Output folder.")
 @click.option(
@@ -202,25 +162,8 @@ def merge(session: Session, adapter: Path, model: str, out: Path, name: str | No
 
     If the log has no parent for the merged weights, a derivation naming the base and the adapter is logged.
     """
-    from mythos.evidence import Subject
-    from mythos.evidence.predicates import Derivation
-    from mythos.evidence.predicates.weights import Parent
-    from mythos.train.adapter import merge_adapter, name_of
-    from mythos.train.base import load_base
-    from mythos.units import Instant
-    from mythos.weights import identify, resolve
+    from mythos.operations import adaptation
 
-    logger, model_name = None if no_log else RunLogger.of(session), name or name_of(adapter)
-    base = load_base(resolve(model, session.home.cache))
-    path = merge_adapter(base, adapter, out, name=model_name)
-    weights = identify(path).root
-    say(f"merged into {base.weights}")
-    indices: list[int] = []
-    if logger and weights not in known_graph(session.home, session.party.log, str(weights)).edges:
-        parents = Parent(base.weights, "base"), Parent(identify(adapter).root, "adapter")
-        derived = Derivation("merge", parents, "an adapter merged into its base", Instant.now())
-        indices = logger.finish(weights, [derived.statement(Subject(model_name, weights))])
-    session.emit(
-        {"path": str(path), "weights": str(weights), "base": str(base.weights), "statements": indices},
-        f"{path}  {weights}",
-    )
+    merged = adaptation.merge(session.party, adapter, model, out, name=name, logged=not no_log)
+    document = {"path": str(merged.path), "weights": str(merged.weights), "base": str(merged.base)}
+    session.emit(document | {"statements": merged.statements}, f"{merged.path}  {merged.weights}")

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
-_F = TypeVar("_F", bound=Callable[..., Any])
+from mythos.cli._options import stacked
+
+if TYPE_CHECKING:
+    from mythos.train.adapt import Adaptation
 
 threads_option = click.option(
     "--threads",
@@ -16,7 +18,7 @@ threads_option = click.option(
     type=click.IntRange(0, 4096),
     help="CPU threads; 0 lets PyTorch choose.",
 )
-_TRAINING = (
+training_options = stacked(
     click.option("--rank", default=16, show_default=True, type=click.IntRange(1, 1024), help="LoRA rank."),
     click.option(
         "--rate",
@@ -56,8 +58,10 @@ _TRAINING = (
 )
 
 
-def training_options(command: _F) -> _F:
-    """Add the options of a fine-tuning run."""
-    for option in reversed(_TRAINING):
-        command = option(command)
-    return command
+def settings_of(options: dict[str, Any], **schedule: Any) -> Adaptation:
+    """Turn the values of `training_options`, and further fields of `Adaptation`, into settings."""
+    from mythos.train.adapt import Adaptation
+    from mythos.train.config import RunConfig
+
+    schedule |= {name: options.pop(name) for name in ("steps", "rows", "threads")}
+    return Adaptation(run=RunConfig(seconds=options.pop("minutes") * 60, **schedule), **options)

@@ -40,7 +40,7 @@ def copy(source: str, target: Path, manifest: str | None, jobs: int, as_json: bo
     mythos custody copy /mnt/disk/my-model sealed/my-model
     mythos custody copy s3://bucket/my-model sealed/my-model --manifest sha256:…
     """
-    from mythos.cli.model import progress
+    from mythos.cli._progress import progress
     from mythos.custody.copy import copy as bring
     from mythos.custody.copy import open_source
     from mythos.units import Digest

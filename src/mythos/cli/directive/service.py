@@ -11,8 +11,8 @@ import click
 from mythos.cli._options import as_option, home_option, log_option
 from mythos.cli._output import say
 from mythos.home.layout import Home
-from mythos.home.party import Party
-from mythos.operations import directives
+from mythos.home.party import READ, Party, policy_of, signing_key
+from mythos.operations import directives, grants
 from mythos.operations.access import kept_directive
 
 
@@ -54,7 +54,6 @@ def command(
     mythos directive serve
     mythos serve --directives unix:/run/mythos/directives.sock --persons people.jsonl …
     """
-    from mythos.home.party import READ, policy_of, signing_key
     from mythos.services import serve
     from mythos.services.directives import Board, directives_app
 
@@ -81,9 +80,8 @@ def command(
         return directives.issue(Party(home, party, log), data, where="the posted directive", unmatched=True)
 
     def revoke(grant: str, reason: str) -> dict[str, Any]:
-        from mythos.cli.grant import revoke_grant
-
-        return revoke_grant(home, party, log, grant, reason)
+        with Party(home, party, log) as revoker:
+            return grants.revoke(revoker, grant, reason).to_dict()
 
     say(f"directive service of {key.id}: {listen_address}")
     serve(directives_app(make_board, issue, revoke) if sign else directives_app(make_board), listen_address)

@@ -1,0 +1,101 @@
+"""Progress on standard error: of bytes, and of the steps of training."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Self
+
+if TYPE_CHECKING:
+    from mythos.train import Row
+
+LINE_EVERY = 20.0
+"""Seconds over which speed is measured, and between progress lines when stderr is not a terminal."""
+
+
+class progress:  # noqa: N801 (reads as a verb)
+    """A progress bar on standard error while something counts bytes; silent when it is no terminal."""
+
+    def __init__(self, title: str) -> None:
+        from rich.console import Console
+        from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TransferSpeedColumn
+
+        console = Console(stderr=True)
+        columns = (TextColumn(title), BarColumn(), DownloadColumn(), TransferSpeedColumn())
+        self._bar = Progress(*columns, console=console, transient=True, disable=not console.is_terminal)
+
+    def __enter__(self) -> Callable[[int, int], None]:
+        self._bar.start()
+        task = self._bar.add_task("", total=None)
+
+        def show_progress(done: int, total: int) -> None:
+            self._bar.update(task, completed=done, total=total)
+
+        return show_progress
+
+    def __exit__(self, *_: object) -> None:
+        self._bar.stop()
+
+
+class ProgressLine:
+    """A progress bar on a terminal, or an occasional line when stderr is redirected.
+
+    `scores_only` is for an engine that reports its own progress.
+    """
+
+    def __init__(self, steps: int, *, scores_only: bool = False) -> None:
+        from rich.console import Console
+        from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn
+
+        self._scores_only = scores_only
+        self._bar = Progress(
+            TextColumn("{task.description}"),
+            BarColumn(),
+            TextColumn("{task.fields[fact]}"),
+            TimeRemainingColumn(),
+            console=Console(stderr=True),
+            transient=True,
+            disable=scores_only or not sys.stderr.isatty(),
+        )
+        self._task = self._bar.add_task("training", total=steps or None, fact="")
+        self._peak = 0.0
+        self._losses: list[float] = []
+        self._before: Row | None = None
+
+    def __enter__(self) -> Self:
+        self._bar.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._bar.stop()
+
+    def show(self, row: Row) -> None:
+        """Update the display after a step."""
+        if not self._scores_only:
+            self._show_speed(row)
+        if row.bits:
+            scores = ", ".join(f"{language} {value:.3f}" for language, value in row.bits.items())
+            self.say(f"step {row.step}: bits per byte {scores}")
+
+    def _show_speed(self, row: Row) -> None:
+        from mythos.train.evaluate import matmul_rate
+        from mythos.train.plot import sparkline
+
+        self._peak = self._peak or matmul_rate()
+        self._losses.append(row.loss)
+        if self._before is None:  # the first step loads and compiles, so its speed would mislead
+            self._before = row
+            return
+        seconds = max(row.seconds - self._before.seconds, 1e-3)
+        speed, rate = (row.tokens - self._before.tokens) / seconds, (row.flop - self._before.flop) / seconds
+        work = f"{rate / 1e9:,.0f} GFLOP/s ({rate / self._peak:.0%} of a matrix product)"
+        fact = f"loss {row.loss:.3f}  {speed:,.0f} tokens/s  {work}"
+        self._bar.update(self._task, completed=row.step, fact=f"{sparkline(self._losses, 24)}  {fact}")
+        if seconds >= LINE_EVERY:
+            self._before = row
+            if self._bar.disable:
+                self.say(f"step {row.step}: {fact}")
+
+    def say(self, text: str) -> None:
+        """Print a message above the progress bar."""
+        self._bar.console.print(text, highlight=False)

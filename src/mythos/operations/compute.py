@@ -1,0 +1,221 @@
+"""What a model cost to train: declare it, total its ledgers, follow its lineage."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Sequence
+from decimal import Decimal
+from pathlib import Path
+from typing import Any, Final
+
+from mythos import compute
+from mythos._base import strict_yaml
+from mythos.compute import declare as figures
+from mythos.compute import draw
+from mythos.compute.estimate import Architecture
+from mythos.compute.lineage import EVERYTHING, Graph, to_document, total
+from mythos.compute.logs import LoggedRun, read_logs
+from mythos.compute.modified import limits, modification
+from mythos.compute.record import missing_ranks
+from mythos.errors import InputError, MalformedError
+from mythos.evidence import Envelope, Subject, VerifyKey
+from mythos.evidence.note import decode64
+from mythos.evidence.predicates import TrainingCompute
+from mythos.home.party import Party, acts_of
+from mythos.regimes import shipped
+from mythos.regimes.facts import Facts
+from mythos.units import Digest, Flop, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+def figure_of(
+    *,
+    preset: str | None = None,
+    ledgers: Sequence[Path] = (),
+    logs: Sequence[Path] = (),
+    step: int | None = None,
+    flop_per_token: str | None = None,
+    unknown: bool = False,
+    params: str | None = None,
+    arch: Path | None = None,
+    tokens: str | None = None,
+    convention: str = "6nd",
+    sources: Sequence[str] = (),
+) -> TrainingCompute | None:
+    """Find a figure in exactly one way: a preset, ledgers, a trainer's logs or published numbers; or none."""
+    methods = (preset is not None, bool(ledgers), bool(logs), unknown, tokens is not None)
+    if sum(methods) != 1:
+        raise InputError(
+            "one way to know a figure", expected="--preset, --ledger, --import, --tokens or --unknown"
+        )
+    if not logs and (step is not None or flop_per_token is not None):
+        raise InputError("--step and --flop-per-token apply only to --import")
+    if unknown:
+        return None
+    if preset is not None:
+        return figures.declared(*figures.preset(preset), Instant.now())
+    if ledgers:
+        compute.total(ledgers)  # refuses duplicate ledgers
+        return figures.counted(*map(compute.read, ledgers))
+    if logs:
+        return logged_run(logs, step, flop_per_token).figure(Instant.now())
+    shape: dict[str, Any] = read_json(arch) if arch is not None else {}
+    shape |= {"params": params} if params is not None else {}
+    cited = [figures.source(text) for text in sources]
+    return figures.declared(Architecture.of(shape), tokens or "", convention, cited, Instant.now())
+
+
+def declare(party: Party, subject: Subject, figure: TrainingCompute, *, imported: bool = False) -> int:
+    """Log a figure about weights, once, and return its index. `imported`: it comes from a trainer's logs."""
+    record = figure.record_digest or f"{figure.convention}:{figure.model_flop}"
+    if imported:  # the same logs give another figure with other options
+        record = f"{record}:{figure.model_flop}:{figure.complete}"
+    return party.act(
+        f"training-compute:{subject.digest}:{figure.method}:{record}", figure.statement(subject)
+    ).index
+
+
+def total_ledgers(paths: Sequence[Path], vkeys: Sequence[str] = ()) -> tuple[dict[str, Any], list[str]]:
+    """Verify and total ledgers. Return also the names of those that none of `vkeys` signed."""
+    keys = [_key(text) for text in vkeys]
+    effective, executed = compute.total(paths, keys)
+    histories = [compute.read(path, keys) for path in paths]
+    for path, history in zip(paths, histories, strict=True):
+        if history.dropped:
+            _LOG.warning(
+                f"note: {path.name}: a last line of {history.dropped} bytes was cut short and is left out"
+            )
+    missing = missing_ranks(histories)
+    if missing:
+        _LOG.warning(f"note: no ledger of {', '.join(missing)[:200]}: the total is too low")
+    unsigned = [path.name for path, h in zip(paths, histories, strict=True) if keys and not h.signed]
+    answer: dict[str, Any] = {
+        "model_flop": str(effective.model),
+        "effective": effective.to_dict(),
+        "executed": executed.to_dict(),
+        "exact": all(h.exact for h in histories),
+        "complete": not missing and not any(h.unregistered for h in histories),
+        "missing": list(missing),
+        "unregistered": sorted({name for h in histories for name in h.unregistered}),
+        "runs": [
+            {
+                "run": h.header["run"],
+                "rank": h.header["rank"],
+                "steps": h.step,
+                "attempts": h.attempt,
+                "dropped": h.dropped,
+                "lines": h.head.lines,
+                "signed": h.signed,
+                "head": str(h.head.digest),
+            }
+            for h in histories
+        ],
+    }
+    return answer, unsigned
+
+
+def lineage(
+    reader: Party,
+    weights: str,
+    *,
+    regime: str | None = None,
+    original: str | None = None,
+    facts: Path | None = None,
+    file: Path | None = None,
+    mermaid: Path | None = None,
+    svg: Path | None = None,
+) -> dict[str, Any]:
+    """Total the compute behind weights, from the log or the dossier `file`, as a regime counts it.
+
+    With `original`, check what was added to those weights against the regime's limits.
+    """
+    if original is not None and regime is None:
+        raise InputError(
+            "--original without a limit", advice="Say whose: --regime EU-MODIFIER or US-EAR-4E091."
+        )
+    subject, pack = Digest.parse(weights), shipped()
+    instrument = None if regime is None else pack[regime]
+    counts = EVERYTHING if instrument is None else instrument.counts
+    if counts is None:
+        raise InputError(f"{regime} counts no training compute", advice="Leave --regime out for everything.")
+    stated: dict[str, Any] = {}
+    if facts is not None:
+        stated = strict_yaml.loads(facts.read_bytes(), where=facts.name)
+    known = Facts.parse(stated, pack.vocabulary)
+    graph = Graph.of(_envelopes(file, reader))
+    result = total(graph, subject, counts, known)
+    document = to_document(result) | {"regime": regime, "unread": list(known.strangers)}
+    if original is not None and instrument is not None:
+        change = modification(graph, subject, Digest.parse(original))
+        checks = limits(instrument, change, **known.values)
+        document["modification"] = {
+            "original": original,
+            "added": str(change.added.flop),
+            "before": str(change.before.flop),
+            "complete": change.added.complete and change.before.complete,
+            "facts": change.facts,
+            "limits": [
+                {
+                    "words": check.words,
+                    "cite": check.cite,
+                    "comparator": check.comparator,
+                    "limit": check.limit,
+                    "held": check.held,
+                    "needs": list(check.needs),
+                }
+                for check in checks
+            ],
+        }
+    for path, render in ((mermaid, draw.mermaid), (svg, draw.svg)):
+        if path is not None:
+            path.write_text(render(graph, result), encoding="utf-8")
+    return document
+
+
+def logged_run(logs: Sequence[Path], step: int | None, flop_per_token: str | None) -> LoggedRun:
+    """Read the console logs of one run of a trainer."""
+    rate = None if flop_per_token is None else Flop.parse(flop_per_token)
+    if rate == 0:
+        raise InputError("--flop-per-token is out of range", expected="at least 1", found="0")
+    run = read_logs(logs, step=step, flop_per_token=rate)
+    for note in run.notes:
+        _LOG.warning(f"note: {note}")
+    return run
+
+
+def _key(text: str) -> VerifyKey:
+    try:
+        return VerifyKey.parse(text)
+    except MalformedError as error:
+        raise InputError("--key is wrong", expected="NAME+HASH+BASE64", found=repr(text[:60])) from error
+
+
+def read_json(path: Path) -> Any:
+    """Read JSON with exact numbers, rejecting duplicate keys."""
+
+    def unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        document = dict(pairs)
+        if len(document) != len(pairs):
+            raise InputError(
+                f"{path.name}: a key stands twice", found=", ".join(name for name, _ in pairs)[:200]
+            )
+        return document
+
+    try:
+        return json.loads(path.read_bytes(), parse_float=Decimal, object_pairs_hook=unique_keys)
+    except (ValueError, RecursionError) as error:
+        raise InputError(f"{path.name} is not JSON", found=str(error)[:120]) from error
+
+
+def _envelopes(file: Path | None, reader: Party) -> list[Envelope]:
+    """The acts of a dossier or of the log, in order."""
+    if file is not None:
+        try:
+            entries = [decode64(entry) for entry in json.loads(file.read_bytes())["entries"]]
+        except (ValueError, KeyError, TypeError) as error:
+            raise InputError(f"{file.name} is not a dossier", expected="entries in base64") from error
+    else:
+        return acts_of(reader.home, reader.log)
+    return [Envelope.parse(entry) for entry in entries]

@@ -1,0 +1,171 @@
+"""Adapt a sealed model inside a hub, and reseal the adapter for another."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+from collections.abc import Callable, Generator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from mythos._base import child
+from mythos.compute.modified import Limit
+from mythos.custody import Follower, Refused, read_manifest
+from mythos.custody.grant import check
+from mythos.custody.hardware.machine import Machine
+from mythos.custody.inside import place_of
+from mythos.errors import DataError, GrantError
+from mythos.evidence.note import encode64
+from mythos.evidence.predicates import DatasetAdmitted, TrainingCompute
+from mythos.home.layout import hardware_folder
+from mythos.home.party import Party, release_services
+from mythos.hub import adaptation
+from mythos.hub.backends.sealed import Site
+from mythos.operations.data_rights import pack_of, store_of
+from mythos.operations.run_log import known_graph
+from mythos.units import Digest, Instant
+
+if TYPE_CHECKING:
+    from mythos.train.adapt import Adaptation
+
+_LOG: Final = logging.getLogger(__name__)
+_MODULE: Final = "mythos.engines.sandbox"
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """What a host opens under a grant, and where the sealed result goes.
+
+    Attributes:
+        releases: approvers' release services by key name, beside the home's own.
+    """
+
+    host: Party
+    sealed: Path
+    grant: Digest
+    out: Path
+    releases: Mapping[str, str] = field(default_factory=dict[str, str])
+
+
+@dataclass(frozen=True, slots=True)
+class Adapted:
+    """A sealed adapter, what it cost, and the legal limits on such a modification."""
+
+    done: adaptation.Done
+    base: Digest
+    cost: TrainingCompute
+    limits: Mapping[str, Sequence[Limit]]
+
+
+def adapt(
+    job: Job,
+    settings: Adaptation,
+    *,
+    run: str,
+    holder: str,
+    region: str,
+    pack: Path | None = None,
+    renew: bool = True,
+) -> Adapted | str:
+    """Fine-tune on a run of the holder's data. Return the adapter, or why the data may not be used."""
+    from mythos.data.training import Training, decide_training
+    from mythos.train.modified import modification_limits
+
+    home, view = job.host.home, job.host.follower()
+    record, base = view.update(), read_manifest(job.sealed).weights.root
+    granted = check(job.grant, record, Instant.now())
+    if isinstance(granted, Refused):
+        raise GrantError(granted.reason, found=granted.cite, code=granted.code)
+    store, digest, destination = store_of(home, holder), Digest.parse(run), place_of(granted.request)
+
+    def decide() -> Training:
+        today = Instant.now().datetime.date()
+        return decide_training(store, region, digest, destination, pack_of(pack, home, holder), today)
+
+    @contextmanager
+    def keeping() -> Generator[None]:
+        with store.held(region):  # no takedown between this decision and the statement that names the run
+            if refused := decide().refused:
+                raise DataError(
+                    "the data may no longer be used for training",
+                    found=refused,
+                    code="train_refused",
+                    advice="The adapter was discarded; the compute ledger is kept.",
+                )
+            yield
+
+    decided = decide()
+    for name, decision in decided.decisions.items():
+        _LOG.info("%s: %s", name, decision.words)
+    if decided.refused:
+        return decided.refused
+    known = known_graph(job.host, base)
+    for name, limits in modification_limits(settings.digest, base, None, known).items():
+        for limit in limits:
+            _LOG.info("before: %s: %s: limit %s operations (%s)", name, limit.words, limit.limit, limit.cite)
+    schedule = asdict(settings.run)
+    message = {
+        "run": run,
+        "dataset": str(decided.dataset.digest),
+        "schedule": schedule,
+        "data": str((store.region(region) / "runs" / digest.hex).resolve()),
+        "how": {name: value for name, value in asdict(settings).items() if name != "run"},
+        "trustRoot": record.root.to_dict() if record.root else {},
+        "grant": encode64((record.acts or {})[granted.leaf].data),
+        "admitted": encode64(adaptation.act_about(record, DatasetAdmitted, decided.dataset.digest)),
+    }
+    done = _work(job, view, "adapt", message, renew=renew, keeping=keeping)
+    cost = next(TrainingCompute.of(s) for s in done.statements if s.act == TrainingCompute.NAME)
+    return Adapted(done, base, cost, modification_limits(done.manifest.weights.root, base, cost, known))
+
+
+def export(job: Job) -> adaptation.Done:
+    """Reseal an adapter for the hub that the grant names."""
+    view = job.host.follower()
+    root = view.update().root
+    return _work(job, view, "export", {"trustRoot": root.to_dict() if root else {}})
+
+
+def _work(
+    job: Job,
+    view: Follower,
+    purpose: str,
+    message: dict[str, Any],
+    *,
+    renew: bool = True,
+    keeping: Callable[[], AbstractContextManager[object]] = nullcontext,
+) -> adaptation.Done:
+    """Run the sandbox to completion. SIGTERM stops it like Ctrl-C, and the engine's end is logged."""
+    host, home, key = job.host, job.host.home, job.host.key
+    site = Site(
+        job.grant,
+        job.sealed,
+        release_services(home) | dict(job.releases),
+        home.runtime,
+        purpose=purpose,
+        engine=tuple(child.python(_MODULE, purpose)),
+        library="torch" if purpose == "adapt" else "cryptography",
+        message=message,
+        machine=Machine(hardware_folder(home, host.name)),
+    )
+    place = adaptation.Place(home.party(host.name) / "sandbox", host.log or home.address("log"), job.out)
+
+    async def run_until_sigterm() -> adaptation.Done:
+        task = asyncio.ensure_future(
+            adaptation.work(place, site, key, view, _report, renew=renew, keeping=keeping)
+        )
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+        return await task
+
+    try:
+        return asyncio.run(run_until_sigterm())
+    except asyncio.CancelledError:
+        raise KeyboardInterrupt from None
+
+
+def _report(frame: dict[str, Any]) -> None:
+    if "step" in frame and frame["step"] % 50 == 0:
+        _LOG.info("step %s, loss %s, %s FLOP", frame["step"], frame["loss"], frame["flop"])
