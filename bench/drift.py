@@ -17,7 +17,7 @@ from pathlib import Path
 import numpy as np
 
 from drift_sets import read_sets
-from mythos.cli.serve.embeddings import embedding_model
+from mythos.operations.serve.embeddings import embedding_model
 from mythos.watch.drift.classifier import FLAGGED, SHIPPED, Classifier
 from mythos.watch.drift.detector import THRESHOLD, Detector, rank_ratio
 from mythos.watch.drift.encoder import open_encoder

@@ -37,6 +37,8 @@ from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
 from mythos.evidence.witness import Witness
 from mythos.home.layout import Home
+from mythos.operations.up.journal import Progress
+from mythos.operations.up.parties import PARTY_KEYS
 from mythos.services.log import News, log_app
 from mythos.services.witness import witness_app
 from mythos.units import Digest, Instant
@@ -256,8 +258,6 @@ def served(folder, *, root=None, log=None, quota=None):
 @contextlib.contextmanager
 def settled():
     """A home with everybody's keys, the policy, and a served log that holds the trust root."""
-    from mythos.cli.up import PARTY_KEYS
-
     folder = Path(tempfile.mkdtemp(prefix="mythos-test-"))  # a socket's path must be short
     home = Home(folder / "home")
     root = trust_root(now=Instant.now())
@@ -273,3 +273,21 @@ def settled():
     finally:
         shutil.rmtree(home.runtime, ignore_errors=True)
         shutil.rmtree(folder)
+
+
+class Notes(Progress):
+    """Keeps what `mythos up` tells."""
+
+    def __init__(self):
+        self.lines = []
+
+    def note(self, text):
+        self.lines.append(text)
+
+    def done(self, summary, seconds):
+        self.lines.append(summary)
+
+    def read(self):
+        """Return what was told since the last call."""
+        lines, self.lines = self.lines, []
+        return "\n".join(lines)

@@ -13,13 +13,13 @@ from tests.estate import KEYS, ROOT, settled, signed
 from mythos.access.countries import COUNTRIES
 from mythos.cli import access
 from mythos.cli.access.served import _notice_lines
-from mythos.cli.serve.site import watching
 from mythos.errors import AccessError, ClockError, InputError, MythosError, NotTrustedError
 from mythos.evidence.estate import DATA_CENTRE, next_root
 from mythos.evidence.predicates import ScreeningDisposition, Served
 from mythos.evidence.statement import Envelope
 from mythos.home.layout import Home
 from mythos.hub.storage.store import Store
+from mythos.operations.serve.site import watching
 from mythos.operations.site_report import Place, Span
 from mythos.units import Digest, Instant
 

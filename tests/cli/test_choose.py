@@ -5,13 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from rich.console import Console
+from tests.estate import Notes
 from tests.weights.hub import Hub, running
 
-from mythos.cli.up import choose
-from mythos.cli.up.journal import Life
 from mythos.errors import ProcessError
 from mythos.home.layout import Home
+from mythos.operations.up import choose
+from mythos.operations.up.journal import Life
 from mythos.weights import SMOLLM2
 
 QWEN3 = {"Qwen3-1.7B-Q8_0.gguf": b"GGUF" * 1000}
@@ -41,7 +41,7 @@ def hub(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hub]:
 @pytest.fixture
 def life(tmp_path: Path) -> Fetching:
     tmp_path.chmod(0o700)
-    found = Fetching.of(Home(tmp_path), Console(record=True, width=200))
+    found = Fetching.of(Home(tmp_path), Notes())
     assert isinstance(found, Fetching)
     found.fails = False
     return found
@@ -49,7 +49,7 @@ def life(tmp_path: Path) -> Fetching:
 
 def test_a_new_home_takes_the_larger_model_and_names_its_size(life: Fetching, hub: Hub) -> None:
     assert choose.choose_model(life) == "qwen3"
-    assert "Qwen3-1.7B-Q8_0.gguf, 4.0 kB" in life.console.export_text()
+    assert "Qwen3-1.7B-Q8_0.gguf, 4.0 kB" in life.progress.read()
     asked = len(hub.asked)
     life.keep("serving", {"path": "/cache/qwen3.gguf"})
     assert choose.choose_model(life) == "qwen3"
@@ -72,7 +72,7 @@ def test_where_it_cannot_be_had_the_small_one_serves(
         case _:
             monkeypatch.setattr(choose.shutil, "disk_usage", lambda _: type("Usage", (), {"free": 10}))
     assert choose.choose_model(life) == "smollm2"
-    assert "SmolLM2" in life.console.export_text()
+    assert "SmolLM2" in life.progress.read()
 
 
 def test_a_home_goes_on_with_the_model_it_serves(life: Fetching, hub: Hub) -> None:
@@ -81,7 +81,7 @@ def test_a_home_goes_on_with_the_model_it_serves(life: Fetching, hub: Hub) -> No
     for path, name in (("s.gguf", "smollm2"), ("q.gguf", "qwen3"), ("tiny.gguf", "qwen3")):
         life.keep("serving", {"path": path})
         assert choose.choose_model(life) == name
-        assert ("last served" in life.console.export_text()) is (path == "tiny.gguf")
+        assert ("last served" in life.progress.read()) is (path == "tiny.gguf")
     assert not hub.asked
 
 

@@ -6,9 +6,9 @@ import pytest
 from click.testing import CliRunner
 
 from mythos.cli import cli
-from mythos.cli.serve.data import served
 from mythos.errors import DataError, InputError
 from mythos.home.layout import Home
+from mythos.operations.serve.data import served
 
 RECORD = "open.md: {source: intranet, licence: Apache-2.0, origin: JP, residency: ['*'], subject: none, opt_out: {robots: none, tdmrep: none, c2pa: none}}\n"
 

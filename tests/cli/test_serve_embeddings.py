@@ -7,9 +7,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from mythos.cli.serve.embeddings import embedding_model
 from mythos.errors import InputError, NetworkError
 from mythos.hub.serving.embeddings import PublicModel
+from mythos.operations.serve.embeddings import embedding_model
 
 TEXTS = [
     "The cat sits on the mat.",

@@ -8,13 +8,14 @@ from typing import Any
 
 import pytest
 from click.testing import CliRunner
-from rich.console import Console
-from tests.estate import free_port
+from tests.estate import Notes, free_port
 
-from mythos.cli import cli, up
-from mythos.cli.up.journal import Life
+from mythos.cli import cli
 from mythos.errors import ProcessError, WeightsError
 from mythos.home.layout import Home
+from mythos.home.settings import HomeSettings
+from mythos.operations.up import checks, model, monitor
+from mythos.operations.up.journal import Life
 from mythos.units import Instant
 
 WEIGHTS = f"sha256:{'4d' * 32}"
@@ -45,7 +46,7 @@ class Told(Life):
 @pytest.fixture
 def life(tmp_path: Path) -> Told:
     home = Home(tmp_path)
-    found = Told.of(home, Console(record=True, width=200))
+    found = Told.of(home, Notes())
     assert isinstance(found, Told)
     found.asked, found.spent = [], {"total": "7", "complete": True}
     return found
@@ -56,7 +57,7 @@ def test_facts_that_were_corrected_are_another_question(life: Told, tmp_path: Pa
     indices: list[int] = []
     for text in ("modifier: true", "modifier: true", "modifier: true\nbase_flop: 1"):
         facts.write_text(text)
-        up._register_model(life, "m.gguf", facts)
+        model.register_model(life, "m.gguf", facts)
         indices.append(life.facts["determination"]["index"])
     assert [argv[:2] for argv in life.asked].count(("regimes", "determine")) == 2
     assert indices[0] == indices[1] != indices[2]
@@ -74,8 +75,8 @@ def test_the_compute_of_a_model_of_ones_own_is_what_the_log_knows(
 ) -> None:
     life.spent = spent
     (tmp_path / "facts.yaml").write_text("modifier: true")
-    up._register_model(life, "m.gguf", tmp_path / "facts.yaml")
-    assert said in life.console.export_text()
+    model.register_model(life, "m.gguf", tmp_path / "facts.yaml")
+    assert said in life.progress.read()
 
 
 @pytest.fixture
@@ -91,14 +92,16 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_a_quantised_folder_is_refused_before_anything_starts(folder: Path, tmp_path: Path) -> None:
     (folder / "config.json").write_text('{"quantization_config": {"quant_method": "awq"}}')
     with pytest.raises(WeightsError, match="quantised"):
-        up._check_prerequisites(Life.of(Home(tmp_path / "h"), Console()), free_port(), str(folder), ())
+        checks.check_prerequisites(
+            Life.of(Home(tmp_path / "h"), Notes()), HomeSettings(port=free_port(), model=str(folder))
+        )
 
 
 def test_a_folder_is_identified_again_only_after_it_changed(life: Told, folder: Path) -> None:
     life.keep("model mine", {"path": str(folder), "weights": "old"})
-    assert [up._fetch(life, "mine")["weights"] for _ in range(2)] == ["old", "old"]
+    assert [model._fetch(life, "mine")["weights"] for _ in range(2)] == ["old", "old"]
     (folder / "config.json").write_text('{"model_type": "llama"}')
-    assert up._fetch(life, "mine")["weights"] == WEIGHTS
+    assert model._fetch(life, "mine")["weights"] == WEIGHTS
 
 
 def test_the_exit_status_names_the_signal(tmp_path: Path) -> None:
@@ -117,7 +120,7 @@ def test_a_grant_in_its_last_hour_is_followed_by_the_next(
     life: Told, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     renewed: list[int] = []
-    monkeypatch.setattr(up, "_CHECK_SECONDS", -1.0)
+    monkeypatch.setattr(monitor, "_CHECK_SECONDS", -1.0)
 
     def renew() -> None:
         renewed.append(1)
@@ -127,15 +130,15 @@ def test_a_grant_in_its_last_hour_is_followed_by_the_next(
 
     life.facts["grant w"] = {"notAfter": str(Instant.now().plus(4000)), "grant": "g"}
     refusals = iter(["", "The grant was revoked: moved", "The grant was revoked: moved", ""])
-    monkeypatch.setattr(up, "refusal", lambda _: next(refusals, ""))
-    keeper = up._Monitor(life, "w", renew, "")
+    monkeypatch.setattr(monitor, "refusal", lambda _: next(refusals, ""))
+    keeper = monitor.Monitor(life, "w", renew, "")
     keeper.look()
     assert not renewed
     life.facts["grant w"]["notAfter"] = str(Instant.now().plus(3000))
     for _ in range(4):
         keeper.look()
     assert len(renewed) == 2
-    said = life.console.export_text()
+    said = life.progress.read()
     assert "an approver is away" in said
     assert said.count("the hub is refusing all requests: The grant was revoked: moved") == 1
     assert said.count("ask for a new one: mythos up --home") == 1
@@ -148,6 +151,9 @@ def test_a_grant_in_its_last_hour_is_followed_by_the_next(
         (["--model", "./nope.gguf"], "there is no model './nope.gguf'"),
         (["--model", "smollm3"], "there is no model 'smollm3'"),
         (["--model", "hf:Qwen3"], "not a repository"),
+        (["--model", __file__], "without facts about this model"),
+        (["--model", "hf:Qwen/Qwen3-0.6B"], "without facts about this model"),
+        (["--embeddings", "nope.gguf"], "no model for embeddings"),
     ],
 )
 def test_what_is_not_there_is_said_before_anything_is_made(

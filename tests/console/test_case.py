@@ -7,10 +7,10 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from mythos.cli.up.case import show_case
 from mythos.console.case import DATA, Case, impacts, judge
 from mythos.console.case_page import case_page
 from mythos.console.page import WORDS, Visitor
+from mythos.operations.up.case import show_case
 from mythos.units import Instant
 
 NOW = Instant.parse("2026-12-21T09:00:00Z")
@@ -103,8 +103,8 @@ def test_every_sentence_has_both_languages() -> None:
 
 def test_a_restart_leaves_a_signed_order_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
     life, live = MagicMock(), MagicMock(keys={person["id"]: person["id"] for person in DATA["people"]})
-    monkeypatch.setattr("mythos.cli.up.case.Live.read", lambda *_: live)
-    monkeypatch.setattr("mythos.cli.up.case._is_served", lambda _port, key: key != "researcher")
+    monkeypatch.setattr("mythos.operations.up.case.Live.read", lambda *_: live)
+    monkeypatch.setattr("mythos.operations.up.case._is_served", lambda _port, key: key != "researcher")
     show_case(life, 0)
     live.give.assert_not_called()
-    assert "It refuses: Researcher." in life.console.print.call_args.args[0]
+    assert "It refuses: Researcher." in life.say.call_args.args[0]

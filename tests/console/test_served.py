@@ -8,12 +8,12 @@ import httpx
 import pytest
 from tests.estate import POLICY_TEXT
 
-from mythos.cli.serve.site import reporting, watching
 from mythos.console import console
 from mythos.console.page import Visitor
 from mythos.console.served_page import served_page
 from mythos.home.layout import Home
 from mythos.hub.storage.store import Store
+from mythos.operations.serve.site import reporting, watching
 from mythos.units import Instant
 
 HOUR = Instant.parse("2026-11-25T00:00:00Z").micros // 3_600_000_000

@@ -17,7 +17,7 @@ from tests.estate import free_port
 from tests.model.folders import make_folder, make_tokenizer
 from tests.weights.hub import running
 
-from mythos.cli.up import PRESETS
+from mythos.operations.up.model import PRESETS
 from mythos.train import read_corpus
 from mythos.weights import identify
 

@@ -22,8 +22,8 @@ from tests.estate import free_port
 from tests.searching import contents
 
 from mythos.cli import cli
-from mythos.cli.up.client import ask
 from mythos.home.layout import Home
+from mythos.operations.up.client import ask
 
 pytestmark = pytest.mark.e2e
 

@@ -15,8 +15,6 @@ from tests.engines.folders import END, TOOL_CALL, WHITESPACE, make_folder, seale
 from tests.waiting import EVER, wait_until
 from transformers import AutoModelForCausalLM, AutoTokenizer
 
-from mythos.cli.up import PRESETS
-from mythos.cli.up.client import receipt
 from mythos.engines import vllm_loader
 from mythos.engines.generation import Delta, LoadOptions
 from mythos.engines.hf.engine import TransformersEngine
@@ -25,6 +23,8 @@ from mythos.engines.tensors import load_tensor
 from mythos.errors import MythosError
 from mythos.evidence import Envelope
 from mythos.evidence.client import LogClient
+from mythos.operations.up.client import receipt
+from mythos.operations.up.model import PRESETS
 
 pytestmark = pytest.mark.slow
 HELLO = [{"role": "user", "content": "Hello, 東京"}]

@@ -72,11 +72,11 @@ def test_a_setting_with_which_nobody_would_be_served_is_refused(home: Path, wron
 
 def test_origins_and_names_are_spelt_as_clients_send_them(home: Path) -> None:
     given = ["--origin=https://App.example:443/", "--origin=http://[::1]:3000", "--home", str(home)]
-    assert serve.make_context("serve", given).params["origins"] == [
+    assert serve.make_context("serve", given).params["origins"] == (
         "https://app.example",
         "http://[::1]:3000",
-    ]
-    assert serve.make_context("serve", ["--name=fd00::1", *given]).params["names"] == ["[fd00::1]"]
+    )
+    assert serve.make_context("serve", ["--name=fd00::1", *given]).params["names"] == ("[fd00::1]",)
 
 
 def test_a_taken_port_ends_serve_before_it_asks_anybody(home: Path, tmp_path: Path) -> None:

@@ -29,7 +29,6 @@ from tests.searching import contents, descriptors
 from tests.waiting import wait_until
 
 from mythos.cli import cli, sandbox
-from mythos.cli.up import ORGANISATIONS, PARTY_KEYS, PRESETS
 from mythos.custody.inside import Kept
 from mythos.custody.keys import Keyring, combine
 from mythos.custody.release import deposit_info
@@ -42,6 +41,8 @@ from mythos.home.layout import Home
 from mythos.home.party import hpke_key
 from mythos.home.supervisor import Supervisor
 from mythos.hub import adaptation as front
+from mythos.operations.up.model import PRESETS
+from mythos.operations.up.parties import ORGANISATIONS, PARTY_KEYS
 from mythos.train import load_config, run_config
 from mythos.train.adapter import merge_adapter
 from mythos.train.base import load_base

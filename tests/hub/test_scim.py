@@ -21,13 +21,14 @@ from mythos.access.identity.directory import Tenant, open_directory
 from mythos.access.identity.scim import ENTERPRISE, PERSON, PERSON_TEXT, USER
 from mythos.access.people import UNKNOWN, Facts, Person
 from mythos.cli import access
-from mythos.cli.serve.directives import obeying
 from mythos.errors import AccessError, InputError
 from mythos.home.layout import Home
+from mythos.home.settings import HomeSettings
 from mythos.hub.policy.people_replica import RosterReplica
 from mythos.hub.policy.people_sync import Roster
 from mythos.hub.scim import endpoint, schema, storage
 from mythos.operations.people import directory_file
+from mythos.operations.serve.directives import obeying
 
 GROUP = "urn:ietf:params:scim:schemas:core:2.0:Group"
 BASE = "http://hub/scim/v2"
@@ -368,8 +369,8 @@ def test_the_replica_keeps_what_happened_after_a_backup(hub, tmp_path):
 
 
 def test_a_home_with_pushed_users_is_not_served_without_directives(hub):
-    arguments = (Home(hub.folder), "host", None, None, None, None)
-    assert obeying(*arguments, scim=False) == (None, None)
+    arguments = (Home(hub.folder), "host", HomeSettings())
+    assert obeying(*arguments) == (None, None)
     hub.create(user())
     with pytest.raises(InputError, match="would not be refused"):
-        obeying(*arguments, scim=False)
+        obeying(*arguments)

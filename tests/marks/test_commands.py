@@ -6,20 +6,24 @@ import socket
 
 import pytest
 from click.testing import CliRunner
-from rich.console import Console
 from tests.estate import settled
 from tests.marks.attacks import load
 from tests.marks.models import as_llama_cpp, llama, write_quantised, write_shards
 from tests.watch.models import write_model
 
 from mythos.access.lineage import Lineage
-from mythos.cli import cli, up
-from mythos.cli.up.journal import Life, sealed_folder
+from mythos.cli import cli
 from mythos.custody import read_manifest
 from mythos.errors import FormatError, InputError
 from mythos.evidence.statement import Envelope
 from mythos.home.layout import Home
 from mythos.marks.registry import Registry
+from mythos.operations.up.grant import new_grant
+from mythos.operations.up.hub import start_hub
+from mythos.operations.up.journal import Life, Progress, sealed_folder
+from mythos.operations.up.model import PRESETS
+from mythos.operations.up.parties import prepare
+from mythos.operations.up.selftest import api_key, ask_and_verify
 from mythos.units import Instant
 from mythos.weights import identify
 
@@ -127,24 +131,24 @@ def test_a_copy_is_the_same_model_for_the_law_directives_and_dossiers(estate):
 
 @pytest.mark.slow
 def test_a_marked_copy_is_granted_served_and_audited(tmp_path, monkeypatch):
-    life = Life.of(Home(tmp_path / "home"), Console(quiet=True))
+    life = Life.of(Home(tmp_path / "home"), Progress())
     monkeypatch.setattr(Life, "command", lambda self, *argv, **_: in_process(self.home, argv))
     model, copy = write_model(tmp_path / "tiny.gguf"), tmp_path / "copy.gguf"
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     try:
-        up._prepare(life, tmp_path / "replica")
+        prepare(life, tmp_path / "replica")
         run(life, f"model identify {model} --name tiny")
         weights = run(life, f"seal {model} --name tiny --out {tmp_path}/sealed --hub host --mark")["weights"]
         folder = shutil.copytree(tmp_path / "sealed", sealed_folder(life.home, weights))
-        determine = f"regimes determine {up.PRESETS}/smollm2.yaml --append --weights {weights} --name tiny"
+        determine = f"regimes determine {PRESETS}/smollm2.yaml --append --weights {weights} --name tiny"
         life.keep("determination", run(life, f"{determine} --on {Instant.now().datetime.date()}"))
         life.keep("serving", {"weights": weights})
-        up._grant(life, weights, "tiny", folder, new=False)
-        key = up._api_key(life, "api.key", "first", "use")
-        up._serve(life, weights, port, ["--auditor", "approver-a", "--context", "256"])
+        new_grant(life, weights, "tiny", folder, new=False)
+        key = api_key(life, "api.key", "first", "use")
+        start_hub(life, weights, port, ["--auditor", "approver-a", "--context", "256"])
         run(life, f"watch seed --hub http://127.0.0.1:{port}")
-        assert up._ask_and_verify(life, port, key, "Hello", 20)["verified"]
+        assert ask_and_verify(life, port, key, "Hello", 20)["verified"]
 
         verify = f"watch verify --hub http://127.0.0.1:{port} --threads 1 --original"
         with pytest.raises(InputError, match="mythos mark copy"):

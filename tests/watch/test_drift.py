@@ -11,10 +11,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mythos.cli._options import END_USES
-from mythos.cli.serve.embeddings import embedding_model
 from mythos.console.page import WORDS
 from mythos.errors import FormatError, InputError, NetworkError
 from mythos.hub.protocol.openai_requests import read_request
+from mythos.operations.serve.embeddings import embedding_model
 from mythos.units import Digest
 from mythos.watch.drift.check import State
 from mythos.watch.drift.classifier import ELEVATED, SHIPPED, Classifier

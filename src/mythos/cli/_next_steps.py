@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import os
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from mythos._base.files import lock
+from mythos.home.layout import DEFAULT_HOME, DEFAULT_PORT
 
-HOME: Final = Path(".mythos")
 
-
-def next_steps(home: Path = HOME) -> str:
+def next_steps(home: Path = DEFAULT_HOME) -> str:
     """Suggest a few commands that fit the state of the home."""
     serving = _facts(home).get("serving", {}).get("name")
     if serving is None:
@@ -24,7 +23,7 @@ def next_steps(home: Path = HOME) -> str:
         ]
     elif _is_running(home):
         grant = _facts(home).get(f"grant {_facts(home)['serving']['weights']}", {}).get("grant", "GRANT")
-        port = _facts(home).get("address", {}).get("port", 8642)
+        port = _facts(home).get("address", {}).get("port", DEFAULT_PORT)
         heading = f"{serving} is served from this home: http://127.0.0.1:{port}"
         steps = [
             (f"export KEY=$(cat {home}/tenant/api.key)", "the key for clients"),
@@ -35,7 +34,7 @@ def next_steps(home: Path = HOME) -> str:
     else:
         heading = f"This home ({home}) has {serving}; nothing is running."
         steps = [
-            ("mythos up", "resume where it stopped; repeat --model and --facts if you gave them"),
+            ("mythos up", "resume where it stopped"),
             (f"mythos verify {home}/dossier/dossier.json", "check the dossier"),
             ("mythos backup --help", "copy the home"),
         ]

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from mythos.cli._options import as_option, home_option, hub_option, json_option
+from mythos.cli._options import FILE, as_option, home_option, hub_option, json_option
 from mythos.cli._output import emit
-from mythos.cli.serve.options import FILE
 from mythos.errors import InputError, MythosError
 from mythos.home.layout import Home, hub_folder
 

@@ -31,7 +31,6 @@ import numpy as np
 from mythos._base.files import private_folder, read_private
 from mythos._base.http import Peer, Reply
 from mythos._base.linux import open_process
-from mythos.cli.up.journal import APPROVERS
 from mythos.custody import ReleaseRequest, RenewalRequest, sign_message
 from mythos.engines.client import Engine
 from mythos.engines.frames import Frame
@@ -44,6 +43,7 @@ from mythos.home.layout import Home
 from mythos.home.party import signing_key
 from mythos.home.supervisor import Supervisor
 from mythos.model.gguf import write_gguf
+from mythos.operations.up.journal import APPROVERS
 from mythos.units import Digest, Instant
 
 WITNESSES: Final = ("witness", "host-witness")

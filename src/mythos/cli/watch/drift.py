@@ -263,7 +263,7 @@ def _reported(texts: Sequence[str]) -> Generator[str]:
 
 
 def _encoder(home: Home, embeddings: str, threads: int) -> contextlib.AbstractContextManager[Encoder]:
-    from mythos.cli.serve.embeddings import embedding_model
+    from mythos.operations.serve.embeddings import embedding_model
     from mythos.watch.drift.encoder import open_encoder
 
     note = " (a download of 480 MB the first time)" if embeddings == "multilingual" else ""

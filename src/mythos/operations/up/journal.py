@@ -8,16 +8,12 @@ is safe to call again.
 from __future__ import annotations
 
 import json
-import shlex
 import time
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
-
-from rich.console import Console
-from rich.markup import escape
 
 from mythos._base.files import write_atomic
 from mythos.home.layout import Home
@@ -27,17 +23,39 @@ APPROVERS: Final = ("approver-a", "approver-b")
 GRANT_DAYS: Final = 30
 
 
+class Progress:
+    """Receives what `mythos up` does while it does it. This class tells nobody."""
+
+    def heading(self, title: str, text: str) -> None:
+        """Begin a part that is not one of the ten steps."""
+
+    def step(self, number: int, title: str) -> None:
+        """Begin a step."""
+
+    def done(self, summary: str, seconds: float) -> None:
+        """End the step that was begun."""
+
+    def command(self, argv: Sequence[str], *, service: bool = False) -> None:
+        """Tell of a `mythos` command that is run, or started as a service."""
+
+    def note(self, text: str) -> None:
+        """Tell anything else."""
+
+    def table(self, titles: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+        """Tell of results in rows."""
+
+
 @dataclass(slots=True)
 class Life:
     """A home's progress through the ten steps."""
 
     home: Home
-    console: Console
+    progress: Progress
     supervisor: Supervisor
     facts: dict[str, Any] = field(default_factory=dict[str, Any])
 
     @classmethod
-    def of(cls, home: Home, console: Console, *, patience: float = PATIENCE) -> Life:
+    def of(cls, home: Home, progress: Progress, *, patience: float = PATIENCE) -> Life:
         """Load the results of earlier starts, if any."""
         path = home.path / "life.json"
         known: dict[str, Any] = {}
@@ -45,8 +63,8 @@ class Life:
             try:
                 known = dict(json.loads(path.read_bytes()))
             except (ValueError, TypeError):
-                console.print(f"{path} cannot be read; every step is run again, and nothing is logged twice")
-        return cls(home, console, Supervisor(home.path / "run", patience), known)
+                progress.note(f"{path} cannot be read; every step is run again, and nothing is logged twice")
+        return cls(home, progress, Supervisor(home.path / "run", patience), known)
 
     def keep(self, name: str, document: dict[str, Any]) -> dict[str, Any]:
         """Store a step's result."""
@@ -55,9 +73,9 @@ class Life:
         return document
 
     def command(self, *argv: str, show_progress: bool = False) -> dict[str, Any]:
-        """Print a command so that it can be pasted, run it, return its document."""
+        """Run a command and return its document."""
         full = [*argv, "--home", str(self.home.path)]
-        self.show(full)
+        self.progress.command(full)
         return run(full, show_progress=show_progress)
 
     def once(self, name: str, *argv: str, show_progress: bool = False) -> dict[str, Any]:
@@ -69,7 +87,7 @@ class Life:
     def service(self, name: str, address: str, *argv: str) -> None:
         """Start a service and wait until it answers."""
         full = [*argv, "--home", str(self.home.path)]
-        self.show([*full, "&"])
+        self.progress.command(full, service=True)
         self.supervisor.start(name, full, sockets=self.home.runtime)
         self.supervisor.await_ready(name, address, report=self.say)
         for line in self.supervisor.output(name):
@@ -77,26 +95,17 @@ class Life:
                 self.say(line)
 
     def say(self, text: str) -> None:
-        """Print an indented note."""
-        self.console.print(f"     {escape(text)}", highlight=False, soft_wrap=True)
-
-    def show(self, argv: Sequence[str]) -> None:
-        """Print a command line as an operator would type it."""
-        text = " ".join(part if part == "&" else shlex.quote(part) for part in argv)
-        self.console.print(f"     $ mythos {text}", style="dim", highlight=False, soft_wrap=True)
+        """Report a note."""
+        self.progress.note(text)
 
     @contextmanager
     def step(self, number: int, title: str) -> Generator[Callable[[str], None]]:
         """Show a step as it runs: its commands, its duration and a one-line result."""
         started = time.monotonic()
-        self.console.print(f"[bold]{number:2}[/]  [bold]{title}[/]")
+        self.progress.step(number, title)
         fact: list[str] = []
         yield fact.append
-        seconds = time.monotonic() - started
-        summary = escape(fact[-1]) if fact else ""
-        self.console.print(
-            f"     [green]✓[/] {summary} [dim]{seconds:.1f} s[/]", highlight=False, soft_wrap=True
-        )
+        self.progress.done(fact[-1] if fact else "", time.monotonic() - started)
 
 
 def sealed_folder(home: Home, weights: str) -> Path:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 from typing import Final
 
-from mythos.cli.up.journal import Life
 from mythos.engines.machine import free_memory
 from mythos.errors import InputError, NetworkError, ProcessError
+from mythos.operations.up.journal import Life
 from mythos.units import Bytes
 from mythos.weights import QWEN3, REPOSITORIES, SMOLLM2, offered
 

@@ -3,26 +3,23 @@
 from __future__ import annotations
 
 import json
-from typing import Final
-
-from rich.markup import escape
-from rich.table import Table
+from typing import Any, Final
 
 from mythos._base.files import private_folder, write_atomic, write_private
 from mythos._base.http import Peer
-from mythos.cli.up.journal import Life
 from mythos.console.case import DATA, Case, entity_lines, impacts, judge, person_lines
 from mythos.console.live import KEYS, Live
 from mythos.console.page import WORDS
 from mythos.errors import NetworkError
+from mythos.operations.up.journal import Life
 from mythos.units import Instant
 
 VISITORS: Final = ("first",)
 """The local user, for whom `mythos up` creates keys. No directive in the example affects them."""
 
 
-def prepare_case(life: Life) -> list[str]:
-    """Start the directive service, create the example's people and keys, and return options for `serve`."""
+def prepare_case(life: Life) -> dict[str, Any]:
+    """Start the directive service, create the example's people and keys, and return the hub's settings."""
     home = life.home
     folder = private_folder(home.path / "case")
     life.service("directives", home.address("directives"), "directive", "serve", "--sign")
@@ -32,15 +29,13 @@ def prepare_case(life: Life) -> list[str]:
         names = [person["id"] for person in DATA["people"]]
         keys = {name: life.command("serve-key", "new", "--name", name)["key"] for name in names}
         write_private(folder / KEYS, json.dumps(keys).encode())
-    files = [
-        part for name in ("persons", "entities") for part in (f"--{name}", str(folder / f"{name}.jsonl"))
-    ]
-    return ["--directives", home.address("directives"), *files, "--case", str(folder), "--slots", "4"]
+    files = {name: folder / f"{name}.jsonl" for name in ("persons", "entities")}
+    return {"directives": home.address("directives"), **files, "slots": 4}
 
 
 def show_case(life: Life, port: int) -> None:
-    """Print the example: the verdicts by date, then whom the hub serves before and after a directive."""
-    say, words = life.console.print, WORDS["case"]
+    """Play the example: the verdicts by date, then whom the hub serves before and after a directive."""
+    say, words = life.say, WORDS["case"]
     today = Instant.now().datetime.date()
     case = Case.read({}, today)
     sentence = words["sentence"]["en"].format(
@@ -48,24 +43,21 @@ def show_case(life: Life, port: int) -> None:
         operations=case.operations,
         owners=DATA["owners"][case.owners]["en"],
     )
-    say(f"\n[bold]The case[/] {sentence}", soft_wrap=True)
+    life.progress.heading("The case", sentence)
     for day in (*DATA["days"], str(today)):
         for owners in ("JP", "CN"):
             verdict, _ = judge(Case.read({"on": day, "owners": owners}, today).determine())
             where = DATA["owners"][owners]["en"]
-            say(f"     {day}  companies owned in {where:8} {words[verdict]['en']}", soft_wrap=True)
+            say(f"{day}  companies owned in {where:8} {words[verdict]['en']}")
     live, model = (
         Live.read(life.home.path / "case", life.home.address("directives")),
         life.facts["serving"]["name"],
     )
-    table = Table(box=None, padding=(0, 2, 0, 5))
-    for title in ("", "before the order", "after it", "lifted"):
-        table.add_column(title, style="dim" if not title else "")
     name = next(iter(DATA["orders"]))
     columns = [_served(live, port)]
     if refused := [person["en"] for person in DATA["people"] if not columns[0][person["id"]]]:
         # Playing the example again would end by lifting an order that the user has signed.
-        say(f"     An earlier order is still in force. It refuses: {escape(', '.join(refused))}.")
+        say(f"An earlier order is still in force. It refuses: {', '.join(refused)}.")
         return
     for order in (name, ""):
         live.give(order, model, Instant.now())
@@ -74,11 +66,12 @@ def show_case(life: Life, port: int) -> None:
             for outcome in impacts(name, model, Instant.now())
         }
         columns.append(_served(live, port, expected))
-    for person in DATA["people"]:
-        cells = ("served" if column[person["id"]] else "[red]refused[/]" for column in columns)
-        table.add_row(escape(person["en"]), *cells)
-    say(f"     An order refuses it to {DATA['orders'][name]['en']}:")
-    say(table)
+    rows = [
+        [person["en"], *("served" if column[person["id"]] else "refused" for column in columns)]
+        for person in DATA["people"]
+    ]
+    say(f"An order refuses it to {DATA['orders'][name]['en']}:")
+    life.progress.table(("", "before the order", "after it", "lifted"), rows)
 
 
 def _served(live: Live, port: int, expected: dict[str, bool] | None = None) -> dict[str, bool]:

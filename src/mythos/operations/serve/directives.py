@@ -2,68 +2,59 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
+import signal
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Final
 
-from mythos.cli._output import say
-from mythos.errors import AccessError, InputError, NoTrustError
+from starlette.routing import Route
+
+from mythos._base.extras import require
+from mythos._base.files import private_folder
+from mythos.access.identity.directory import open_directory
+from mythos.errors import AccessError, InputError
 from mythos.home.layout import Home
+from mythos.home.party import policy_of, signing_key
+from mythos.home.settings import HomeSettings
+from mythos.hub.policy.directives import Enforcement
+from mythos.hub.policy.people import Orders
+from mythos.hub.policy.people_replica import RosterReplica
+from mythos.hub.policy.people_sync import Roster
+from mythos.hub.policy.signals import Signals, read_transmitter
+from mythos.hub.serving.admission import Admission
+from mythos.hub.storage.receipts import Receipts
 from mythos.operations.people import directory_file
 
-if TYPE_CHECKING:
-    from starlette.routing import Route
-
-    from mythos.hub.policy.directives import Enforcement
-    from mythos.hub.policy.signals import Signals
-    from mythos.hub.serving.admission import Admission
-    from mythos.hub.storage.receipts import Receipts
+_LOG: Final = logging.getLogger(__name__)
 
 
 def obeying(
-    home: Home,
-    party: str,
-    address: str | None,
-    persons: Path | None,
-    entities: Path | None,
-    transmitter: Path | None,
-    *,
-    scim: bool,
-    replica: Path | None = None,
+    home: Home, party: str, settings: HomeSettings
 ) -> tuple[
     Callable[[Admission, Receipts], Enforcement] | None, Callable[[Enforcement], Sequence[Route]] | None
 ]:
-    """Factories for a hub's enforcement and its identity routes; both `None` without `address`.
+    """Return the makers of a hub's enforcement and identity routes; both `None` without `directives`.
 
     Raises:
         InputError: an option about people is given without a directive service.
         NoTrustError: the home has no policy to verify directives with.
         AccessError: the persons or entities file is invalid.
     """
-    import asyncio
-    import signal
-
-    from mythos._base.extras import require
-    from mythos.evidence.policy import Policy
-    from mythos.home.party import signing_key
-    from mythos.hub.policy.directives import Enforcement
-    from mythos.hub.policy.people import Orders
-    from mythos.hub.policy.people_replica import RosterReplica
-    from mythos.hub.policy.people_sync import Roster
-
+    address, persons, entities = settings.directives, settings.persons, settings.entities
+    transmitter, scim, replica = settings.signals, settings.scim, settings.replica
     directory = directory_file(home, party)
     received = directory.with_name("signals.jsonl")
     copies = RosterReplica(directory, received, replica) if replica else None
     if copies and copies.recover():
-        say("restored: later changes to provisioned users or Shared Signals, from the replica")
+        _LOG.warning("restored: later changes to provisioned users or Shared Signals, from the replica")
     if address is None:
         if persons or entities or transmitter or scim:
             raise InputError("--persons, --entities, --signals and --scim need --directives ADDRESS")
         _require_no_users(directory)
         return None, None
-    if not home.policy.exists():
-        raise NoTrustError(f"no policy at {home.policy}", advice="Make one: mythos trust init")
-
+    policy = policy_of(home)
     signals = _signals(received, transmitter)
     roster = Roster(persons, entities, directory, signals)
     provisioning: Sequence[Route] = ()
@@ -72,7 +63,7 @@ def obeying(
         from mythos.hub.scim.endpoint import ScimEndpoint
 
         provisioning = ScimEndpoint(directory, roster.sync).routes()
-    orders = Orders(address, Policy.parse(home.policy.read_bytes()), roster.people)
+    orders = Orders(address, policy, roster.people)
     signer, folder = signing_key(home, party), home.party(party)
 
     def make(admission: Admission, receipts: Receipts) -> Enforcement:
@@ -86,7 +77,9 @@ def obeying(
             try:
                 roster.reload()
             except (AccessError, OSError) as error:
-                say(f"could not reload --persons and --entities; keeping the previous ones: {error}")
+                _LOG.warning(
+                    "could not reload --persons and --entities; keeping the previous ones: %s", error
+                )
 
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, reread)
         return enforcement
@@ -99,8 +92,6 @@ def obeying(
 
 def _require_no_users(directory: Path) -> None:
     """Keep a forgotten option from giving deactivated users their access back."""
-    from mythos.access.identity.directory import open_directory
-
     if not directory.exists():
         return
     with open_directory(directory) as store:
@@ -120,12 +111,8 @@ def _signals(received: Path, transmitter: Path | None) -> Signals | None:
     """
     if transmitter is None:
         if received.exists():
-            say("warning: without --signals, facts that earlier signals withdrew are valid again")
+            _LOG.warning("warning: without --signals, facts that earlier signals withdrew are valid again")
         return None
-    from mythos._base.extras import require
-    from mythos._base.files import private_folder
-    from mythos.hub.policy.signals import Signals, read_transmitter
-
     require("oidc", "--signals")
     private_folder(received.parent)
     return Signals(received, *read_transmitter(transmitter))

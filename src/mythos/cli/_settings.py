@@ -1,0 +1,70 @@
+"""Options that override the settings of `mythos.toml`."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from mythos.home.settings import TABLE, Setting
+
+Command = Callable[..., None]
+
+_RELEASED_DEFAULTS = {"model": "smollm2"}
+"""What released options declare as their default. An option that is not typed is never used."""
+
+
+def setting_options(*names: str) -> Callable[[Command], Command]:
+    """Add the options of these settings. The command receives those that were typed as the dict `given`."""
+
+    def decorate(function: Command) -> Command:
+        @functools.wraps(function)
+        def call(**arguments: Any) -> None:
+            values = {name: arguments.pop(name) for name in names}
+            function(given={name: value for name, value in values.items() if value is not None}, **arguments)
+
+        for name in reversed(names):
+            _option(TABLE[name])(call)
+        return call
+
+    return decorate
+
+
+def _option(setting: Setting) -> Callable[[Command], Command]:
+    def typed(context: click.Context, _option: click.Parameter, value: object) -> object:
+        if context.get_parameter_source(setting.name) is ParameterSource.DEFAULT or value == "":
+            return None
+        try:
+            return setting.parse(value, Path())
+        except ValueError as error:
+            raise click.BadParameter(f"expected {error}.") from error
+
+    repeatable, flag = setting.kind is tuple, setting.kind is bool
+    kind: dict[str, Any] = {"is_flag": True} if flag else {"type": _type(setting), "multiple": repeatable}
+    return click.option(
+        setting.option,
+        setting.name,
+        default=_RELEASED_DEFAULTS.get(setting.name, setting.default),
+        show_default=bool(setting.default),
+        metavar=setting.key.metavar,
+        callback=typed,
+        help=setting.key.help + (" Repeatable." if repeatable else ""),
+        **kind,
+    )
+
+
+def _type(setting: Setting) -> Any:
+    key = setting.key
+    if setting.kind is Path:
+        is_file = key.exists == "file"
+        return click.Path(path_type=Path, exists=bool(key.exists), file_okay=is_file, dir_okay=not is_file)
+    if setting.kind is int:
+        least, most = (None if bound is None else int(bound) for bound in (key.least, key.most))
+        return click.IntRange(least, most)
+    if setting.kind is float:
+        return click.FloatRange(key.least, key.most)
+    return click.Choice(key.choices) if key.choices else str

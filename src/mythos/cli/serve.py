@@ -1,0 +1,70 @@
+"""`mythos serve`: open a granted model in a confined engine and answer over HTTP."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from mythos.cli._options import FOLDER, as_option, home_option, hub_option, json_option
+from mythos.cli._output import emit
+from mythos.cli._settings import setting_options
+from mythos.errors import InputError
+from mythos.home.layout import Home
+from mythos.operations.serve.config import check_backend, hub_settings
+
+if TYPE_CHECKING:
+    from mythos.hub import Serving
+
+
+@click.command()
+@home_option
+@as_option("host")
+@setting_options(
+    *("grant", "sealed", "adapter", "adapter_grant", "port", "host", "names", "origins", "releases"),
+    *("context", "slots", "queue", "wait", "drain", "threads", "no_renew", "retention"),
+    *("directives", "persons", "entities", "signals", "scim", "data", "embeddings", "region", "site"),
+    *("upstream", "upstream_model", "upstream_key_file", "ray", "engines"),
+    *("tls_cert", "tls_key", "log_format", "otlp", "auditor", "replica", "log", "mirrors"),
+)
+@click.option(
+    "--case",
+    "example",
+    type=FOLDER,
+    help="Show the example that `mythos up --case` prepared in this folder. Needs --directives.",
+)
+@hub_option
+@json_option
+def command(
+    home: Home, party: str, given: dict[str, Any], example: Path | None, hub: str | None, as_json: bool
+) -> None:
+    r"""Serve a model until SIGTERM, then wipe the engine and log that it was wiped.
+
+    Give --grant and --sealed, or --upstream. Options override the settings in the home's mythos.toml.
+    Clients need an API key: mythos serve-key new. With --directives, SIGHUP reloads --persons and --entities
+    and ends the answers of anyone now refused.
+
+    \b
+    mythos serve --grant sha256:… --sealed sealed/smollm2
+    mythos serve --grant sha256:… --sealed sealed/smollm2 --release approver-b=https://b.example:7002
+    mythos serve --grant sha256:… --sealed sealed/smollm2 --data company=/srv/company
+    mythos serve --grant sha256:… --sealed sealed/base --adapter adapted/sealed --adapter-grant sha256:…
+    mythos serve --grant sha256:… --sealed /srv/sealed --ray auto --engines 4
+    mythos serve --upstream http://127.0.0.1:8000/v1
+    """
+    settings = hub_settings(home, party, hub, given)
+    try:
+        check_backend(settings, given)
+    except InputError as error:
+        raise click.UsageError(str(error)) from error
+    from mythos.operations.serve.run import serve_hub  # --help should not wait for the HTTP server
+
+    def ready(url: str, state: Serving) -> None:
+        until = str(state.until) if state.sealed else None
+        document = {"url": url, "model": state.model, "weights": str(state.weights), "until": until}
+        terms = f"until {until}" if until else "from a remote server, without sealed weights"
+        line = f"{state.model} is served at {url}/v1 {terms}"
+        emit(document, as_json=as_json or settings.log_format == "json", line=line)
+
+    serve_hub(home, party, settings, ready, hub=hub, example=example)

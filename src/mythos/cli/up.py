@@ -1,0 +1,126 @@
+"""`mythos up`: five parties on one machine take a real model through its whole life, and then serve it."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import signal
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+import click
+from rich.console import Console
+from rich.table import Table
+from rich.text import Text
+
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit, plain
+from mythos.cli._settings import setting_options
+from mythos.home.layout import Home
+from mythos.operations.up.journal import Progress
+from mythos.operations.up.run import TOKENS, Running, running
+from mythos.operations.up.selftest import api_key
+
+
+@click.command()
+@home_option
+@setting_options(
+    *("port", "model", "facts", "data", "region", "embeddings", "auditor", "slots", "context", "case"),
+    *("replica", "scim", "patience"),
+)
+@click.option(
+    "--once",
+    "prompt",
+    metavar="PROMPT",
+    help="Ask one question, verify its receipt and the dossier, then exit.",
+)
+@click.option("--new-grant", is_flag=True, help="Ask for a new grant, as after a revocation.")
+@json_option
+def command(home: Home, given: dict[str, Any], prompt: str | None, new_grant: bool, as_json: bool) -> None:
+    r"""Take a model through its whole life on this machine, then serve it.
+
+    The home remembers its settings in mythos.toml, so the next start needs no options.
+
+    \b
+    mythos up
+    mythos up --once "What is a witness?" --json
+    mythos up --home /srv/mythos --port 9000 --model ./my-model.gguf --facts facts.yaml
+    mythos up --data company=./company
+    mythos up --case tokyo
+    """
+    terminal = _Terminal()
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, _interrupt)
+    try:
+        with running(home, given, terminal, new_grant=new_grant) as hub:
+            document = hub.ask(prompt)
+            if prompt is None:
+                terminal.greet(hub)
+                hub.watch()
+            emit(document, as_json=as_json, line=document["answer"])
+            if document["tokens"] == TOKENS:
+                terminal.note(f"(cut after {TOKENS} tokens)")
+    except _StoppedError as stopped:
+        sys.exit(128 + stopped.number)
+
+
+class _StoppedError(KeyboardInterrupt):
+    """A signal asked to stop. The exit status follows the shell's convention: 130 after Ctrl-C."""
+
+    def __init__(self, number: int) -> None:
+        super().__init__()
+        self.number = number
+
+
+def _interrupt(number: int, _frame: object) -> None:
+    raise _StoppedError(number)
+
+
+class _Terminal(Progress):
+    """Prints the progress on standard error."""
+
+    def __init__(self) -> None:
+        self._console = Console(stderr=True, highlight=False, soft_wrap=True)
+        self._has_printed = False
+
+    def _print(self, *parts: str | tuple[str, str]) -> None:
+        self._console.print(Text.assemble(*parts))
+        self._has_printed = True
+
+    def heading(self, title: str, text: str) -> None:
+        self._print("\n" if self._has_printed else "", (title, "bold"), f" {plain(text)}")
+
+    def step(self, number: int, title: str) -> None:
+        self._print((f"{number:2}  {title}", "bold"))
+
+    def done(self, summary: str, seconds: float) -> None:
+        self._print(("     ✓", "green"), f" {plain(summary)} ", (f"{seconds:.1f} s", "dim"))
+
+    def command(self, argv: Sequence[str], *, service: bool = False) -> None:
+        self._print((f"     $ mythos {shlex.join(argv)}{' &' if service else ''}", "dim"))
+
+    def note(self, text: str) -> None:
+        self._print(f"     {plain(text)}")
+
+    def table(self, titles: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+        table = Table(*titles, box=None, padding=(0, 2, 0, 5))
+        for row in rows:
+            table.add_row(*(Text(cell, "red" if cell == "refused" else "") for cell in row))
+        self._console.print(table)
+
+    def greet(self, hub: Running) -> None:
+        """Say where the hub is and how to call it."""
+        home, name, url = hub.life.home.path, hub.life.facts["serving"]["name"], hub.url
+        operator = api_key(hub.life, "operator.key", "first", "operate")
+        body = json.dumps({"model": name, "messages": [{"role": "user", "content": "What is a witness?"}]})
+        curl = f'curl {url}/v1/chat/completions -H "Authorization: Bearer $KEY"'
+        self.heading("Serving", f"{name} at {url}    Ctrl-C stops everything")
+        for line in (
+            f"Open      {url}/console/sign-in#{operator}",
+            f"Dossier   {home / 'dossier' / 'dossier.html'}",
+            f"API       export KEY=$(cat {shlex.quote(str(home / 'tenant' / 'api.key'))})",
+            f"          {curl} -d {shlex.quote(body)}",
+            *([f"          API key, shown this once: {hub.new_key}"] if hub.new_key else []),
+        ):
+            self._print(line)

@@ -1,0 +1,386 @@
+"""A home's settings: one table of keys, and the file `mythos.toml` that holds their values.
+
+A new setting is one field of `HomeSettings`. Its type and its `Key` give the check of the file, the comment
+in a new file and, where a command names it in `setting_options`, the option.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import re
+import textwrap
+import tomllib
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from pathlib import Path
+from types import UnionType
+from typing import Annotated, Any, Final, Literal, cast, get_args, get_origin, get_type_hints
+
+from mythos._base.files import write_atomic
+from mythos.errors import FormatError, InputError
+from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.supervisor import PATIENCE
+
+FILE: Final = "mythos.toml"
+_MAX_BYTES: Final = 1 << 20
+_REMEMBERED: Final = "  # remembered"
+_HEADER: Final = """\
+# The settings of this home, read by `mythos up` and `mythos serve` when they start. Options override them.
+# `mythos up` keeps its options here, in lines that end with `# remembered`; it changes no other line.
+# A relative path starts at this folder. A line that begins with # shows the default.
+"""
+_HOST: Final = r"([^\s/:\[\]]+|\[[0-9a-f:.]+\])"
+_NAMED_MODELS: Final = r"qwen3|smollm2|tiny|mythos|multilingual|hf:.*"
+_TYPES: Final = {int: "a whole number", float: "a number", bool: "true or false"}
+
+
+@dataclass(frozen=True, slots=True)
+class Key:
+    """What a setting means and which values it takes.
+
+    Attributes:
+        option: its option, where that is not the key's name with hyphens.
+        exists: what a path must be.
+        clean: gives a text its one spelling, or raises `ValueError`. It also receives the folder at which
+            relative paths start.
+    """
+
+    help: str
+    metavar: str | None = None
+    option: str | None = None
+    least: float | None = None
+    most: float | None = None
+    choices: tuple[str, ...] = ()
+    exists: Literal["file", "folder"] | None = None
+    clean: Callable[[str, Path], str] | None = None
+
+
+def _host_name(name: str, _base: Path) -> str:
+    """Spell a name as the Host header has it: an IPv6 address, such as a pod's, stands in brackets."""
+    name = f"[{name}]" if name.count(":") > 1 and "[" not in name else name
+    if not re.fullmatch(_HOST, name.lower()):
+        raise ValueError("a host name without scheme or port, like hub.example")
+    return name
+
+
+def _origin(origin: str, _base: Path) -> str:
+    """Spell an origin as a browser sends it; any other spelling would never match."""
+    origin = re.sub(r"^(http://.*):80$|^(https://.*):443$", r"\1\2", origin.lower().rstrip("/"))
+    if origin not in {"*", "null"} and not re.fullmatch(rf"[a-z][a-z0-9+.-]*://{_HOST}(:[0-9]+)?", origin):
+        raise ValueError("a scheme and a host, like https://app.example")
+    return origin
+
+
+def _model(model: str, base: Path) -> str:
+    """Make a model's path absolute, so that it means the same from every folder."""
+    mistyped = base == Path() and not _path(model, base).exists()  # its error shows what was typed
+    return model if mistyped or re.fullmatch(_NAMED_MODELS, model) else str(_path(model, base))
+
+
+def _named_folder(item: str, base: Path) -> str:
+    name, _, folder = item.partition("=")
+    if not name or not folder:
+        raise ValueError("NAME=FOLDER")
+    return f"{name}={_path(folder, base)}"
+
+
+def _path(text: str, base: Path) -> Path:
+    with contextlib.suppress(RuntimeError):  # a file may be called ~draft
+        text = str(Path(text).expanduser())
+    return (base / text).absolute()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HomeSettings:
+    """Every setting of a home. A field is a text, number, flag or path, or a tuple of texts."""
+
+    # fmt: off
+    model: Annotated[str | None, Key(
+        "The model that `mythos up` serves. PATH is a GGUF file or a Hugging Face folder of safetensors. "
+        "Default: qwen3, or smollm2 if the home already has it or qwen3 is unavailable.",
+        "qwen3|smollm2|tiny|mythos|hf:…|PATH", clean=_model)] = None
+    facts: Annotated[Path | None, Key(
+        "A YAML file with the facts that regulations ask about the model.", exists="file")] = None
+    case: Annotated[str | None, Key(
+        "Run the example: which rules apply on which day, and an order about people that the hub obeys.",
+        choices=("tokyo",))] = None
+    patience: Annotated[float, Key(
+        "How long to wait for a starting service that shows no progress.", "SECONDS", least=1)] = PATIENCE
+    replica: Annotated[Path | None, Key(
+        "A folder for changes since the last backup, ideally on another disk. Default of `mythos up`: in "
+        "your state folder.", "FOLDER")] = None
+
+    port: Annotated[int, Key("The port to listen on.", least=0, most=65535)] = DEFAULT_PORT
+    host: Annotated[str, Key("The address to listen on.")] = "127.0.0.1"
+    names: Annotated[tuple[str, ...], Key(
+        "A host name that clients use.", "HOST", "--name", clean=_host_name)] = ()
+    origins: Annotated[tuple[str, ...], Key(
+        "Web pages from here may call the API: https://app.example.", "ORIGIN", "--origin",
+        clean=_origin)] = ()
+    tls_cert: Annotated[Path | None, Key(
+        "Serve HTTPS with this PEM chain; reloaded when it changes.", exists="file")] = None
+    tls_key: Annotated[Path | None, Key("The certificate's private key.", exists="file")] = None
+
+    context: Annotated[int, Key("Tokens of one request, prompt and answer.", least=0)] = 4096
+    slots: Annotated[int, Key("Concurrent requests for each engine.", least=1)] = 2
+    threads: Annotated[int, Key("Computing threads; 0 is one for each core.", least=0)] = 0
+    queue: Annotated[int, Key("Requests of one tenant that may wait for a slot.", least=0)] = 32
+    wait: Annotated[float, Key("Seconds that a request may wait for a slot.", least=0)] = 60.0
+    drain: Annotated[float, Key("Seconds that running answers have after SIGTERM.", least=0)] = 20.0
+    retention: Annotated[int, Key("Days that transcripts are kept.", least=0)] = 7
+
+    directives: Annotated[str | None, Key(
+        "Enforce this service's directives; refuse all requests if they cannot be checked.",
+        "ADDRESS")] = None
+    persons: Annotated[Path | None, Key("JSONL: the person behind each tenant name.", exists="file")] = None
+    entities: Annotated[Path | None, Key("JSONL: the organisations of these persons.", exists="file")] = None
+    signals: Annotated[Path | None, Key(
+        'JSON {"issuer", "audience", "jwks"}: the sender of Shared Signals to /v1/signals.',
+        exists="file")] = None
+    scim: Annotated[bool, Key("Accept users at /scim/v2; see `mythos access directory`.")] = False
+    site: Annotated[Path | None, Key(
+        "Site description (YAML) for monthly reports on its customers; see `mythos access served`.",
+        exists="file")] = None
+
+    data: Annotated[tuple[str, ...], Key(
+        "A folder with a catalog.yaml, asked at /v1/ask by the people it lists; the key of `mythos up` is "
+        "the person `first`.", "NAME=FOLDER", clean=_named_folder)] = ()
+    region: Annotated[str | None, Key(
+        "The country where this hub is; needed where data has records.yaml.", "CC")] = None
+    embeddings: Annotated[str | None, Key(
+        "Answer /v1/embeddings with this GGUF file, or with `multilingual` (470 MB are downloaded once).",
+        "MODEL", clean=_model)] = None
+    auditor: Annotated[str | None, Key(
+        "Make answers re-checkable, and let this auditor read requests and answers: see `mythos watch`.",
+        "KEYNAME")] = None
+    log_format: Annotated[str, Key(
+        "Format of standard error. json adds a line for each request, without its content.",
+        choices=("text", "json"))] = "text"
+    otlp: Annotated[str | None, Key("Send traces and metrics to this OTLP/HTTP collector.", "URL")] = None
+
+    grant: Annotated[str | None, Key(
+        "The grant under which `mythos serve` opens the model: its digest, or the start of it.",
+        "GRANT")] = None
+    sealed: Annotated[Path | None, Key("The sealed folder that was granted.", exists="folder")] = None
+    adapter: Annotated[Path | None, Key(
+        "Apply this sealed adapter, made by `mythos sandbox adapt`, to the model.", exists="folder")] = None
+    adapter_grant: Annotated[str | None, Key("The adapter's own grant.", "GRANT")] = None
+    releases: Annotated[tuple[str, ...], Key(
+        "An approver's release service. Default: the home's own sockets.", "KEYNAME=ADDRESS",
+        "--release")] = ()
+    no_renew: Annotated[bool, Key("Do not renew the lease; stop serving when it expires.")] = False
+    log: Annotated[str | None, Key(
+        "The log service of `mythos serve`, unix:PATH or http://HOST:PORT. Default: the one of this home.",
+        "ADDRESS")] = None
+    mirrors: Annotated[tuple[str, ...], Key(
+        "A folder or URL with a copy of the log's static files, used while the log is down.", "ADDRESS",
+        "--mirror")] = ()
+    upstream: Annotated[str | None, Key(
+        "Answer from this OpenAI-compatible server, without sealed weights.", "URL")] = None
+    upstream_model: Annotated[str | None, Key("That server's model, if it has several.", "NAME")] = None
+    upstream_key_file: Annotated[Path | None, Key(
+        "A file (mode 0600) with that server's API key.", exists="file")] = None
+    ray: Annotated[str | None, Key(
+        "Run the engines on this Ray cluster: auto or HOST:PORT.", "ADDRESS")] = None
+    engines: Annotated[int, Key("Number of engines on Ray.", least=1)] = 1
+    # fmt: on
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """A field of `HomeSettings`: its name, its type without None, its default and its `Key`."""
+
+    name: str
+    kind: type
+    default: Any
+    key: Key
+
+    @property
+    def option(self) -> str:
+        """The option that overrides it."""
+        return self.key.option or f"--{self.name.replace('_', '-')}"
+
+    def parse(self, value: object, base: Path) -> Any:
+        """Check a value and give it the field's type. Relative paths start at `base`.
+
+        Raises:
+            ValueError: says what was expected.
+        """
+        if self.kind is tuple:
+            if not isinstance(value, list | tuple):
+                raise ValueError('a list of texts, like ["a", "b"]')
+            return tuple(self._text(item, base) for item in cast("Iterable[object]", value))
+        if self.kind in {str, Path}:
+            text = self._text(str(value) if isinstance(value, Path) else value, base)
+            return _path(text, base) if self.kind is Path else text
+        if type(value) is not self.kind and (self.kind, type(value)) != (float, int):
+            raise ValueError(_TYPES[self.kind])
+        least, most = self.key.least, self.key.most
+        if not (-math.inf if least is None else least) <= cast("float", value) <= (most or math.inf):
+            raise ValueError(f"{least} or more" if most is None else f"{least} to {most}")
+        return value
+
+    def _text(self, value: object, base: Path) -> str:
+        if not isinstance(value, str) or not value or "\0" in value:
+            raise ValueError("a text in quotes that is not empty")
+        if self.key.choices and value not in self.key.choices:
+            raise ValueError(" or ".join(self.key.choices))
+        return self.key.clean(value, base) if self.key.clean else value
+
+
+def _table() -> dict[str, Setting]:
+    table: dict[str, Setting] = {}
+    for name, hint in get_type_hints(HomeSettings, include_extras=True).items():
+        kind, key = get_args(hint)
+        kind = get_args(kind)[0] if isinstance(kind, UnionType) else kind
+        table[name] = Setting(name, get_origin(kind) or kind, getattr(DEFAULTS, name), key)
+    return table
+
+
+DEFAULTS: Final = HomeSettings()
+TABLE: Final = _table()
+
+
+def read_settings(home: Home, given: Mapping[str, Any] | None = None) -> HomeSettings:
+    """Read a home's settings, and override them with the values of options.
+
+    Raises:
+        FormatError: the file is wrong; says the line and the cause.
+    """
+    values, given = read_values(home), given or {}
+    if "model" in given and values.get("model", given["model"]) != given["model"]:
+        values.pop("facts", None)  # they are about another model
+    return replace(DEFAULTS, **{**values, **given})
+
+
+def read_values(home: Home) -> dict[str, Any]:
+    """Return the settings that stand in the home's file, checked and typed."""
+    path = home.path / FILE
+    return _parse(_read(path), path)
+
+
+def check_paths(settings: HomeSettings, names: Iterable[str] = TABLE) -> None:
+    """Refuse a setting whose file or folder is missing."""
+    for name in names:
+        path, exists = getattr(settings, name), TABLE[name].key.exists
+        if exists and path and not (path.is_dir() if exists == "folder" else path.exists()):
+            raise InputError(f"the setting {name} in {FILE} names no {exists}", found=str(path))
+
+
+def remember(home: Home, given: Mapping[str, Any]) -> list[str]:
+    """Keep the values of options in the home's file, creating it. Return the keys that were not kept.
+
+    A line that a person wrote stays as it is.
+    """
+    path = home.path / FILE
+    before = _read(path) if path.exists() else None
+    text = _template() if before is None else before
+    values = _parse(text, path)
+    changes = {name: value for name, value in given.items() if values.get(name) != value}
+    if "model" in changes and "model" in values and "facts" in values:
+        changes.setdefault("facts", given.get("facts"))
+    fixed = {name for name in changes if name in values and not _line(name, _REMEMBERED).search(text)}
+    if "model" in changes and fixed & {"model", "facts"}:  # one without the other would be a false pair
+        fixed |= {"model", "facts"} & changes.keys()
+    for name, value in changes.items():
+        if name not in fixed:
+            text = _with(text, name, value)
+    if text != before:
+        _write(path, text)
+    return sorted(fixed & given.keys())
+
+
+def forget(home: Home, name: str) -> None:
+    """Take a setting of one line out of the home's file, whoever wrote it."""
+    path = home.path / FILE
+    if name in read_values(home):
+        _write(path, _with(_read(path), name, None))
+
+
+def _write(path: Path, text: str) -> None:
+    _parse(text, path)
+    write_atomic(path.resolve(), text.encode(), mode=0o600)  # it may be a link to a managed file
+
+
+def _line(name: str, end: str = "") -> re.Pattern[str]:
+    """Match the line that sets a key, also as a dotted key or a table."""
+    key = rf"""[ \t]*\[*[ \t]*["']?{re.escape(name)}["']?[ \t]*[=.\]]"""
+    return re.compile(rf"^{key}.*{end}[ \t]*$", re.MULTILINE)
+
+
+def _with(text: str, name: str, value: object) -> str:
+    """Set a key in its own line, else in the comment that shows its default, else at the end."""
+    line = _comment(TABLE[name]) if value is None else f"{name} = {_toml(value)}{_REMEMBERED}"
+    for pattern in (_line(name), re.compile(rf"^# {name} = .*$", re.MULTILINE)):
+        if pattern.search(text):
+            return pattern.sub(lambda _: line, text, count=1)
+    return f"{text.rstrip()}\n{line}\n".lstrip()
+
+
+def _toml(value: object) -> str:
+    """Write a value. JSON spells texts, lists and flags as TOML does, but for DEL."""
+    if isinstance(value, float):
+        return repr(value)
+    return json.dumps(value, ensure_ascii=False, default=str).replace("\x7f", "\\u007f")
+
+
+def _comment(setting: Setting) -> str:
+    example = (setting.key.choices or (setting.key.metavar or (setting.key.exists or "").upper(),))[0]
+    return f"# {setting.name} = {_toml(example if setting.default is None else setting.default)}"
+
+
+def _template() -> str:
+    paragraphs = [
+        f"{textwrap.fill(setting.key.help, 110, initial_indent='## ', subsequent_indent='## ')}\n"
+        f"{_comment(setting)}\n"
+        for setting in TABLE.values()
+    ]
+    return "\n".join([_HEADER, *paragraphs])
+
+
+def _read(path: Path) -> str:
+    try:
+        with path.open("rb") as file:
+            data = file.read(_MAX_BYTES + 1)
+    except (FileNotFoundError, NotADirectoryError):
+        if path.is_symlink():
+            raise InputError(f"{path} is a link to nothing") from None
+        return ""
+    if len(data) > _MAX_BYTES:
+        raise FormatError(f"{path} is too large", expected=f"at most {_MAX_BYTES} bytes")
+    try:
+        text = data.decode("utf-16" if data.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = error.object[: error.start].count(b"\n") + 1
+        raise FormatError(f"{path} line {line} is not UTF-8", advice="Save it as UTF-8.") from error
+    return re.sub(r"\r\n?", "\n", text)
+
+
+def _parse(text: str, path: Path) -> dict[str, Any]:
+    try:
+        document = tomllib.loads(text + "\n")  # so that a fault in the last line has a number too
+    except (ValueError, RecursionError) as error:
+        cause, _, place = str(error).partition(" (at ")
+        number = re.match(r"line (\d+)", place)
+        line = int(number[1]) if number else len(text.splitlines())
+        shown = "".join(text.split("\n")[line - 1 : line])
+        odd = re.search(r"[^\S \t]|[\u200b\ufeff\u201c\u201d\uff1d]", shown)
+        advice = f"The line has the character U+{ord(odd[0]):04X}." if odd else 'Write: key = "text"'
+        raise FormatError(f"{path} line {line} is not TOML", found=cause[:200], advice=advice) from error
+    values: dict[str, Any] = {}
+    for name, value in document.items():
+        match = _line(name).search(text)
+        where = f"{path} line {text.count(chr(10), 0, match.start()) + 1}" if match else str(path)
+        if name not in TABLE:
+            near = get_close_matches(name.lower(), TABLE, n=1)
+            advice = f"Did you mean {near[0]}?" if near else f"The keys, in no table: {', '.join(TABLE)}."
+            raise FormatError(f"{where}: there is no setting {name[:60]!r}", advice=advice)
+        try:
+            values[name] = TABLE[name].parse(value, path.absolute().parent)
+        except ValueError as error:
+            found = _toml(value)[:80]
+            raise FormatError(f"{where}: {name} is wrong", expected=str(error), found=found) from error
+    return values

@@ -1,0 +1,125 @@
+"""Choose what answers: a local engine, a Ray cluster or a remote server."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from mythos._base.extras import require
+from mythos._base.files import read_private
+from mythos.custody import Follower, read_manifest
+from mythos.custody.hardware.machine import Machine
+from mythos.custody.presence import boot_id
+from mythos.engines import LoadOptions
+from mythos.engines.libraries import library_for
+from mythos.evidence.client import LogClient
+from mythos.evidence.note import SigningKey
+from mythos.home.layout import Home, hardware_folder, hub_folder
+from mythos.home.party import follower, release_services, signing_key
+from mythos.home.settings import HomeSettings
+from mythos.hub import Opener
+from mythos.hub.backends.sealed import Release, Site
+from mythos.hub.backends.upstream import Upstream
+from mythos.units import Digest
+
+
+@dataclass(frozen=True, slots=True)
+class SealedModel:
+    """A granted model and how to open it. It holds paths and no secrets, so it can be sent to Ray's nodes.
+
+    Attributes:
+        base: the grant and the sealed folder; `adapter` likewise.
+        boot: the front's boot ID. Ray's nodes report it too: they are one hub, with one egress count.
+    """
+
+    home: Home
+    party: str
+    hub: str | None
+    base: tuple[Digest, Path]
+    adapter: tuple[Digest, Path] | None
+    approvers: Mapping[str, str]
+    load: LoadOptions
+    log: str
+    mirrors: Sequence[str]
+    boot: str
+
+    def site(self) -> Site:
+        """What to open on this machine."""
+        machine = Machine(hardware_folder(self.home, self.party))
+        site = Site(
+            *self.base,
+            self.approvers,
+            self.home.runtime,
+            self.load,
+            instance=self.hub or "",
+            machine=machine,
+            boot=self.boot,
+            library=library_for(read_manifest(self.base[1]).formats, adapter=self.adapter is not None),
+        )
+        if self.adapter is None:
+            return site
+        grant, folder = self.adapter
+        return replace(site, adapter=replace(site, grant=grant, folder=folder))
+
+    def on_node(self) -> tuple[Path, Site, SigningKey, Follower]:
+        """Read the host's key and policy from this machine's home (a `cluster_node.Node`)."""
+        signer = signing_key(self.home, self.party)
+        view = follower(self.home, LogClient(self.log), self.party, self.mirrors)
+        return hub_folder(self.home, self.party, self.hub), self.site(), signer, view
+
+
+def sealed_model(home: Home, party: str, hub: str | None, settings: HomeSettings) -> SealedModel | None:
+    """Describe the granted model of these settings; None if a remote server answers."""
+    if settings.grant is None or settings.sealed is None:
+        return None
+    adapter = None
+    if settings.adapter and settings.adapter_grant:
+        adapter = (Digest.parse(settings.adapter_grant), settings.adapter)
+    return SealedModel(
+        home=Home(home.path.resolve()),
+        party=party,
+        hub=hub,
+        base=(Digest.parse(settings.grant), settings.sealed),
+        adapter=adapter,
+        approvers=approvers(home, settings),
+        load=LoadOptions(settings.context, settings.slots, settings.threads, seeded=bool(settings.auditor)),
+        log=settings.log or home.address("log"),
+        mirrors=settings.mirrors,
+        boot=boot_id(),
+    )
+
+
+def approvers(home: Home, settings: HomeSettings) -> dict[str, str]:
+    """Return the address of each approver's release service."""
+    named = (item.partition("=") for item in settings.releases)
+    return release_services(home) | {name: address for name, _, address in named}
+
+
+def remote(settings: HomeSettings) -> Opener:
+    """Make the opener of the remote server."""
+    key = read_private(settings.upstream_key_file) if settings.upstream_key_file else b""
+    return Upstream(
+        settings.upstream or "", settings.upstream_model, key.decode("utf-8-sig", "replace").strip()
+    )
+
+
+def connected(settings: HomeSettings) -> contextlib.AbstractContextManager[None]:
+    """Connect to Ray, if the settings name a cluster."""
+    if not settings.ray:
+        return contextlib.nullcontext()
+    require("cluster", "--ray")
+    from mythos.hub.backends.cluster import connected
+
+    return connected(settings.ray)
+
+
+def cluster(model: SealedModel, release: Release, engines: int) -> Opener:
+    """Make the opener of the engines on Ray, under a name that is unique to this home and hub."""
+    from mythos.hub.backends.cluster import Cluster
+
+    name = "-".join(filter(None, (model.home.runtime.name, model.party, model.hub)))
+    return Cluster(
+        name, model.on_node, engines=engines, slots=model.load.slots, check_grant=release.check_grants
+    )

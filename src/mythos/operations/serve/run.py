@@ -1,0 +1,157 @@
+"""Run a hub until SIGTERM, then wipe its engine and log that it was wiped."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+import socket
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from mythos._base.extras import require
+from mythos.console import console
+from mythos.console.live import Live
+from mythos.console.orders import Orders
+from mythos.evidence.client import LogClient
+from mythos.home.descriptors import leaving, left
+from mythos.home.layout import Home, hub_folder
+from mythos.home.party import follower, signing_key
+from mythos.home.settings import HomeSettings
+from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
+from mythos.hub.backends.sealed import Release
+from mythos.hub.http.audit import find_auditor
+from mythos.hub.http.tls import reloading_context
+from mythos.hub.monitoring.json_log import json_logging
+from mythos.hub.monitoring.observation import Observer
+from mythos.hub.server import new_loop
+from mythos.hub.storage.key_use import KeyUse
+from mythos.hub.storage.roles import check_roles
+from mythos.operations.serve import backend
+from mythos.operations.serve.data import served
+from mythos.operations.serve.directives import obeying
+from mythos.operations.serve.embeddings import embedding_model
+from mythos.operations.serve.site import reporting, watching
+
+_ENGINE: Final = "engine"
+"""The name under which a supervisor keeps the line to the engine while the front restarts."""
+
+
+def serve_hub(
+    home: Home,
+    party: str,
+    settings: HomeSettings,
+    ready: Callable[[str, Serving], None],
+    *,
+    hub: str | None = None,
+    example: Path | None = None,
+) -> None:
+    """Serve until SIGINT or SIGTERM.
+
+    Args:
+        home: the home.
+        party: whose key signs.
+        settings: from `config.hub_settings`.
+        ready: receives the hub's URL and state once the model serves.
+        hub: the hub's name, in a home that has several.
+        example: the folder that `mythos up --case` prepared.
+    """
+    engine = left(_ENGINE)
+    model = backend.sealed_model(home, party, hub, settings)
+    log = logging.getLogger("mythos.hub" if settings.log_format == "json" else __name__)
+    with ExitStack() as stack:
+        wired = _wire(home, party, settings, hub, example)
+        wired = replace(wired, observers=_observers(settings, stack))
+        signer = wired.signer
+        key_use = KeyUse(home.party(party), signer.name, audited=bool(settings.auditor), relays=model is None)
+        sock = stack.enter_context(listen(settings.host, settings.port))
+        url = f"{'https' if wired.tls else 'http'}://{settings.host}:{sock.getsockname()[1]}"
+
+        def opened(parts: Parts) -> None:
+            key_use.record()
+            if isinstance(parts.keeper.state, Serving):
+                ready(url, parts.keeper.state)
+
+        async def run() -> None:
+            stop = asyncio.Event()
+            for number in (signal.SIGINT, signal.SIGTERM):
+                asyncio.get_running_loop().add_signal_handler(number, stop.set)
+            with LogClient(wired.log) as client:
+                view = follower(home, client, party, settings.mirrors)
+                check_roles(view, signer.verify_key, sealed=model is not None)
+                key_use.check(client, view.monitor)
+                read = replace(wired, monitor=view.monitor)
+                if keyname := settings.auditor:
+                    find_auditor(view.latest(), keyname)  # refuse a mistyped name before weights are opened
+                    read = replace(read, auditor=lambda: find_auditor(view.latest(), keyname))
+                line = None if engine is None else socket.socket(fileno=engine)
+
+                def opener(receipts: Receipts) -> Opener:
+                    if model is None:
+                        return backend.remote(settings)
+                    release = Release(model.site(), signer, view, receipts, left=line, leave=leaving(_ENGINE))
+                    return backend.cluster(model, release, settings.engines) if settings.ray else release
+
+                await serve(read, sock, opener, opened, stop)
+
+        if model:
+            log.info("opening %s under grant %s…", model.base[1].name, str(model.base[0])[:19])
+        with (
+            backend.connected(settings),
+            asyncio.Runner(loop_factory=lambda: new_loop(upstream=model is None)) as runner,
+        ):
+            runner.run(run())
+        log.info("the engine is gone; stopped" if model else "stopped")
+
+
+def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, example: Path | None) -> Settings:
+    """Make the parts of a hub that need no running event loop."""
+    address, directives = settings.log or home.address("log"), settings.directives
+    signer = signing_key(home, party)
+    enforce, identity_routes = obeying(home, party, settings)
+    orders = Orders(directives, signs=example is not None) if directives else None
+    certificate, key = settings.tls_cert, settings.tls_key
+    return Settings(
+        folder=hub_folder(home, party, hub),
+        log=address,
+        signer=signer,
+        slots=settings.slots * settings.engines,
+        tls=reloading_context(certificate, key) if certificate and key else None,
+        renew=not settings.no_renew,
+        names=frozenset(name.lower() for name in (settings.host, *settings.names)),
+        origins=settings.origins,
+        retention_days=settings.retention,
+        enforce=orders.watched(enforce) if orders and enforce else None,
+        signals=identity_routes,
+        data=served(settings.data, settings.region, home, party),
+        console=console(
+            home.policy.read_bytes() if home.policy.exists() else b"",
+            log=address if home.policy.exists() else "",
+            approvers=[*backend.approvers(home, settings).values()],
+            served=reporting(home, party, settings.site, settings.log),
+            orders=orders,
+            live=Live.read(example, directives) if example and directives else None,
+        ),
+        embeddings=embedding_model(settings.embeddings, home.cache) if settings.embeddings else None,
+        replica=settings.replica,
+        drain=settings.drain,
+        limits=Limits(queue=settings.queue, queue_seconds=settings.wait),
+        watch=watching(home, party, settings.site, settings.log),
+    )
+
+
+def _observers(settings: HomeSettings, stack: ExitStack) -> list[Observer]:
+    """Start the request log and the exporter; they stop with `stack`."""
+    observers: list[Observer] = []
+    if settings.log_format == "json":
+        observers.append(stack.enter_context(json_logging(sys.stderr)))
+    if settings.otlp:
+        require("otel", "--otlp")
+        from mythos.hub.monitoring.telemetry import exporting
+
+        observers.append(stack.enter_context(exporting(settings.otlp)))
+    return observers

@@ -1,0 +1,98 @@
+"""What `mythos up` checks before it makes or starts anything."""
+
+from __future__ import annotations
+
+import os
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+
+from mythos._base import extras
+from mythos._base.files import lock, private_folder
+from mythos.engines.machine import examine
+from mythos.errors import HomeError, InputError, MachineError
+from mythos.home.doctor import examine_home
+from mythos.home.layout import Home
+from mythos.home.settings import FILE, HomeSettings, check_paths
+from mythos.home.supervisor import refuse_shadowed_package
+from mythos.operations.serve.embeddings import embedding_model
+from mythos.operations.up.journal import Life
+from mythos.operations.up.model import TINY, check_servable, preset_file
+from mythos.weights import REPOSITORIES, own_checkpoint
+from mythos.weights.repository import Source
+
+_NOT_FOR_UP: Final = ("grant", "sealed", "upstream", "log", "tls_cert", "tls_key")
+
+
+def check_prerequisites(life: Life, settings: HomeSettings) -> None:
+    """Check prerequisites before anything is created or started.
+
+    Raises:
+        MythosError: the home, the machine, a file or an extra.
+    """
+    home = life.home
+    refuse_shadowed_package()
+    _check_settings(settings)
+    for finding in examine_home(home):
+        if finding.verdict == "lacking":
+            raise HomeError(finding.found, advice=finding.advice)
+    if home.path.exists():
+        os.close(lock_home(home))  # its port is taken as well, and that would be said first
+    for finding in examine(home.path, settings.port):
+        if finding.verdict == "lacking":
+            raise MachineError(
+                f"this machine lacks: {finding.name}", found=finding.found, advice=finding.advice
+            )
+    if settings.embeddings and settings.embeddings != "multilingual":
+        embedding_model(settings.embeddings, home.path)  # a file is only looked for
+    if settings.scim:
+        extras.require("scim", "--scim")
+    if settings.data and find_spec("duckdb") is None:
+        raise extras.missing("synthesis", "--data")
+    if settings.model:
+        _check_model(life, settings.model, settings.facts)
+
+
+def _check_model(life: Life, model: str, facts: Path | None) -> None:
+    if f"model {model}" not in life.facts:
+        if model == TINY and find_spec("torch") is None:
+            raise extras.missing("torch", "--model tiny")
+        if model == "mythos":
+            own_checkpoint()  # says so when there is none
+        elif model.startswith("hf:"):
+            Source.parse(model.removeprefix("hf:"))
+        elif model not in {*REPOSITORIES, "smollm2", TINY}:
+            if not Path(model).exists():
+                expected = "qwen3, smollm2, tiny, mythos, hf:…, a file or a folder"
+                raise InputError(f"there is no model {model!r}", expected=expected)
+            check_servable(Path(model).resolve())
+    if facts is None:
+        preset_file(model)
+
+
+def _check_settings(settings: HomeSettings) -> None:
+    check_paths(settings)
+    for name in _NOT_FOR_UP:
+        if getattr(settings, name):
+            raise InputError(
+                f"{FILE} sets {name}, which is for a hub that `mythos serve` starts by itself",
+                advice="Take that line out to use `mythos up`, which makes its own grant, log and address.",
+            )
+    if settings.host not in {"127.0.0.1", "localhost", "0.0.0.0"}:  # noqa: S104 (compared, not bound)
+        raise InputError(
+            "`mythos up` asks its hub at 127.0.0.1",
+            expected=f"host in {FILE} to be that or 0.0.0.0",
+            found=settings.host,
+        )
+    if not settings.port:
+        raise InputError("`mythos up` needs a port of its own", expected="1 to 65535", found="0")
+
+
+def lock_home(home: Home) -> int:
+    """Lock the home, so that a second `mythos up` cannot take its sockets. Return the lock."""
+    try:
+        return lock(private_folder(home.path) / "up.lock")
+    except BlockingIOError as error:
+        raise InputError(
+            f"another `mythos up` is running on {home.path}", advice="Stop it, or choose another --home."
+        ) from error

@@ -1,0 +1,119 @@
+"""Bring a home up, and take it down again.
+
+with running(home, {"model": "smollm2"}, Progress()) as hub:
+    hub.watch()
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any, Final, NoReturn
+
+from mythos.home.clock import check_clock
+from mythos.home.layout import Home
+from mythos.home.settings import FILE, HomeSettings, read_settings, remember
+from mythos.operations.up.checks import check_prerequisites, lock_home
+from mythos.operations.up.choose import choose_model
+from mythos.operations.up.grant import seal_and_grant
+from mythos.operations.up.hub import hub_options, start_hub
+from mythos.operations.up.journal import Life, Progress
+from mythos.operations.up.model import register_model
+from mythos.operations.up.monitor import Monitor
+from mythos.operations.up.parties import prepare
+from mythos.operations.up.selftest import api_key, ask_and_verify
+
+GREETING: Final = "Say hello."
+TOKENS: Final = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Running:
+    """A home whose hub serves.
+
+    Attributes:
+        new_key: the first tenant's API key, if this start made it.
+        ready_s: seconds that the start took.
+    """
+
+    life: Life
+    settings: HomeSettings
+    monitor: Monitor
+    new_key: str | None
+    ready_s: float
+
+    @property
+    def url(self) -> str:
+        """The hub's address."""
+        return f"http://127.0.0.1:{self.settings.port}"
+
+    def ask(self, prompt: str | None = None) -> dict[str, Any]:
+        """Ask one question and verify its receipt and the dossier. Then play the example, if there is one."""
+        life, port = self.life, self.settings.port
+        key = api_key(life, "api.key", "first", "use")
+        question, tokens = (GREETING, 8) if prompt is None else (prompt, TOKENS)
+        document = ask_and_verify(life, port, key, question, tokens) | {"ready_s": self.ready_s}
+        if self.settings.case:
+            from mythos.operations.up.case import show_case  # the console is slow to import
+
+            show_case(life, port)
+        return document
+
+    def watch(self) -> NoReturn:
+        """Keep the home serving until a signal or a service that cannot be restarted ends it."""
+        while True:
+            self.monitor.look()
+            time.sleep(0.5)
+
+
+@contextmanager
+def running(
+    home: Home, given: Mapping[str, Any], progress: Progress, *, new_grant: bool = False
+) -> Generator[Running]:
+    """Run steps 1 to 7, and stop every service when the block ends.
+
+    Args:
+        home: the home; it is made if there is none.
+        given: settings that override the home's file. Once the hub serves with them, they are kept there.
+        progress: receives what happens.
+        new_grant: ask for a new grant, as after a revocation.
+    """
+    settings = read_settings(home, given)
+    life = Life.of(home, progress, patience=settings.patience)
+    check_prerequisites(life, settings)
+    started, home_lock = time.monotonic(), lock_home(home)
+    try:
+        if gap := check_clock(home):
+            life.say(gap)
+        replica = prepare(life, settings.replica)
+        model = settings.model or choose_model(life)
+        weights = register_model(life, model, settings.facts)
+        seal_and_grant(life, weights, new=new_grant)
+        is_first = not (home.path / "tenant" / "api.key").exists()
+        key = api_key(life, "api.key", "first", "use")
+        options = hub_options(life, settings, given, replica)
+        start_hub(life, weights, settings.port, options)
+        if fixed := remember(home, given):
+            life.say(f"The next start takes {', '.join(fixed)} from {home.path / FILE} again.")
+
+        def renew() -> None:
+            register_model(life, model, settings.facts)
+            seal_and_grant(life, weights)
+            life.supervisor.end("hub")
+            start_hub(life, weights, settings.port, options)
+
+        monitor = Monitor(life, weights, renew, f"http://127.0.0.1:{settings.port}/readyz")
+        yield Running(
+            life, settings, monitor, key if is_first else None, round(time.monotonic() - started, 3)
+        )
+    except KeyboardInterrupt:
+        progress.heading("Stopping:", "the engine is wiped first, the log closes last.")
+        raise
+    finally:
+        life.supervisor.stop()
+        shutil.rmtree(home.runtime, ignore_errors=True)
+        os.close(home_lock)
