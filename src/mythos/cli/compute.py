@@ -16,8 +16,9 @@ from mythos.compute import Architecture, estimate_hardware
 from mythos.compute import estimate as reckon
 from mythos.compute.record import Counts
 from mythos.evidence import Subject
+from mythos.home import names
 from mythos.operations import compute
-from mythos.units import Digest, Instant
+from mythos.units import Instant
 
 _NEW = click.Path(path_type=Path, dir_okay=False)
 _step_option = click.option(
@@ -93,7 +94,9 @@ def hardware(devices: int, seconds: str, peak: str, utilisation: str, as_json: b
 
 
 @command.command()
-@click.option("--weights", required=True, metavar="DIGEST", help="The weights' root digest, sha256:…")
+@click.option(
+    "--weights", required=True, metavar="DIGEST", help="The weights' digest, its start, or the model's name."
+)
 @click.option("--name", required=True, help="The model's name.")
 @click.option("--preset", metavar="MODEL", help="A model whose figures were published, such as smollm2.")
 @click.option(
@@ -133,9 +136,9 @@ def declare(session: Session, weights: str, name: str, **method: Any) -> None:
     mythos compute declare --weights sha256:… --name mine --ledger run.ledger
     mythos compute declare --weights sha256:… --name theirs --import slurm-1.out --import slurm-2.out
     """
-    subject, figure = Subject(name, Digest.parse(weights)), compute.figure_of(**method)
+    subject, figure = Subject(name, names.weights(session.party, weights)), compute.figure_of(**method)
     answer: dict[str, Any] = {
-        "weights": weights,
+        "weights": str(subject.digest),
         "name": name,
         "flop": None,
         "method": "unknown",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -61,7 +61,7 @@ def _selection_options(function: _F) -> _F:
             help="Include the whole log, with all receipt batches, instead of asking approvers.",
         ),
         click.option("--model", metavar="NAME", help="The model's name, or its name and version."),
-        click.option("--weights", metavar="DIGEST", help="The model's root digest, sha256:…"),
+        click.option("--weights", metavar="DIGEST", help="The model's root digest, or the start of it."),
     ):
         function = option(function)
     return function
@@ -144,7 +144,8 @@ def _build(
     from mythos.errors import NoTrustError
     from mythos.evidence.policy import Policy
     from mythos.evidence.verify import read_evidence
-    from mythos.units import Digest, Instant
+    from mythos.home import names
+    from mythos.units import Instant
 
     policy_path = policy or home.policy
     if not policy_path.exists():
@@ -155,17 +156,27 @@ def _build(
         )
     if weights and model:
         raise click.UsageError("give only one of --weights DIGEST and --model NAME")
-    trusted, digest = Policy.parse(policy_path.read_bytes()), Digest.parse(weights) if weights else None
+    trusted = Policy.parse(policy_path.read_bytes())
     if file:
         capture = Capture.of_file(read_evidence(file))
+        digest = names.weights_among(capture.entries, weights) if weights else None
         digest = digest or (find(capture.entries, model) if model else capture.weights)
     else:
+        entries = _logged(home, log_options["log"])
+        digest = names.weights_among(entries, weights) if weights else None
         capture = _capture_log(home, trusted, digest, model, **log_options)
     if (digest := digest or capture.weights) is None:
         raise click.UsageError("which model? --weights DIGEST or --model NAME")
     if audience == "downstream":
         capture = replace(capture, documents=(), openings=())
     return build(trusted, capture, digest, Instant.now())
+
+
+def _logged(home: Home, log: str | None) -> Iterator[bytes]:
+    """Yield the log's acts, which are read only if somebody asks for the first."""
+    from mythos.home.party import read_log
+
+    yield from (entry for _, entry in read_log(home, log).acts)
 
 
 def _capture_log(
@@ -183,10 +194,10 @@ def _capture_log(
     from mythos.dossier.take import take_with_warning
     from mythos.evidence.client import LogClient
     from mythos.evidence.monitor import Monitor
-    from mythos.home.party import JUDGED, read_log, release_services
+    from mythos.home.party import JUDGED, release_services
 
     if weights is None and model:
-        weights = find([entry for _, entry in read_log(home, log).acts], model)
+        weights = find([*_logged(home, log)], model)
     if weights is None:
         raise click.UsageError("which model? --weights DIGEST or --model NAME")
     with LogClient(log or home.address("log"), timeout=60) as client:

@@ -165,13 +165,14 @@ def _append(
     from mythos._base.files import private_folder, write_private
     from mythos.errors import InputError
     from mythos.evidence.statement import Subject, canonical
+    from mythos.home import names
     from mythos.regimes import Leg
     from mythos.regimes.report import act
     from mythos.units import Digest, Instant
 
     if weights is None or name is None:
         raise InputError("nothing to append to", expected="--weights DIGEST and --name NAME with --append")
-    subject = Subject(name, Digest.parse(weights))
+    subject = Subject(name, names.weights(session.party, weights))
     leg_fields = [str(stated.get(fact) or "") for fact in ("origin", "dest", "transfer")]
     route = legs or ([Leg(leg_fields[0], leg_fields[1], leg_fields[2])] if all(leg_fields) else [])
     text = canonical(body)

@@ -15,13 +15,15 @@ from mythos.cli.adapt import limit_lines, limits_as_json
 from mythos.cli.adapt.options import settings_of, training_options
 from mythos.cli.data._options import pack_option, region_option
 from mythos.cli.train import limit_spinning
+from mythos.home import names
 from mythos.hub.adaptation import Done
 from mythos.operations import sandbox
-from mythos.units import Digest
 
 _OUT = click.Path(path_type=Path, file_okay=False)
 
-_grant = click.option("--grant", required=True, metavar="DIGEST", help="The grant's leaf hash in the log.")
+_grant = click.option(
+    "--grant", required=True, metavar="DIGEST", help="The grant's digest, or the start of it."
+)
 _releases = click.option(
     "--release",
     "releases",
@@ -121,7 +123,8 @@ def export(session: Session, sealed: Path, grant: str, out: Path, releases: Sequ
 
 def _job(session: Session, sealed: Path, grant: str, out: Path, releases: Sequence[str]) -> sandbox.Job:
     given = {name: address for name, _, address in (item.partition("=") for item in releases)}
-    return sandbox.Job(session.party, sealed, Digest.parse(grant), out, given)
+    leaf = names.grant(grant, lambda: session.party.follower().update())
+    return sandbox.Job(session.party, sealed, leaf, out, given)
 
 
 def _document(done: Done, out: Path) -> dict[str, Any]:

@@ -22,10 +22,11 @@ from mythos.errors import InputError, MalformedError
 from mythos.evidence import Envelope, Subject, VerifyKey
 from mythos.evidence.note import decode64
 from mythos.evidence.predicates import TrainingCompute
+from mythos.home import names
 from mythos.home.party import Party, acts_of
 from mythos.regimes import shipped
 from mythos.regimes.facts import Facts
-from mythos.units import Digest, Flop, Instant
+from mythos.units import Flop, Instant
 
 _LOG: Final = logging.getLogger(__name__)
 
@@ -135,7 +136,7 @@ def lineage(
         raise InputError(
             "--original without a limit", advice="Say whose: --regime EU-MODIFIER or US-EAR-4E091."
         )
-    subject, pack = Digest.parse(weights), shipped()
+    pack = shipped()
     instrument = None if regime is None else pack[regime]
     counts = EVERYTHING if instrument is None else instrument.counts
     if counts is None:
@@ -144,14 +145,17 @@ def lineage(
     if facts is not None:
         stated = strict_yaml.loads(facts.read_bytes(), where=facts.name)
     known = Facts.parse(stated, pack.vocabulary)
-    graph = Graph.of(_envelopes(file, reader))
+    envelopes = _envelopes(file, reader)
+    graph = Graph.of(envelopes)
+    subject = names.weights_among(map(Envelope.to_bytes, envelopes), weights)
     result = total(graph, subject, counts, known)
     document = to_document(result) | {"regime": regime, "unread": list(known.strangers)}
     if original is not None and instrument is not None:
-        change = modification(graph, subject, Digest.parse(original))
+        base = names.weights_among(map(Envelope.to_bytes, envelopes), original)
+        change = modification(graph, subject, base)
         checks = limits(instrument, change, **known.values)
         document["modification"] = {
-            "original": original,
+            "original": str(base),
             "added": str(change.added.flop),
             "before": str(change.before.flop),
             "complete": change.added.complete and change.before.complete,

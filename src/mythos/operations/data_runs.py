@@ -20,6 +20,7 @@ from mythos.data.shards import Run
 from mythos.data.store import Store
 from mythos.errors import InputError
 from mythos.evidence.statement import Subject
+from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party, acts_of
 from mythos.operations.data_rights import store_of
@@ -43,7 +44,7 @@ def run(
 ) -> tuple[Run, dict[str, int]]:
     """Run the pipeline in the dataset's country. Return also how many documents each step removed."""
     store = store_of(home, party)
-    admitted = Dataset.load(store, region, Digest.parse(dataset))
+    admitted = Dataset.load(store, region, names.stored(store.region(region) / "datasets", dataset))
     _LOG.info("%d documents …", len(admitted.documents))
     runner = _on_ray(ray, region) if ray else in_pool(workers)
     facts = {
@@ -108,14 +109,15 @@ def export(
     if not (result.folder and logged):
         return result, None
     act = result.act(to, loaded.manifest["purpose"], Instant.now())
-    statement = act.statement(Subject(loaded.manifest["name"], Digest.parse(run)))
-    return result, holder.act(f"export:{run}:{to}:{result.digest}", statement).index
+    statement = act.statement(Subject(loaded.manifest["name"], loaded.digest))
+    return result, holder.act(f"export:{loaded.digest}:{to}:{result.digest}", statement).index
 
 
 def _run_of(home: Home, party: str, region: str, digest: str) -> tuple[Store, Run]:
     """Load and verify a run stored in a country. Return it with its store."""
     store = store_of(home, party)
-    return store, Run.load(store.region(region) / "runs" / Digest.parse(digest).hex)
+    runs = store.region(region) / "runs"
+    return store, Run.load(runs / names.stored(runs, digest).hex)
 
 
 def _salt_of(home: Home, party: str) -> bytes:

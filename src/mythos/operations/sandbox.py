@@ -20,6 +20,7 @@ from mythos.custody.inside import place_of
 from mythos.errors import DataError, GrantError
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import DatasetAdmitted, TrainingCompute
+from mythos.home import names
 from mythos.home.layout import hardware_folder
 from mythos.home.party import Party, release_services
 from mythos.hub import adaptation
@@ -79,7 +80,8 @@ def adapt(
     granted = check(job.grant, record, Instant.now())
     if isinstance(granted, Refused):
         raise GrantError(granted.reason, found=granted.cite, code=granted.code)
-    store, digest, destination = store_of(home, holder), Digest.parse(run), place_of(granted.request)
+    store, destination = store_of(home, holder), place_of(granted.request)
+    digest = names.stored(store.region(region) / "runs", run)
 
     def decide() -> Training:
         today = Instant.now().datetime.date()

@@ -14,6 +14,7 @@ from mythos.custody import seal as encryption
 from mythos.custody.sealed import ANY_HUB, MANIFEST, SealManifest
 from mythos.errors import InputError
 from mythos.evidence.statement import Subject
+from mythos.home import names
 from mythos.home.party import Party, acts_of
 from mythos.units import Digest, Instant
 from mythos.weights import identify, read_contents
@@ -73,6 +74,7 @@ def seal(
         stages: receives progress.
     """
     _ = party.key  # without a key nothing is sealed
+    weights = None if weights is None else str(names.weights(party, weights))
     job, name, original = _Job(party, out, release, hub, stages), name or model.resolve().name, None
     if mark:
         manifest, original = _seal_marked(job, model, name, weights)

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import click
 
-from mythos.cli._options import json_option
+from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
 from mythos.cli.custody import hardware
+from mythos.home.layout import Home
 
 
 @click.group()
@@ -25,12 +26,17 @@ command.add_command(hardware.examine)
 @command.command()
 @click.argument("source")
 @click.argument("target", type=click.Path(path_type=Path, file_okay=False))
-@click.option("--manifest", metavar="DIGEST", help="The expected digest of seal.json.")
+@click.option(
+    "--manifest",
+    metavar="DIGEST",
+    help="The expected digest of seal.json. Its start or a name is looked up in the home's log.",
+)
 @click.option(
     "--jobs", type=click.IntRange(1, 64), default=4, show_default=True, help="Segments read at a time."
 )
+@home_option
 @json_option
-def copy(source: str, target: Path, manifest: str | None, jobs: int, as_json: bool) -> None:
+def copy(source: str, target: Path, manifest: str | None, jobs: int, home: Home, as_json: bool) -> None:
     r"""Copy a sealed folder from SOURCE, a folder or an address that fsspec reads, into TARGET.
 
     Safe to call again: what a stopped copy left, or a disk damaged, is compared segment by segment, and only
@@ -43,9 +49,10 @@ def copy(source: str, target: Path, manifest: str | None, jobs: int, as_json: bo
     from mythos.cli._progress import progress
     from mythos.custody.copy import copy as bring
     from mythos.custody.copy import open_source
-    from mythos.units import Digest
+    from mythos.home import names
+    from mythos.home.party import Party
 
-    expected = Digest.parse(manifest) if manifest else None
+    expected = names.manifest(Party(home, "host"), manifest) if manifest else None
     with progress("copying") as on_progress:
         done = bring(open_source(source), target, manifest=expected, jobs=jobs, progress=on_progress)
     document = {"manifest": str(done.manifest.digest), "read": int(done.read), "kept": int(done.kept)}

@@ -9,13 +9,14 @@ from pathlib import Path
 
 from mythos._base.extras import require
 from mythos._base.files import read_private
-from mythos.custody import Follower, read_manifest
+from mythos.custody import Follower, Record, read_manifest
 from mythos.custody.hardware.machine import Machine
 from mythos.custody.presence import boot_id
 from mythos.engines import LoadOptions
 from mythos.engines.libraries import library_for
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey
+from mythos.home import names
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.party import follower, release_services, signing_key
 from mythos.home.settings import HomeSettings
@@ -74,14 +75,22 @@ def sealed_model(home: Home, party: str, hub: str | None, settings: HomeSettings
     """Describe the granted model of these settings; None if a remote server answers."""
     if settings.grant is None or settings.sealed is None:
         return None
+
+    def granted(grant: str, folder: Path) -> tuple[Digest, Path]:
+        def record() -> Record:
+            with LogClient(settings.log or home.address("log")) as client:
+                return follower(home, client, party, settings.mirrors).update()
+
+        return names.grant(grant, record, sealed=folder), folder
+
     adapter = None
     if settings.adapter and settings.adapter_grant:
-        adapter = (Digest.parse(settings.adapter_grant), settings.adapter)
+        adapter = granted(settings.adapter_grant, settings.adapter)
     return SealedModel(
         home=Home(home.path.resolve()),
         party=party,
         hub=hub,
-        base=(Digest.parse(settings.grant), settings.sealed),
+        base=granted(settings.grant, settings.sealed),
         adapter=adapter,
         approvers=approvers(home, settings),
         load=LoadOptions(settings.context, settings.slots, settings.threads, seeded=bool(settings.auditor)),

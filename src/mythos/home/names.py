@@ -1,0 +1,152 @@
+"""Turn what a person types for a digest into the digest: all of it, its first digits, or a name.
+
+A whole digest is taken as it is, without asking anybody. Anything shorter must fit exactly one thing that
+the party knows; it is never guessed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from typing import Final
+
+from mythos.custody import Record, Refused, read_manifest
+from mythos.custody.grant import check
+from mythos.errors import EvidenceError, InputError
+from mythos.evidence.monitor import act_of
+from mythos.evidence.policy import admit
+from mythos.evidence.predicates import Grant, ModelIdentity, Seal, TrustRoot
+from mythos.evidence.statement import Envelope, Statement
+from mythos.home.party import Party, policy_of, read_log
+from mythos.units import Digest, Instant
+
+SHORTEST: Final = 6
+"""The fewest digits of a prefix: a slip of the finger should fit nothing."""
+
+SHORT: Final = 12
+_SHOWN: Final = 5
+_HEX: Final = re.compile(r"(?:sha256:)?([0-9a-f]{1,64})(?:…|\.\.\.)?")
+_NAMING: Final = frozenset({ModelIdentity.NAME, Seal.NAME})
+
+Known = Iterable[tuple[Digest, str]]
+"""Digests with a name each; a digest may come with several names."""
+
+
+def short(digest: Digest | str) -> str:
+    """Abbreviate a digest so that it can be typed again."""
+    return str(digest).removeprefix("sha256:")[:SHORT]
+
+
+def resolve(text: str, what: str, known: Callable[[], Known]) -> Digest:
+    """Return the digest that `text` stands for. `known` is called only if `text` is not a whole digest.
+
+    Raises:
+        InputError: it fits nothing, or several things, which are listed.
+    """
+    text = text.strip()
+    digits = match[1] if (match := _HEX.fullmatch(text.lower())) else ""
+    if len(digits) == 64:
+        return Digest(bytes.fromhex(digits))
+    pairs = [*known()]
+    named = [pair for pair in pairs if pair[1] == text]
+    named = named or [pair for pair in pairs if pair[1].casefold() == text.casefold()]
+    begun = [pair for pair in pairs if len(digits) >= SHORTEST and pair[0].hex.startswith(digits)]
+    fitting = dict([*named, *begun] if text else [])
+    if len(fitting) == 1:
+        return next(iter(fitting))
+    listed = [f"{short(digest)} {name}".strip() for digest, name in (fitting or dict(pairs)).items()]
+    choices = ", ".join(listed[-_SHOWN:]) + (f" and {len(listed) - _SHOWN} earlier" * (len(listed) > _SHOWN))
+    raise InputError(
+        f"{text[:80]!r} fits several of the {what}" if fitting else f"{text[:80]!r} fits none of the {what}",
+        expected=f"a digest, its first {SHORTEST} digits or more, or a name that fits one alone",
+        found=choices or "none at all",
+    )
+
+
+def weights(party: Party, text: str) -> Digest:
+    """Resolve weights among the models that the log names."""
+    return resolve(text, "models", lambda: _models(_verified(party)))
+
+
+def weights_among(entries: Iterable[bytes], text: str) -> Digest:
+    """Resolve weights among the models of a dossier's entries, which the caller verifies."""
+
+    def statements() -> Iterator[Statement]:
+        for data in entries:
+            with contextlib.suppress(EvidenceError):
+                yield Envelope.parse(data).statement()
+
+    return resolve(text, "models", lambda: _models(statements()))
+
+
+def grant(text: str, record: Callable[[], Record], *, sealed: Path | None = None) -> Digest:
+    """Resolve a grant. A model's name means its one valid grant, or its only grant if none is valid.
+
+    Args:
+        text: what was typed.
+        record: reads the log.
+        sealed: a sealed folder. A name then means that folder's newest grant, valid or not, so
+            that a hub which is started by name neither stops at a renewal nor falls back after a revocation.
+    """
+
+    def grants() -> Known:
+        read, now = record(), Instant.now()
+        requests = {Digest(entry.leaf): act.request for entry, act in read.all(Grant)}
+        if sealed is not None:
+            digest = read_manifest(sealed).digest
+            serving = [leaf for leaf, request in requests.items() if request.purpose == "serve"]
+            named = [leaf for leaf in serving if requests[leaf].manifest == digest][-1:]
+        else:
+            valid = [leaf for leaf in requests if not isinstance(check(leaf, read, now), Refused)]
+            served = {requests[leaf].model for leaf in valid}
+            named = [leaf for leaf in requests if leaf in valid or requests[leaf].model not in served]
+        return [(leaf, request.model if leaf in named else "") for leaf, request in requests.items()]
+
+    return resolve(text, "grants", grants)
+
+
+def manifest(party: Party, text: str) -> Digest:
+    """Resolve a sealed folder's manifest among the seals in the log."""
+
+    def seals() -> Known:
+        sealed = (statement for statement in _verified(party) if statement.act == Seal.NAME)
+        return [(Seal.of(statement).manifest, statement.subjects[0].name) for statement in sealed]
+
+    return resolve(text, "seals", seals)
+
+
+def stored(folder: Path, text: str) -> Digest:
+    """Resolve a dataset (`HEX.json`) or a run (`HEX/run.json`) among those in a region's folder of them."""
+
+    def documents() -> Iterator[tuple[Digest, str]]:
+        for path in sorted(folder.glob("[0-9a-f]" * 64 + "*")):
+            with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+                name = json.loads((path / "run.json" if path.is_dir() else path).read_bytes())["name"]
+                yield Digest(bytes.fromhex(path.name[:64])), str(name)
+
+    return resolve(text, folder.name, documents)
+
+
+def _models(statements: Iterable[Statement]) -> Known:
+    for statement in statements:
+        if statement.act in _NAMING:
+            body = statement.predicate
+            for subject in statement.subjects:
+                name = str(body.get("name") or subject.name)
+                if statement.act == ModelIdentity.NAME and body.get("version"):
+                    yield subject.digest, f"{name} {body['version']}"
+                yield subject.digest, name
+
+
+def _verified(party: Party) -> Iterator[Statement]:
+    """Yield the statements that name models, if a key with that role signed them."""
+    policy, trust = policy_of(party.home), None
+    for index, data in read_log(party.home, party.log).acts:
+        if act_of(data) in {TrustRoot.NAME, *_NAMING}:
+            with contextlib.suppress(EvidenceError):
+                entry, trust = admit(policy, trust, index, data)
+                if entry.trusted:
+                    yield entry.statement
