@@ -17,7 +17,11 @@ from mythos.errors import MythosError
 from mythos.evidence.log import Log
 from mythos.evidence.note import SigningKey
 from mythos.home.layout import Home, state_folder
+from mythos.home.party import Party
+from mythos.home.replicas import writable_replica
 from mythos.hub import open_store
+from mythos.hub.storage.replica import Replica, note_replica
+from mythos.operations.keys import own_witness
 from mythos.units import Instant
 
 RUNNER = CliRunner()
@@ -186,3 +190,103 @@ def test_a_restored_file_keeps_its_modification_time(home: Home, tmp_path: Path)
     run("backup", tmp_path / "backups", "--home", home.path)
     run("restore", tmp_path / "backups", "--home", tmp_path / "again", "--accept-loss")
     assert (tmp_path / "again" / "persons.jsonl").stat().st_mtime == 7
+
+
+def contents(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_linked_folders_and_files_with_unlucky_names_are_in_the_backup(home, tmp_path):
+    for name in ("log", "host"):
+        (home.path / name).symlink_to((home.path / name).rename(tmp_path / f"disk-{name}"))
+    names = ["host/hubs/run/a", "data/lock", "data/sales-journal", "data/a.tmp", "data/lock.d/tile"]
+    for name in [*names, "owner/marks/run/plain.gguf"]:
+        (home.path / name).parent.mkdir(parents=True, exist_ok=True)
+        (home.path / name).write_text(name)
+    made = document("backup", tmp_path / "b", "--home", home.path)
+    assert made["entries"] == 1
+    assert all(Path(made["backup"], name).exists() for name in [*names, "host/hub.db"])
+    assert not Path(made["backup"], "owner/marks").exists(), "plain weights stay out"
+
+
+@pytest.mark.parametrize(
+    ("harm", "said"),
+    [
+        (lambda home: (home / "big").symlink_to("/nowhere/disk"), "leads nowhere"),
+        (lambda home: (home / "host/up").symlink_to(home), "contains it"),
+        (lambda home: (home / "b").symlink_to(home.parent / "b"), "lost with it"),
+        (lambda home: (shutil.rmtree(home / "log"), (home / "log").mkdir()), "Mount its disk"),
+        (lambda home: (home / "host/hub.db").write_bytes(b"SQLite format 3\0" + b"x" * 999), "cannot copy"),
+    ],
+)
+def test_a_backup_that_cannot_be_whole_fails_and_removes_nothing(home, tmp_path, harm, said):
+    run("backup", tmp_path / "b", "--home", home.path)
+    before = contents(tmp_path / "b")
+    harm(home.path)
+    with pytest.raises(MythosError, match=said):
+        run("backup", tmp_path / "b", "--keep", 1, "--home", home.path)
+    assert contents(tmp_path / "b") == before
+
+
+def test_damage_to_one_backup_is_not_passed_on_to_the_next(home, tmp_path):
+    first = document("backup", tmp_path / "b", "--home", home.path)["backup"]
+    Path(first, "host/sealed/weights").write_bytes(b"x" * 99_999)
+    run("backup", tmp_path / "b", "--home", home.path)
+    run("restore", tmp_path / "b", "--home", tmp_path / "again", "--accept-loss")
+
+
+@pytest.mark.parametrize("name", ["volume", "link"])
+def test_a_new_volume_is_filled(home, tmp_path, name):
+    (tmp_path / "volume/lost+found").mkdir(parents=True)
+    (tmp_path / "link").symlink_to(tmp_path / "volume")
+    run("backup", tmp_path / "b", "--home", home.path)
+    with pytest.raises(MythosError, match="no replica"):
+        run("restore", tmp_path / "b", "--home", tmp_path / name)
+    assert os.listdir(tmp_path / "volume") == ["lost+found"]  # noqa: PTH208
+    run("restore", tmp_path / "b", "--home", tmp_path / name, "--accept-loss")
+    run("keys", "new", "--as", "host", "--home", tmp_path / name)
+    assert (tmp_path / "volume/host/hub.db").exists()
+
+
+@pytest.fixture
+def replica(home, tmp_path):
+    """The replica that the home's settings name, in use by its hub."""
+    (home.path / "mythos.toml").write_text('replica = "../outside"\n')
+    folder, hub = tmp_path / "outside/hub", home.party("host")
+    with open_store(hub, exclusive=True) as store, Replica(hub / "hub.db", folder) as copy:
+        note_replica(store, hub, folder)
+        copy.copy()
+    run("backup", tmp_path / "b", "--home", home.path)
+    return folder
+
+
+@pytest.mark.parametrize("how", ["restore", "cp"])
+def test_a_drill_writes_nothing_outside_itself(home, tmp_path, replica, how):
+    run("serve-key", "new", "--name", "later", "--home", home.path)
+    drill, before = Home(tmp_path / "drill"), contents(replica)[replica / "hub.db"]
+    if how == "cp":
+        shutil.copytree(home.path, drill.path)
+    else:
+        assert "is a copy" in run("restore", tmp_path / "b", "--home", drill.path).stderr
+        with Replica(drill.path / "host/hub.db", writable_replica(drill, replica)) as own:
+            assert own.bring_back() == {"keys made later": 1}
+    run("serve-key", "new", "--name", "drill", "--home", drill.path)
+    assert (replica / "hub.db").read_bytes() == before
+
+
+@pytest.mark.parametrize("name", ["home", "elsewhere"])
+def test_a_home_that_replaces_its_original_takes_over_the_replica(home, tmp_path, replica, name):
+    home.path.rename(tmp_path / "home.before")
+    assert document("restore", tmp_path / "b", "--home", tmp_path / name)["laterKnown"]
+    assert writable_replica(Home(tmp_path / name), replica) == replica
+    run("serve-key", "new", "--name", "later", "--home", tmp_path / name)
+    with open_store(replica, exclusive=False) as store:
+        assert len(store.issued_keys()) == 2
+
+
+def test_a_backup_from_before_the_owners_witness_gives_the_same_key(home, tmp_path):
+    run("backup", tmp_path / "b", "--home", home.path)
+    run("restore", tmp_path / "b", "--home", tmp_path / "again", "--accept-loss")
+    keys = [own_witness(Party(Home(tmp_path / name), "owner")).verify_key for name in ("home", "again")]
+    assert keys[0] == keys[1]
+    assert keys[0].cosigns

@@ -16,6 +16,8 @@ from mythos.evidence.note import Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
 from mythos.home.clock import check_clock
 from mythos.home.layout import Home
+from mythos.hub.storage.replica import Replica, note_replica
+from mythos.hub.storage.store import open_store
 
 DAY = 86_400
 
@@ -97,3 +99,26 @@ def test_months_off_are_named(home: Home, monkeypatch: pytest.MonkeyPatch) -> No
     later = clock.Instant.now().plus(94 * DAY)
     monkeypatch.setattr(clock.Instant, "now", lambda: later)
     assert "last active 92 days 0 hours ago" in check_clock(home)
+
+
+def test_mending_brings_usage_back_to_the_present_and_counts_nothing_twice(home):
+    hour, hub, outside = int(time.time()) // 3600, home.party("host"), home.path.parent / "outside"
+    rows = [
+        (hour + ahead, "m", "w", "t", 0, tokens, 0, 0.0) for ahead, tokens in [(-5, 1), (47, 10), (48, 100)]
+    ]
+    with open_store(hub, exclusive=True) as store, Replica(hub / "hub.db", outside) as replica:
+        note_replica(store, hub, outside)
+        store.use(rows)
+        store.set_fact("usage stated", str(hour + 47).encode())
+        replica.copy()
+    assert run(home, "--mend")["mended"]["hours of use"] == 2
+    with open_store(hub, exclusive=True) as store, Replica(hub / "hub.db", outside) as replica:
+        stated = int(store.fact("usage stated"))
+        assert stated in {hour - 1, hour}  # the hour may just have ended
+        assert [row[5] for row in store.usage(stated)] == [100], "only this is still to be stated"
+        store.use([(stated + 1, "m", "w", "t", 0, 1000, 0, 0.0)])
+        replica.copy()
+        assert replica.bring_back() == {}
+        with open_store(outside, exclusive=False) as copy:
+            assert copy.used()[1] == store.used()[1] == 1111
+    assert run(home, "--mend")["mended"] == {}

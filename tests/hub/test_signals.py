@@ -7,6 +7,7 @@ from typing import Any, cast
 
 import httpx
 import pytest
+from tests.network import origin
 from tests.waiting import until, without_waiting
 
 pytest.importorskip("joserfc", reason="the extra oidc is not installed: pip install 'mythos-hub[oidc]'")
@@ -257,3 +258,47 @@ def test_errors_have_the_codes_of_rfc_8935(tmp_path: Path) -> None:
     ):
         reply = client.post("/v1/signals", content=body, headers=HEADERS)
         assert (reply.json()["err"], reply.headers["content-language"]) == (code, "en")
+
+
+@pytest.mark.parametrize("former", ["old", "k", None], ids=["new name", "same name", "provider was down"])
+@pytest.mark.parametrize("source", ["jwks_uri", "jwks"])
+def test_a_new_key_is_followed_and_a_signal_that_is_not_applied_is_loud(
+    tmp_path, caplog, monkeypatch, source, former
+):
+    monkeypatch.setattr(signals, "_PAUSE", 0)
+    old = {"keys": [ECKey.generate_key("P-256", {"kid": former or "x"}).as_dict(private=False)]}
+    published, file = {"/keys?v=1": json.dumps(old).encode()} if former else {}, tmp_path / "t.json"
+
+    def configure(keys):
+        value = f"{provider.address}/keys?v=1" if source == "jwks_uri" else keys
+        file.write_text(json.dumps({"issuer": "https://id.example", "audience": "hub", source: value}))
+
+    with origin(published) as provider:
+        configure(old)
+        heard, ear = Signals(tmp_path / "s.jsonl", *read_transmitter(file), lambda: NOW), Ear()
+        [route] = heard.routes(ear)
+        with TestClient(Starlette(routes=[route])) as client:
+            refused = [client.post("/v1/signals", content=pushed(), headers=HEADERS) for _ in range(3)]
+            assert refused[0].status_code == (503 if source == "jwks_uri" and not former else 400)
+            assert (caplog.text.count("a revocation may be lost"), ear.known()) == (1, True)
+            published["/keys?v=1"] = json.dumps(JWKS).encode()
+            configure(JWKS)
+            assert client.post("/v1/signals", content=pushed(), headers=HEADERS).status_code == 202
+    assert not ear.known()
+
+
+def test_many_tokens_with_unknown_keys_cause_one_request():
+    async def scenario(uri):
+        keys = signals._Keys(Transmitter("i", "a", jwks_uri=uri), {})
+        await asyncio.gather(*(keys.refresh() for _ in range(50)))
+        return keys.jwks
+
+    with origin({"/": json.dumps(JWKS).encode()}) as provider:
+        assert without_waiting(scenario(provider.address)) == JWKS
+    assert len(provider.requests) == 1
+
+
+def test_keys_are_not_fetched_in_the_clear(tmp_path):
+    (tmp_path / "t.json").write_text('{"issuer": "a", "audience": "b", "jwks_uri": "http://id.invalid/keys"}')
+    with pytest.raises(AccessError, match="https"):
+        read_transmitter(tmp_path / "t.json")

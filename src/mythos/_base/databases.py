@@ -7,6 +7,7 @@ release in one transaction, and refuses a newer one before anything is read from
 from __future__ import annotations
 
 import contextlib
+import re
 import shutil
 import sqlite3
 from collections.abc import Callable, Sequence
@@ -17,11 +18,35 @@ from mythos import __version__
 from mythos.errors import FormatError
 
 _MAGIC: Final = b"SQLite format 3\0"
+_STRICT_SINCE: Final = (3, 37)
 _MIN_FREE_BYTES: Final = 1 << 20
 """With fewer free bytes a disk counts as full, since SQLite then fails with unrelated errors."""
 
 Execute = Callable[[str], Any]
 """Runs one SQL statement in autocommit mode; `sqlite3` and `apsw` connections both have it."""
+
+
+def connect(path: Path, *, timeout: float = 5.0) -> sqlite3.Connection:
+    """Open a database that exists, in autocommit mode, for use by any one thread at a time."""
+    uri = f"{path.absolute().as_uri()}?mode=rw"
+    if sqlite3.sqlite_version_info < _STRICT_SINCE:
+        _drop_strict(uri, timeout)
+    return sqlite3.connect(uri, uri=True, timeout=timeout, isolation_level=None, check_same_thread=False)
+
+
+def _drop_strict(uri: str, timeout: float) -> None:
+    """Let an old SQLite read a file of releases up to 0.2.0, whose tables are STRICT.
+
+    The word only adds checks of types, so it can go without touching a row (sqlite.org/stricttables.html).
+    """
+    with contextlib.closing(sqlite3.connect(uri, uri=True, timeout=timeout)) as db, db:
+        db.execute("PRAGMA writable_schema=ON")  # also makes it pass over what it cannot parse
+        for row, sql in db.execute(
+            "SELECT rowid, sql FROM sqlite_master WHERE sql GLOB '*) STRICT*'"
+        ).fetchall():
+            db.execute(
+                "UPDATE sqlite_master SET sql=? WHERE rowid=?", (re.sub(r"\) STRICT,?", ")", sql), row)
+            )
 
 
 def migrate(execute: Execute, path: Path, steps: Sequence[str]) -> None:

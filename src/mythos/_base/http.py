@@ -9,6 +9,7 @@ Uses only the standard library, since every command imports it. For asyncio, see
 from __future__ import annotations
 
 import http.client
+import ipaddress
 import logging
 import socket
 import threading
@@ -61,6 +62,14 @@ def where(address: str) -> SplitResult:
         )
         raise InputError("not an address", expected=expected, found=repr(address[:120]))
     return parts
+
+
+def is_local(url: SplitResult) -> bool:
+    """Whether an address names this machine's loopback interface."""
+    try:
+        return ipaddress.ip_address(url.hostname or "").is_loopback
+    except ValueError:
+        return url.hostname == "localhost"
 
 
 def connection(address: str, timeout: float) -> tuple[http.client.HTTPConnection, str]:

@@ -27,7 +27,7 @@ def command(mend: bool, home: Home, as_json: bool) -> None:
 
     A witness never signs a time earlier than its last one, so after running with the clock days ahead it
     would refuse for days. To recover, correct the clock, stop the home's services and run with --mend. Log
-    entries keep their dates, and no witness forgets a checkpoint.
+    entries keep their dates, no witness forgets a checkpoint, and usage moves to the present hour.
 
     \b
     mythos clock
@@ -43,7 +43,7 @@ def command(mend: bool, home: Home, as_json: bool) -> None:
     relation = "behind" if ahead > 0 else "after"
     line = f"{now}; last signed at {last}: this clock is {span(ahead)} {relation} it"
     if mend:
-        document["mended"] = counts = clock.mend(home, now) if ahead > 0 else {}
+        document["mended"] = counts = clock.mend(home, now)
         summary = ", ".join(f"{count} {kind}" for kind, count in counts.items())
         line += f"\nreset: {summary or 'nothing is dated in the future'}"
     elif ahead > 0:

@@ -101,7 +101,11 @@ def _own_witness(home: Home, party: str, log: Log) -> tuple[str, Ask]:
     clock = SteadyClock(witness.latest)
 
     def ask(body: bytes) -> Reply:
-        if log.trust is None or key.verify_key not in log.trust.witnesses:
+        if key.verify_key not in (listed := log.trust.witnesses if log.trust else ()):
+            if lost := next((other for other in listed if other.name == key.name), None):
+                files = home.key(party, key.name).with_suffix(".*")
+                advice = f"Copy {files} from the former home or a later backup."
+                raise NetworkError(f"this home lacks the private key {lost.id}", advice=advice)
             raise NetworkError(
                 "the trust root does not list this witness", advice="Run: mythos trust upgrade"
             )
@@ -125,8 +129,9 @@ def _lost_keys(home: Home, log: Log) -> list[str]:
 def _open_replica(log: Log, folder: Path, home: Home) -> Replica:
     """Open the log's replica, then recover and report any entries that a restored home lacks."""
     from mythos.evidence.replica import Replica, acts_of
+    from mythos.home.replicas import writable_replica
 
-    copy = Replica(folder, log)
+    copy = Replica(writable_replica(home, folder), log)
     copy.own(home.path)
     if missing := copy.bring_back():
         acts = acts_of(missing)

@@ -128,13 +128,13 @@ def revoke(identifier: str, home: Home, party: str, hub: str | None, as_json: bo
 
 def _replicate(store: Store, folder: Path) -> None:
     """Tell the copy outside the home, where the hub keeps one: a restored hub must know what was revoked."""
-    from mythos.hub.storage.replica import Replica
+    from mythos.hub.storage.replica import Replica, replica_of
 
-    outside = store.fact("replica")
+    outside = replica_of(store, folder)
     if outside is None:
         return
     try:
-        with Replica(folder / "hub.db", Path(outside.decode())) as replica:
+        with Replica(folder / "hub.db", outside) as replica:
             replica.bring_back()
             replica.copy()
     except (MythosError, OSError, sqlite3.Error) as error:

@@ -11,7 +11,7 @@ import click
 from mythos.cli._options import json_option
 from mythos.cli._output import emit
 
-_UNITS: Final = Path(__file__).parent / "systemd"
+_UNITS: Final = Path(__file__).parents[1] / "home" / "units"
 _PROGRAM: Final = "/usr/local/bin/mythos"
 
 

@@ -17,6 +17,10 @@ from mythos.evidence.policy import Policy
 from mythos.evidence.store import Store
 from mythos.evidence.witness import Witness
 from mythos.home.layout import Home
+from mythos.home.replicas import REPLICAS
+from mythos.hub.storage import usage
+from mythos.hub.storage.replica import Replica, replica_of
+from mythos.hub.storage.store import Store as HubStore
 from mythos.hub.storage.store import open_store
 from mythos.units import Instant
 
@@ -83,11 +87,13 @@ def _witnesses(home: Home) -> list[Any]:
 
 
 def mend(home: Home, now: Instant) -> dict[str, int]:
-    """Discard signatures dated after `now` and return their counts by kind.
+    """Discard signatures dated after `now`, move such usage to `now`, and return the counts by kind.
 
     Raises:
         MythosError: this home's log or one of its hubs is running.
     """
+    if not _is_ahead(home, now):
+        return {}
     seconds = now.micros // _MICROS
     counts = {"cosigned heads": 0, "witnesses": 0, "proofs of receipts": 0}
     log = home.path / "log"
@@ -100,8 +106,10 @@ def mend(home: Home, now: Instant) -> dict[str, int]:
             counts["cosigned heads"] = store.forget_cosignatures(seconds)
             (log / "witnessed").unlink(missing_ok=True)  # rebuilt from the remaining cosignatures
         os.close(lock_fd)
-    for path in home.path.glob("*/**/hub.db"):
-        with open_store(path.parent, exclusive=True) as hub:
+    for folder in _hubs(home):
+        with open_store(folder, exclusive=True) as hub:
+            moved = _mend_usage(hub, folder, usage.hour_of(now))
+            counts["hours of use"] = counts.get("hours of use", 0) + moved
             counts["proofs of receipts"] += hub.forget_proofs(seconds)
     for witness in _witnesses(home):
         with witness as opened:
@@ -109,3 +117,29 @@ def mend(home: Home, now: Instant) -> dict[str, int]:
     for cache in home.path.glob("**/judged-log.json"):
         cache.unlink()
     return counts
+
+
+def _hubs(home: Home) -> list[Path]:
+    return [path.parent for path in home.path.glob("*/**/hub.db") if path.parent.parent.name != REPLICAS]
+
+
+def _is_ahead(home: Home, now: Instant) -> bool:
+    if (last := last_signed(home)) is not None and last > now:
+        return True
+    for folder in _hubs(home):
+        with open_store(folder, exclusive=False) as hub:
+            if usage.is_ahead(hub, usage.hour_of(now)):
+                return True
+    return False
+
+
+def _mend_usage(hub: HubStore, folder: Path, hour: int) -> int:
+    """Set back a hub's usage, also in its replica, from where it would return and count twice."""
+    if (outside := replica_of(hub, folder)) is None:
+        return usage.set_back(hub, hour)
+    with Replica(folder / "hub.db", outside) as replica:
+        replica.bring_back()
+        replica.forget_usage(hour - 1)  # first: after a crash here, the hub has it all and copies it again
+        moved = usage.set_back(hub, hour)
+        replica.copy()
+    return moved

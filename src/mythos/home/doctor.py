@@ -21,6 +21,8 @@ from mythos.engines.machine import Finding
 from mythos.errors import ClockError, HomeError, MythosError
 from mythos.home.clock import check_clock
 from mythos.home.layout import PARTIES, Home
+from mythos.home.replicas import COPY_OF, original_of
+from mythos.home.restore import STAGING
 from mythos.regimes import shipped
 from mythos.regimes.instrument import STALE_AFTER_DAYS
 
@@ -78,7 +80,18 @@ def _open_files(process: Path) -> set[str]:
 
 def examine_home(home: Home) -> list[Finding]:
     """Check that an existing home is usable by `mythos up`."""
-    return [_writable(home.path), _permissions(home.path)] if home.path.exists() else []
+    if not home.path.exists():
+        return []
+    findings = [_writable(home.path), _permissions(home.path)]
+    if (home.path / STAGING).exists():
+        advice = "Wait for it. If it was cut short, empty the folder and restore again."
+        findings.insert(
+            0, Finding("restore", "lacking", f"a restore into {home.path} has not finished", advice)
+        )
+    if original := original_of(home):
+        advice = f"It has no replica outside. To let it take over, retire the original and remove {COPY_OF}."
+        findings.append(Finding("replica", "weaker", f"this home is a copy of {original}", advice))
+    return findings
 
 
 def _writable(home: Path) -> Finding:

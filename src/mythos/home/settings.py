@@ -138,7 +138,7 @@ class HomeSettings:
     persons: Annotated[Path | None, Key("JSONL: the person behind each tenant name.", exists="file")] = None
     entities: Annotated[Path | None, Key("JSONL: the organisations of these persons.", exists="file")] = None
     signals: Annotated[Path | None, Key(
-        'JSON {"issuer", "audience", "jwks"}: the sender of Shared Signals to /v1/signals.',
+        'JSON {"issuer", "audience", "jwks_uri"}: the sender of Shared Signals to /v1/signals.',
         exists="file")] = None
     scim: Annotated[bool, Key("Accept users at /scim/v2; see `mythos access directory`.")] = False
     site: Annotated[Path | None, Key(

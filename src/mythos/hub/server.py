@@ -49,7 +49,7 @@ from mythos.hub.serving.answer import Limits, Parts
 from mythos.hub.serving.embeddings import Embedder, PublicModel
 from mythos.hub.storage.publishing import background, publishing
 from mythos.hub.storage.receipts import Receipts, Vault
-from mythos.hub.storage.replica import Replica
+from mythos.hub.storage.replica import Replica, note_replica
 from mythos.hub.storage.store import Store, open_store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Instant
@@ -354,9 +354,7 @@ def _replica(settings: Settings, store: Store) -> Replica:
     replica = Replica(settings.folder / "hub.db", folder)
     if back := replica.bring_back():
         _LOG.warning("restored: from %s: %s", folder, ", ".join(f"{n} {what}" for what, n in back.items()))
-    store.set_fact(
-        "replica", str(folder.resolve()).encode()
-    )  # so that a key that is revoked reaches it at once
+    note_replica(store, settings.folder, folder)
     return replica
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,7 +14,7 @@ from mythos.access.countries import country as checked_country
 from mythos.custody.keys import HPKE_SUITE, HpkePrivateKey
 from mythos.errors import EvidenceError, InputError
 from mythos.evidence.estate import Card, Holder, PublicKey
-from mythos.evidence.note import SigningKey, VerifyKey
+from mythos.evidence.note import COSIGNATURE, SigningKey, VerifyKey
 from mythos.evidence.predicates import HpkeKey
 from mythos.home.layout import PARTIES, Home, check_party
 from mythos.home.party import Party, own_keys
@@ -141,8 +142,16 @@ def listed(home: Home) -> list[tuple[str, str, str]]:
 
 
 def own_witness(party: Party) -> SigningKey:
-    """Load the key of the owner's own witness, which is made on first use."""
-    if not party.home.key(party.name, OWN_WITNESS).exists():
+    """Load the key of the owner's own witness, which is made on first use.
+
+    It is derived from the log's key, beside which it runs. So a backup from before the upgrade that made it
+    gives the same key again, and still fits the trust root that the replica brings back.
+    """
+    path, log = party.home.key(party.name, OWN_WITNESS), party.home.key(party.name, "log")
+    if not path.exists():
+        if log.exists():
+            seed = hmac.digest(read_private(log).strip(), f"mythos {OWN_WITNESS}".encode(), "sha256")
+            _write(path, SigningKey(OWN_WITNESS, seed, COSIGNATURE))
         new(party, OWN_WITNESS)
     return own_keys(party.home, party.name, OWN_WITNESS)[0]
 

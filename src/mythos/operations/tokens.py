@@ -15,6 +15,7 @@ from cryptography.x509 import Certificate, load_pem_x509_certificates
 from mythos._base.files import locked_folder, private_folder, sync_folder, write_private
 from mythos._base.http import Peer, where
 from mythos.access.identity.claims import ClaimsMapping
+from mythos.access.identity.jwks import fetch_jwks, jwks_uri
 from mythos.access.identity.oidc import Issuer, Verified, verify_id_token
 from mythos.access.identity.sdjwt import verify_sd_jwt
 from mythos.access.identity.tokens import LIST_LIMIT, Rejected
@@ -125,12 +126,13 @@ def _issuer(path: Path) -> tuple[Issuer, dict[str, Any], tuple[str, ...]]:
 
     anchors = tuple(root for file in strings("certificates") for root in _certificates(path.parent / file))
     name, audience, mapping = (settings.get(key) for key in ("issuer", "audience", "mapping"))
-    jwks = settings.get("jwks", dict[str, Any]() if anchors else None)
+    uri = jwks_uri(settings, path.name)
+    jwks = fetch_jwks(uri) if uri else settings.get("jwks", dict[str, Any]() if anchors else None)
     named = all(isinstance(value, str) and value for value in (name, audience))
     if not (named and isinstance(jwks, dict) and isinstance(mapping, dict)):
         raise AccessError(
             f"{path.name} is not a valid issuer file",
-            expected="issuer, audience, mapping, and jwks or certificates",
+            expected="issuer, audience, mapping, and jwks_uri, jwks or certificates",
             found=", ".join(settings)[:120],
         )
     claims = ClaimsMapping.of(cast("dict[str, Any]", mapping))

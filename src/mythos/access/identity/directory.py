@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from mythos._base.databases import migrate
+from mythos._base.databases import connect, migrate
 from mythos._base.files import private_folder
 from mythos.access.identity.claims import latest_of, person_id
 from mythos.access.identity.scim import attested, emails_of, person_of
@@ -34,13 +34,13 @@ MAX_RESOURCES: Final = 200_000
 
 _FORMATS: Final = (
     """
-    CREATE TABLE tenants(name TEXT PRIMARY KEY, token BLOB UNIQUE, settings TEXT NOT NULL) STRICT;
+    CREATE TABLE tenants(name TEXT PRIMARY KEY, token BLOB UNIQUE, settings TEXT NOT NULL);
     CREATE TABLE resources(
         number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, tenant TEXT NOT NULL, kind TEXT, document TEXT,
-        person TEXT UNIQUE, confirmed INTEGER, revision INTEGER) STRICT;
+        person TEXT UNIQUE, confirmed INTEGER, revision INTEGER);
     CREATE INDEX by_kind ON resources(tenant, kind);
     CREATE INDEX by_revision ON resources(revision);
-    CREATE TABLE terms(term TEXT, id TEXT, PRIMARY KEY(term, id)) STRICT, WITHOUT ROWID;
+    CREATE TABLE terms(term TEXT, id TEXT, PRIMARY KEY(term, id)) WITHOUT ROWID;
     CREATE INDEX by_id ON terms(id)
     """,
 )
@@ -90,8 +90,7 @@ def open_directory(path: Path, *, write: bool = False) -> Generator[Directory]:
         private_folder(path.parent)
         path.touch(mode=0o600)
     try:
-        uri = f"{path.absolute().as_uri()}?mode=rw"
-        with contextlib.closing(sqlite3.connect(uri, uri=True, timeout=30, isolation_level=None)) as db:
+        with contextlib.closing(connect(path, timeout=30)) as db:
             db.execute("PRAGMA secure_delete=ON")
             migrate(db.execute, path, _FORMATS)
             db.execute("BEGIN IMMEDIATE" if write else "BEGIN")

@@ -8,7 +8,8 @@ This module does no I/O: keys, the time and earlier tokens are arguments.
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, Final, cast
 
 from mythos.access.identity.tokens import LEEWAY, Rejected, open_jws, reject, seconds_of
@@ -61,10 +62,17 @@ _HARMLESS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Transmitter:
-    """The issuer that may send signals, and the audience that identifies this hub."""
+    """The issuer that may send signals, and the audience that identifies this hub.
+
+    Attributes:
+        jwks_uri: where its current keys are published.
+        file: the configuration, from which keys are read again where there is no `jwks_uri`.
+    """
 
     issuer: str
     audience: str
+    jwks_uri: str | None = field(default=None, kw_only=True)
+    file: Path | None = field(default=None, kw_only=True, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

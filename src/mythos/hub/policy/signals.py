@@ -11,6 +11,7 @@ import asyncio
 import contextlib
 import json
 import logging
+import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final, cast
@@ -21,8 +22,9 @@ from starlette.routing import Route
 
 from mythos._base.files import append_line, write_private
 from mythos._base.http_body import read_body
+from mythos.access.identity.jwks import fetch_jwks, jwks_uri
 from mythos.access.identity.signals import Signal, Transmitter, read_signal
-from mythos.access.identity.tokens import PUBLIC, TOKEN_LIMIT
+from mythos.access.identity.tokens import PUBLIC, TOKEN_LIMIT, Rejected
 from mythos.access.people import json_lines, read_object
 from mythos.errors import AccessError, MythosError, QuotaError
 from mythos.hub.policy.directives import Enforcement
@@ -33,8 +35,10 @@ __all__ = ["Signals", "read_transmitter"]
 
 _LOG: Final = logging.getLogger("mythos.hub.signals")
 _INVALID_KEY: Final = ("invalid_key", "The token is not signed with a key that this hub knows.")
+_OF_KEYS: Final = ("unknown_key", "no_key", "key", "signature", "algorithm")
+"""Rejections that a rotation can cause: a new key may also keep the name of the old one."""
 _ERRORS: Final = {
-    **dict.fromkeys(("unknown_key", "no_key", "key", "signature"), _INVALID_KEY),
+    **dict.fromkeys(_OF_KEYS, _INVALID_KEY),
     "issuer": ("invalid_issuer", "The issuer is not the configured one."),
     "audience": ("invalid_audience", "The audience does not include this hub."),
     "event": ("invalid_request", "This event is not supported."),
@@ -46,24 +50,71 @@ _PATIENCE: Final = 10.0
 """Time limit for the request body, whose sender is not yet authenticated."""
 _KEPT: Final = 10_000
 """The number of recent signals that are always kept, to detect replays."""
+_PAUSE: Final = 3.0
+"""Seconds between two requests for the provider's keys."""
+_KEYS_LAST: Final = 3600.0
+"""Seconds after which keys are read again, so that one which the provider withdrew stops counting."""
+_WARN_EVERY: Final = 60.0
+"""Seconds between warnings for one reason; anybody can send a token."""
 
 
 def read_transmitter(path: Path) -> tuple[Transmitter, dict[str, Any]]:
-    """The configuration: `{"issuer", "audience", "jwks": {"keys": […]}}`.
+    """Read the configuration: `{"issuer", "audience"}` with `"jwks_uri"` or `"jwks": {"keys": […]}`.
+
+    A provider that does not answer now is reported, and asked again with its first signal.
 
     Raises:
         AccessError: anything else.
     """
     document = read_object(path.read_bytes(), where=path.name)
-    issuer, audience, jwks = (document.get(name) for name in ("issuer", "audience", "jwks"))
-    keys = cast("dict[str, Any]", jwks).get("keys") if isinstance(jwks, dict) else None
-    if not (isinstance(issuer, str) and issuer and isinstance(audience, str) and audience and keys):
+    issuer, audience, uri = document.get("issuer"), document.get("audience"), jwks_uri(document, path.name)
+    jwks = cast("dict[str, Any]", pasted) if isinstance(pasted := document.get("jwks"), dict) else {}
+    if not (
+        isinstance(issuer, str)
+        and issuer
+        and isinstance(audience, str)
+        and audience
+        and (uri or jwks.get("keys"))
+    ):
         raise AccessError(
             f"{path.name} is not a valid Shared Signals configuration",
-            expected="issuer, audience and jwks with its keys",
+            expected="issuer, audience, and jwks_uri or jwks with its keys",
             found=", ".join(document)[:120],
         )
-    return Transmitter(issuer, audience), cast("dict[str, Any]", jwks)
+    try:
+        jwks = fetch_jwks(uri) if uri else jwks
+    except MythosError as error:
+        _LOG.warning("the keys for Shared Signals cannot be fetched: %s", error)
+    return Transmitter(issuer, audience, jwks_uri=uri, file=path), jwks
+
+
+class _Keys:
+    """A transmitter's keys, which follow its rotations."""
+
+    def __init__(self, transmitter: Transmitter, jwks: dict[str, Any]) -> None:
+        self.jwks, self.problem, self.read_at = jwks, "", time.monotonic()
+        self._transmitter, self._lock = transmitter, asyncio.Lock()
+
+    async def refresh(self) -> None:
+        """Return once the keys have been read after this call began. On failure keep them and set `problem`.
+
+        Anybody can cause this, so callers share one reading. They wait for it rather than being refused:
+        else a stranger's tokens would use up the readings that a real signal needs.
+        """
+        asked, uri, file = time.monotonic(), self._transmitter.jwks_uri, self._transmitter.file
+        async with self._lock:
+            if self.read_at > asked:
+                return
+            await asyncio.sleep(self.read_at + _PAUSE - time.monotonic() if uri else 0)
+            self.read_at = time.monotonic()
+            try:
+                if uri:
+                    self.jwks = await asyncio.to_thread(fetch_jwks, uri)
+                elif file:
+                    _, self.jwks = await asyncio.to_thread(read_transmitter, file)
+                self.problem = ""
+            except (MythosError, OSError) as error:
+                self.problem = str(error)
 
 
 class Signals:
@@ -76,7 +127,9 @@ class Signals:
         jwks: dict[str, Any],
         now: Callable[[], Instant] = Instant.now,
     ) -> None:
-        self._path, self._transmitter, self._jwks, self._now = path, transmitter, jwks, now
+        self._path, self._transmitter, self._now = path, transmitter, now
+        self._keys = _Keys(transmitter, jwks)
+        self._warned: dict[str, float] = {}
         self._received: dict[Digest, tuple[list[str], Instant, bytes]] = {}  # oldest first
         self._withdrawn_at: dict[str, Instant] = {}
         self._written, self._people = Instant(0), People()
@@ -127,12 +180,9 @@ class Signals:
                 return _refused("invalid_request", "The token is too large.")
             except (TimeoutError, ClientDisconnect):
                 return _refused("invalid_request", "The token did not arrive in time.")
-            token, now = body.decode("ascii", "replace").strip(), self._now()
-            signal = read_signal(token, self._transmitter, self._jwks, now, heard=self._received)
+            signal, now = await self._read(body.decode("ascii", "replace").strip()), self._now()
             if not isinstance(signal, Signal):
-                if signal.reason == "replayed":
-                    return Response(status_code=202)  # a duplicate: RFC 8935 section 2.2
-                return _refused(*_ERRORS.get(signal.reason, ("invalid_request", PUBLIC)))
+                return self._reject(signal.reason)
             if signal.stream_status:
                 effect = "" if signal.stream_status == "enabled" else ": revocations will not arrive"
                 _LOG.warning("the Shared Signals stream is %s%s", signal.stream_status, effect)
@@ -144,6 +194,33 @@ class Signals:
             return Response(status_code=202)
 
         return [Route("/v1/signals", receive, methods=["POST"])]
+
+    async def _read(self, token: str) -> Signal | Rejected:
+        """Check a token, a second time with fresh keys if the known ones do not fit or are old."""
+        signal = read_signal(token, self._transmitter, self._keys.jwks, self._now(), heard=self._received)
+        old = time.monotonic() - self._keys.read_at > _KEYS_LAST
+        if old or (isinstance(signal, Rejected) and signal.reason in _OF_KEYS):
+            await self._keys.refresh()
+            return read_signal(token, self._transmitter, self._keys.jwks, self._now(), heard=self._received)
+        return signal
+
+    def _reject(self, reason: str) -> Response:
+        """Answer a token that was not accepted, and tell the operator: it may have been a revocation."""
+        if reason == "replayed":
+            return Response(status_code=202)  # a duplicate: RFC 8935 section 2.2
+        code, text = _ERRORS.get(reason, ("invalid_request", PUBLIC))
+        problem = self._keys.problem if reason in _OF_KEYS else ""
+        if time.monotonic() - self._warned.get(reason, -_WARN_EVERY) >= _WARN_EVERY:
+            self._warned[reason] = time.monotonic()
+            cause = f"Its keys cannot be read: {problem}" if problem else text
+            if reason in _OF_KEYS and not self._transmitter.jwks_uri:
+                cause += " If the provider has a new key, give its jwks_uri in the configuration."
+            _LOG.warning(
+                "a Shared Signal was not applied (%s), so a revocation may be lost. %s", reason, cause
+            )
+        if problem:  # a transmitter gives up after 400, and tries again after 503
+            return Response(status_code=503, headers={"Retry-After": "30"})
+        return _refused(code, text)
 
     def _store(self, persons: list[str], signal: Signal, now: Instant) -> None:
         at = max(now, signal.at)  # our clock may be slow

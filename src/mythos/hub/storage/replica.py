@@ -12,18 +12,21 @@ copying: a full or broken disk there stops no answer here. Nothing is written wh
 from __future__ import annotations
 
 import contextlib
+import os
 import sqlite3
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Self
 
+from mythos._base.databases import connect
 from mythos._base.files import private_folder
 from mythos.hub.storage.store import Store
 
 _USAGE: Final = """
     INSERT INTO {to}.usage SELECT * FROM {of}.usage
     WHERE hour >= (SELECT coalesce(max(hour), 0) FROM {to}.usage)
-    ON CONFLICT DO UPDATE SET bytes = max(bytes, excluded.bytes), prompt = max(prompt, excluded.prompt),
+    ON CONFLICT(hour, model, weights, tenant) DO UPDATE
+    SET bytes = max(bytes, excluded.bytes), prompt = max(prompt, excluded.prompt),
         completion = max(completion, excluded.completion), compute = max(compute, excluded.compute)
     WHERE excluded.bytes > bytes OR excluded.completion > completion OR excluded.prompt > prompt"""
 """What a grant lets out of a hub is counted by the hour, and only grows."""
@@ -67,6 +70,33 @@ _OUT: Final = {
 }
 
 
+_FOLDER: Final = "replica"
+_WRITER: Final = "replica of"
+"""Facts in hub.db: where its replica is, and where the hub was that last wrote there."""
+
+
+def note_replica(store: Store, hub: Path, folder: Path) -> None:
+    """Record where the hub in the folder `hub` keeps its replica, so that a revocation reaches it at once."""
+    store.set_fact(_WRITER, bytes(hub.resolve()))
+    store.set_fact(_FOLDER, bytes(folder.resolve()))
+
+
+def replica_of(store: Store, hub: Path) -> Path | None:
+    """Return the replica of the hub in the folder `hub`; None also for a copy, which does not own it."""
+    folder, writer = (
+        Path(os.fsdecode(value)) if (value := store.fact(name)) else None for name in (_FOLDER, _WRITER)
+    )
+    return None if writer and writer != hub.resolve() and (writer / "hub.db").exists() else folder
+
+
+def forget_replica(database: Path, *, unless_in: Path | None) -> None:
+    """Make a restored hub.db forget its replica, unless that lies in the given folder. It is not migrated."""
+    with contextlib.closing(connect(database)) as db:
+        row = db.execute("SELECT value FROM facts WHERE name = ?", (_FOLDER,)).fetchone()
+        if row and not (unless_in and Path(os.fsdecode(row[0])).is_relative_to(unless_in.resolve())):
+            db.execute("DELETE FROM facts WHERE name IN (?, ?)", (_FOLDER, _WRITER))
+
+
 class Replica:
     """The copy of `database` in `folder`; a context, or close it.
 
@@ -77,7 +107,7 @@ class Replica:
     def __init__(self, database: Path, folder: Path) -> None:
         path = private_folder(folder) / "hub.db"
         Store(path).close()  # made, or brought to the format of this release
-        self._db = sqlite3.connect(database, isolation_level=None, check_same_thread=False, timeout=10)
+        self._db = connect(database, timeout=10)
         self._db.execute("ATTACH ? AS copy", (str(path),))
         self._db.execute("PRAGMA copy.secure_delete=ON")
 
@@ -95,7 +125,12 @@ class Replica:
 
     def erase(self, before: int) -> None:
         """Erase transcripts of answers older than this microsecond, as the hub does with its own."""
-        self._db.execute("UPDATE copy.receipts SET transcript = NULL WHERE opened < ?", (before,))
+        sql = "UPDATE copy.receipts SET transcript = NULL WHERE transcript IS NOT NULL AND opened < ?"
+        self._db.execute(sql, (before,))
+
+    def forget_usage(self, since: int) -> None:
+        """Drop the usage from this hour on, which the next `copy` writes anew."""
+        self._db.execute("DELETE FROM copy.usage WHERE hour >= ?", (since,))
 
     def _all(self, statements: dict[str, str]) -> dict[str, int]:
         """Run statements in one transaction; how many rows each changed."""

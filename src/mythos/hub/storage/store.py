@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, Literal, ParamSpec, TypeVar
 
-from mythos._base.databases import disk_is_full, migrate
+from mythos._base.databases import connect, disk_is_full, migrate
 from mythos._base.files import lock
 from mythos.errors import HubError
 from mythos.evidence.note import Note
@@ -35,22 +35,22 @@ _FORMATS: Final = (
     """
 CREATE TABLE keys(
     id TEXT PRIMARY KEY, tenant TEXT NOT NULL, scope TEXT NOT NULL, hash BLOB NOT NULL,
-    created INTEGER NOT NULL, revoked INTEGER) STRICT;
+    created INTEGER NOT NULL, revoked INTEGER);
 CREATE TABLE receipts(
     id TEXT PRIMARY KEY, tenant TEXT NOT NULL, model TEXT NOT NULL, weights TEXT NOT NULL,
-    opened INTEGER NOT NULL, transcript BLOB, leaf BLOB, batch INTEGER, place INTEGER) STRICT;
+    opened INTEGER NOT NULL, transcript BLOB, leaf BLOB, batch INTEGER, place INTEGER);
 CREATE INDEX unbatched ON receipts(opened) WHERE batch IS NULL;
 CREATE INDEX batched ON receipts(batch, place) WHERE batch IS NOT NULL;
 CREATE INDEX kept ON receipts(opened) WHERE transcript IS NOT NULL;
-CREATE TABLE batches(number INTEGER PRIMARY KEY, entry BLOB NOT NULL, proof BLOB) STRICT;
-CREATE TABLE outbox(number INTEGER PRIMARY KEY, entry BLOB NOT NULL) STRICT;
-CREATE TABLE facts(name TEXT PRIMARY KEY, value BLOB NOT NULL) STRICT;
+CREATE TABLE batches(number INTEGER PRIMARY KEY, entry BLOB NOT NULL, proof BLOB);
+CREATE TABLE outbox(number INTEGER PRIMARY KEY, entry BLOB NOT NULL);
+CREATE TABLE facts(name TEXT PRIMARY KEY, value BLOB NOT NULL);
 """,
     """
 CREATE TABLE usage(
     hour INTEGER NOT NULL, model TEXT NOT NULL, weights TEXT NOT NULL, tenant TEXT NOT NULL,
     bytes INTEGER NOT NULL, prompt INTEGER NOT NULL, completion INTEGER NOT NULL, compute REAL NOT NULL,
-    PRIMARY KEY(hour, model, weights, tenant)) STRICT, WITHOUT ROWID;
+    PRIMARY KEY(hour, model, weights, tenant)) WITHOUT ROWID;
 """,
     """
 ALTER TABLE keys ADD COLUMN ends INTEGER;
@@ -61,6 +61,11 @@ ALTER TABLE keys ADD COLUMN at_once INTEGER;
     "CREATE INDEX usage_by_day ON usage(hour / 24, tenant, prompt, completion, compute)",
 )
 """What leads from each format of the file to the next."""
+
+_USE: Final = """
+    INSERT INTO usage VALUES(?,?,?,?,?,?,?,?) ON CONFLICT(hour, model, weights, tenant) DO UPDATE SET
+    bytes=bytes+excluded.bytes, prompt=prompt+excluded.prompt,
+    completion=completion+excluded.completion, compute=compute+excluded.compute"""
 
 Scope = Literal["use", "metrics", "operate"]
 """What a key opens: the API, /metrics alone, or everything, the console's pages for operators too."""
@@ -125,10 +130,10 @@ class Store:
         self._path = path
         with self.named():
             path.touch(mode=0o600)
-            self._db = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
+            self._db = connect(path)
             try:
                 self._prepare()
-                self._reader = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
+                self._reader = connect(path)
             except BaseException:
                 self._db.close()
                 raise
@@ -248,11 +253,16 @@ class Store:
 
     def use(self, rows: list[UsageRow]) -> None:
         """Add to the record."""
-        sql = """INSERT INTO usage VALUES(?,?,?,?,?,?,?,?) ON CONFLICT DO UPDATE SET
-            bytes=bytes+excluded.bytes, prompt=prompt+excluded.prompt,
-            completion=completion+excluded.completion, compute=compute+excluded.compute"""
         with self._transaction():
-            self._db.executemany(sql, rows)
+            self._db.executemany(_USE, rows)
+
+    def redate_usage(self, since: int, rows: list[UsageRow], facts: dict[str, bytes]) -> None:
+        """Replace the record from hour `since` on by adding `rows`, and keep facts; all or nothing."""
+        with self._transaction():
+            self._db.execute("DELETE FROM usage WHERE hour>=?", (since,))
+            self._db.executemany(_USE, rows)
+            for name, value in facts.items():
+                self.set_fact(name, value)
 
     def usage(self, after: int) -> list[UsageRow]:
         """The record of every hour after this one."""

@@ -170,10 +170,31 @@ class UsageRecord:
         await post(list(_statements(used, hub, self._served()[2])), **{_STATED: str(now - 1).encode()})
 
     def _hour(self) -> int:
-        return self._clock().micros // 1_000_000 // _HOUR
+        return hour_of(self._clock())
 
 
 _STATED: Final = "usage stated"
+
+
+def hour_of(time: Instant) -> int:
+    """Return the hours since 1970, by which usage is recorded."""
+    return time.micros // 1_000_000 // _HOUR
+
+
+def is_ahead(store: Store, hour: int) -> bool:
+    """Whether usage was recorded or stated by a clock that was beyond this hour."""
+    return int(store.fact(_STATED) or 0) >= hour or bool(store.usage(hour))
+
+
+def set_back(store: Store, hour: int) -> int:
+    """Move usage that is dated in the future to the present, keeping every sum. Return the number of rows.
+
+    What the log has stated already goes into the hour before, so that it is not stated a second time.
+    """
+    stated, rows = int(store.fact(_STATED) or 0), store.usage(hour - 1)
+    moved = [(hour - 1 if row[0] <= stated else hour, *row[1:]) for row in rows]
+    store.redate_usage(hour, moved, {_STATED: str(hour - 1).encode()} if stated >= hour else {})
+    return sum(old != new for old, new in zip(rows, moved, strict=True))
 
 
 def _statements(rows: list[tuple[Key, Used]], hub: str, limit: int | None) -> Iterator[Statement]:

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from mythos.errors import InputError
 from mythos.home.layout import Home
+from mythos.home.replicas import writable_replica
 from mythos.home.settings import DEFAULTS, FILE, TABLE, HomeSettings, check_paths, read_settings
 
 _SEALED: Final = {"grant", "sealed", "adapter", "adapter_grant", "ray", "engines"}
@@ -37,7 +38,7 @@ def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, An
         name = "hub" if (party, hub) == ("host", None) else f"hub-{party}-{hub or ''}"
         settings = replace(settings, replica=settings.replica / name)
     check_paths(settings, TABLE.keys() - {"facts"})
-    return settings
+    return replace(settings, replica=settings.replica and writable_replica(home, settings.replica))
 
 
 def check_backend(settings: HomeSettings, given: Collection[str]) -> None:

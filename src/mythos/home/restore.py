@@ -1,0 +1,144 @@
+"""Recreate a home from a backup."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from mythos._base.files import write_private
+from mythos.errors import FormatError, HomeError, InputError
+from mythos.home.backup import LOST_AND_FOUND, Backup, backups, digest_of, make_folders
+from mythos.home.layout import Home, state_folder
+from mythos.home.replicas import COPY_OF, original_of
+from mythos.home.settings import read_values
+from mythos.hub.storage.replica import forget_replica
+
+STAGING: Final = ".restoring"
+"""The folder inside the home that holds the files until all of them are checked."""
+
+
+@dataclass(frozen=True, slots=True)
+class Restored:
+    """A restored home's backup, the replica that has what came later, and its original if that exists."""
+
+    backup: Backup
+    replica: Path | None
+    original: Path | None
+
+
+def restore(source: Path, home: Home, *, replica: Path | None = None, accept_loss: bool = False) -> Restored:
+    """Fill a new or empty folder from the backup `source`, or from the newest one in that folder.
+
+    Raises:
+        InputError: there is no backup, or no replica and the loss is not accepted.
+        HomeError: the folder is not empty.
+        FormatError: the backup is damaged.
+    """
+    if not (available := backups(source)):
+        raise InputError(f"there is no complete backup in {source}", advice="Make one: mythos backup FOLDER")
+    _require_empty(home.path)
+    backup, staged, new = Backup.read(available[-1]), Home(home.path / STAGING), not home.path.exists()
+    shutil.rmtree(staged.path, ignore_errors=True)
+    try:
+        # The home may be a mount point or a link, so it is filled and never replaced.
+        make_folders(staged.path)
+        _copy(backup, staged.path)
+        restored = _settle(backup, staged, home, replica, accept_loss)
+        _require_empty(home.path)
+        home.path.chmod(0o700)
+        os.sync()
+    except BaseException:
+        shutil.rmtree(home.path if new and _is_empty(home.path) else staged.path, ignore_errors=True)
+        raise
+    for path in list(staged.path.iterdir()):
+        path.rename(home.path / path.name)
+    staged.path.rmdir()
+    return restored
+
+
+def _is_empty(folder: Path) -> bool:
+    return not folder.exists() or {path.name for path in folder.iterdir()} <= {LOST_AND_FOUND, STAGING}
+
+
+def _require_empty(folder: Path) -> None:
+    if not _is_empty(folder):
+        mounted = folder.resolve().is_mount()
+        advice = (
+            "Move its files elsewhere first."
+            if mounted
+            else f"Move it aside first: mv {folder} {folder}.before"
+        )
+        raise HomeError(f"{folder} already exists", advice=advice)
+
+
+def _copy(backup: Backup, target: Path) -> None:
+    """Copy every file in the manifest and verify its digest.
+
+    Raises:
+        FormatError: a file is missing or damaged.
+    """
+    for name, metadata in backup.files.items():
+        path = target / name
+        make_folders(path.parent)
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copyfile(backup.folder / name, path)
+        if not path.exists() or digest_of(path) != metadata.digest:
+            raise FormatError(f"{backup.folder / name} is damaged or missing", advice="Use another backup.")
+        path.chmod(metadata.mode)
+        # A persons file that looked new would undo the Shared Signals received since it was written.
+        os.utime(path, ns=(metadata.changed, metadata.changed))
+
+
+def _settle(backup: Backup, staged: Home, home: Home, given: Path | None, accept_loss: bool) -> Restored:
+    """Find the replica, and cut the restored files off from one that is not theirs."""
+    expected = given or _configured_replica(staged, home)
+    if expected:
+        found = expected.is_dir() and not _is_empty(expected)  # an empty one is a disk that is not mounted
+    else:
+        expected = state_folder(staged) if _log_key(staged.path) else None
+        found = expected is not None and expected.is_dir()
+    replica = expected if found and original_of(staged) is None else None
+    if replica is None and not accept_loss:
+        raise InputError(
+            f"no replica found, so revocations after {backup.at} cannot be recovered",
+            expected=str(expected or "--replica FOLDER"),
+            advice="If the replica is lost, use --accept-loss and immediately repeat those revocations.",
+            code="later_unknown",
+        )
+    if original := _living_original(backup, staged, replica):
+        write_private(staged.path / COPY_OF, f"{original}\n".encode())
+    for database in staged.path.glob("*/**/hub.db"):
+        forget_replica(database, unless_in=None if original else replica)
+    return Restored(backup, replica, original_of(staged))
+
+
+def _configured_replica(staged: Home, home: Home) -> Path | None:
+    """Return the replica that the restored settings name. A relative path starts at the home."""
+    folder: Path | None = read_values(staged).get("replica")
+    base = staged.path.absolute()
+    return home.path / folder.relative_to(base) if folder and folder.is_relative_to(base) else folder
+
+
+def _living_original(backup: Backup, staged: Home, replica: Path | None) -> Path | None:
+    """Return the home that last wrote the replica, or else was backed up, if it is still in its place."""
+    records = [replica / "log" / "home", replica / "home"] if replica else []
+    last = next((Path(path.read_text(encoding="utf-8")) for path in records if path.is_file()), backup.home)
+    if last is None:
+        return None
+    keys = [path.relative_to(staged.path) for path in staged.path.glob("*/keys/*.pub")]
+    return last if any(_read(last / key) == _read(staged.path / key) for key in keys) else None
+
+
+def _log_key(home: Path) -> bytes:
+    return _read(home / "owner" / "keys" / "log.pub")
+
+
+def _read(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError:
+        return b""
