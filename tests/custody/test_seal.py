@@ -18,7 +18,9 @@ from hypothesis import strategies as st
 from tests.waiting import killed_at
 from tests.weights.made import gguf, safetensors
 
+from mythos._base.linux import memory_file
 from mythos.custody import owner
+from mythos.custody.reader import PlainStream, decrypt_files, readers_of
 from mythos.custody.seal import Sealed, finished, open_into, open_into_memfd, seal, wipe
 from mythos.custody.sealed import SealedFile, check, read_manifest
 from mythos.errors import InputError, MachineError, SealError, WeightsError
@@ -408,3 +410,28 @@ def test_wipe_leaves_zeroes() -> None:
     memory = bytearray(b"secret" * 500_000)
     wipe(memory)
     assert memory == bytes(len(memory))
+
+
+def test_files_are_decrypted_side_by_side_and_a_bad_segment_stops_all(tmp_path):
+    sizes = {"a.bin": 0, "b.bin": 1000, "sub/c.bin": 77_777}
+    for name, size in sizes.items():
+        (tmp_path / "m" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "m" / name).write_bytes(os.urandom(size))
+    out = tmp_path / "sealed"
+    made = seal(
+        tmp_path / "m", out, identity=identify(tmp_path / "m"), release=1, keep=lambda _: None,
+        now=Instant.now(), segment=256,
+    )  # fmt: skip
+    readers, told = readers_of(out, made.manifest, made.deks), []
+    targets = {reader: memory_file("plain") for reader in readers.values()}
+    decrypt_files(targets, lambda *counts: told.append(counts))
+    for name, reader in readers.items():
+        assert os.pread(targets[reader], 1 << 20, 0) == (tmp_path / "m" / name).read_bytes()
+        assert PlainStream(reader).readall() == (tmp_path / "m" / name).read_bytes()
+    assert max(told) == (78_777, 78_777)
+    with (out / "sub/c.bin.sealed").open("r+b") as file:
+        os.pwrite(file.fileno(), bytes(16), 5000)
+    with pytest.raises(SealError, match="segment 19 of"):
+        decrypt_files(targets)
+    for descriptor in targets.values():
+        os.close(descriptor)

@@ -31,6 +31,12 @@ def memory_limits(root: Path = Path("/")) -> list[int]:
     return [int(limit) for limit in map(read_setting, files) if limit.isdecimal()]
 
 
+def memory_kills() -> int:
+    """Count the processes that the kernel has killed for memory since boot."""
+    count = read_setting(Path("/proc/vmstat")).partition("\noom_kill ")[2].partition("\n")[0]
+    return int(count) if count.isdecimal() else 0
+
+
 def read_setting(path: Path) -> str:
     """The text of a file of the kernel; empty where there is none."""
     try:

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Final, Self, cast
 
 from mythos.custody.memory import allocate
-from mythos.custody.reader import Scratch, SealedReader
+from mythos.custody.reader import SealedReader, readers_of
 from mythos.custody.sealed import SealManifest
 from mythos.errors import FormatError, InputError, WeightsError
 from mythos.weights import Tensor
@@ -43,11 +43,7 @@ class SealedCheckpoint:
     """
 
     def __init__(self, folder: Path, manifest: SealManifest, deks: Mapping[str, bytes | bytearray]) -> None:
-        scratch = Scratch(min(manifest.segment_bytes, manifest.sealed_bytes))
-        self._readers = {
-            file.path: SealedReader(file.within(folder), file, deks[file.dek_id], scratch)
-            for file in manifest.files
-        }
+        self._readers = readers_of(folder, manifest, deks)
         self.tensors: dict[str, Tensor] = {}
         self._shard_of: dict[str, str] = {}
         for shard in [SINGLE] if SINGLE in self else shards_of(self.read_json(INDEX), INDEX):

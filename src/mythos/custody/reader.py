@@ -6,15 +6,19 @@ GHASH and decryption would get unauthenticated plaintext accepted.
 
 from __future__ import annotations
 
+import io
+import itertools
 import os
 import threading
-from collections.abc import Generator
+from collections.abc import Callable, Generator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
+from mythos._base.resources import cores
 from mythos.custody.memory import allocate, wipe
-from mythos.custody.sealed import SealedFile
+from mythos.custody.sealed import SealedFile, SealManifest
 from mythos.custody.stream import HEADER, TAG, InvalidTag, SegmentCipher, check_commitment, check_header
 from mythos.errors import InputError, SealError
 
@@ -147,3 +151,79 @@ class SealedReader:
             yield descriptor
         finally:
             os.close(descriptor)
+
+
+def readers_of(
+    folder: Path, manifest: SealManifest, deks: Mapping[str, bytes | bytearray]
+) -> dict[str, SealedReader]:
+    """Unlock every file of a sealed folder. The caller may wipe the keys afterwards."""
+    scratch = Scratch(min(manifest.segment_bytes, manifest.sealed_bytes))
+    return {
+        file.path: SealedReader(file.within(folder), file, deks[file.dek_id], scratch)
+        for file in manifest.files
+    }
+
+
+class PlainStream(io.RawIOBase):
+    """A sealed file as a stream of its plaintext, for parsers of headers."""
+
+    def __init__(self, reader: SealedReader) -> None:
+        self._reader, self._position = reader, 0
+
+    def readable(self) -> bool:
+        """Say that it can be read."""
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        """Fill `buffer` with the next bytes, and return how many there were."""
+        data = self._reader.read(self._position, len(buffer))
+        buffer[: len(data)] = data
+        self._position += len(data)
+        return len(data)
+
+
+def decrypt_files(
+    targets: Mapping[SealedReader, int], progress: Callable[[int, int], None] | None = None
+) -> None:
+    """Decrypt sealed files on all cores, each into the descriptor of a file in memory.
+
+    Args:
+        targets: the descriptor for each reader.
+        progress: told, from any thread, of the plain bytes that are written and in all.
+
+    Raises:
+        SealError: names the file and the segment. Only authentic segments were written.
+    """
+    for reader, descriptor in targets.items():
+        os.ftruncate(descriptor, reader.file.plaintext_bytes)
+    # A file takes one write at a time, so neighbouring jobs are of different files.
+    rows = itertools.zip_longest(*(zip(itertools.repeat(r), range(r.file.layout.segments)) for r in targets))
+    jobs, lock = filter(None, itertools.chain.from_iterable(rows)), threading.Lock()
+    done, total = 0, sum(reader.file.plaintext_bytes for reader in targets)
+    failed = threading.Event()
+
+    def work(_: int) -> None:
+        nonlocal done
+        buffer, length = allocate(max(reader.file.segment_bytes for reader in targets)), 0
+        try:
+            while not failed.is_set():
+                with lock:
+                    done, job = done + length, next(jobs, None)
+                if progress is not None:
+                    progress(done, total)
+                if job is None:
+                    return
+                start, length = job[0].file.layout.plain(job[1])
+                job[0].read_into(start, buffer[:length])
+                written = 0
+                while written < length:
+                    written += os.pwrite(targets[job[0]], buffer[written:length], start + written)
+        except BaseException:
+            failed.set()
+            raise
+        finally:
+            wipe(buffer)
+
+    threads = min(cores(), sum(reader.file.layout.segments for reader in targets))
+    with ThreadPoolExecutor(threads) as pool:
+        list(pool.map(work, range(threads)))

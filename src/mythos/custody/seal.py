@@ -22,7 +22,7 @@ from mythos._base.files import sync_folder
 from mythos._base.linux import freeze, memory_file
 from mythos.custody.encrypt import FileEncryption, encrypt_files, write_all
 from mythos.custody.memory import wipe
-from mythos.custody.reader import SealedReader
+from mythos.custody.reader import SealedReader, decrypt_files
 from mythos.custody.sealed import (
     ANY_HUB,
     MANIFEST,
@@ -162,13 +162,16 @@ def finished(out: Path, weights: Digest, release: int) -> SealManifest | None:
     return manifest
 
 
-def open_into_memfd(sealed: Path, file: SealedFile, dek: bytes | bytearray) -> int:
+def open_into_memfd(
+    sealed: Path, file: SealedFile, dek: bytes | bytearray, *, progress: Progress | None = None
+) -> int:
     """Open one file into a sealed memfd: anonymous memory that nobody can change, given as a descriptor.
 
     Args:
         sealed: the sealed file (`file.within(folder)`).
         file: its entry in the manifest.
         dek: its data key.
+        progress: told of plain bytes opened and in all.
 
     Returns:
         A descriptor at offset 0 with F_SEAL_WRITE, GROW, SHRINK and SEAL; `/proc/self/fd/N` is its path.
@@ -176,22 +179,14 @@ def open_into_memfd(sealed: Path, file: SealedFile, dek: bytes | bytearray) -> i
     Raises:
         SealError: names the file and the segment; nothing was handed out.
     """
-    plain = bytearray(file.segment_bytes)
-    view = memoryview(plain)
     descriptor = memory_file("weights")
     try:
-        reader = SealedReader(sealed, file, dek)
-        for start, length in map(file.layout.plain, range(file.layout.segments)):
-            reader.read_into(start, view[:length])
-            write_all(descriptor, view[:length])
+        decrypt_files({SealedReader(sealed, file, dek): descriptor}, progress)
         freeze(descriptor)
-        os.lseek(descriptor, 0, os.SEEK_SET)
     except BaseException:
         os.ftruncate(descriptor, 0)
         os.close(descriptor)
         raise
-    finally:
-        wipe(plain)
     return descriptor
 
 

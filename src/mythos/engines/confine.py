@@ -14,6 +14,9 @@ A third filter (`confine_reader`) is for a process that parses what strangers wr
 of its own. Which files is for Landlock to bound; that knows nothing of modes, owners and times of files, of
 sockets that `io_uring` makes, or of what one process may do to another of the same user.
 
+Two more are for a cell: `server_filter` for a stock server, which needs children, sockets and devices, and
+`confine_custodian` for the process that has started it.
+
 A later filter can only forbid more (seccomp(2)), so neither can be undone from inside. The filters are
 classic BPF, written here by hand so that no system library is needed.
 """
@@ -43,6 +46,7 @@ _SECCOMP_SET_MODE_FILTER: Final = 1
 _SECCOMP_FILTER_FLAG_TSYNC: Final = 1
 _CLONE_THREAD: Final = 0x10000
 _AF_UNIX: Final = 1
+_AF_INET: Final = 2
 
 _KILL_PROCESS: Final = 0x8000_0000
 _ERRNO: Final = 0x0005_0000
@@ -87,6 +91,14 @@ _READER_DENIED_PROCESS_CALLS: Final = """
 _DENIED_CLONE_FLAGS: Final = 0x7E02_8000
 """Flags of clone(2): every new namespace below 2^32, and CLONE_PARENT."""
 
+_SERVER_DENIED_CALLS: Final = """
+    ptrace process_vm_readv process_vm_writev kcmp perf_event_open bpf userfaultfd add_key request_key keyctl
+    unshare setns mount umount2 pivot_root chroot swapon open_by_handle_at init_module finit_module kexec_load
+    kexec_file_load
+""".split()
+_SERVER_FAMILIES: Final = (1, 2, 10, 16)
+"""Unix, IPv4, IPv6 and netlink. A vsock would lead past the network namespace to a VM's host."""
+
 _Program = list[tuple[int, int, int, int]]
 
 
@@ -97,11 +109,36 @@ def confine_before_library() -> None:
         MachineError: the kernel refused a step; nothing secret may then be handled.
     """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    hide_memory()
+    load_filter(_assemble(_initial_filter()))
+
+
+def hide_memory() -> None:
+    """Keep other processes of this user out of this one's memory, and let the lease's SIGALRM end it."""
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
     _prctl(_PR_SET_DUMPABLE, 0)
-    _prctl(_PR_SET_NO_NEW_PRIVS, 1)
-    _load(_assemble(_initial_filter()))
+
+
+def server_filter(*, grouped: bool) -> bytes:
+    """Build the filter of a cell's server.
+
+    Args:
+        grouped: keep all its processes in one process group. Leaving it then seems to succeed.
+    """
+    table, count = numbers(), len(_SERVER_FAMILIES)
+    program: _Program = [(_EQUAL, 0, count + 3, table["socket"]), (_LOAD, 0, 0, 16)]
+    program += [(_EQUAL, count - place, 0, family) for place, family in enumerate(_SERVER_FAMILIES)]
+    program += [(_RETURN, 0, 0, _ERRNO | errno.EAFNOSUPPORT), (_LOAD, 0, 0, 0)]
+    program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _DENIED_CLONE_FLAGS, errno.EPERM)
+    program += _deny(table, _SERVER_DENIED_CALLS, errno.EPERM)
+    program += _deny(table, ("setsid", "setpgid") if grouped else (), 0)
+    return _assemble(program + _deny_newer_calls(table))
+
+
+def confine_custodian() -> None:
+    """Deny, on all threads, what a cell's custodian needed only to start its server: programs and writing."""
+    load_filter(_assemble(_initial_filter(family=_AF_INET)))
 
 
 def confine_after_library(*, reading: bool = False) -> None:
@@ -114,7 +151,7 @@ def confine_after_library(*, reading: bool = False) -> None:
         MachineError: a thread could not be covered.
     """
     table = numbers()
-    _load(
+    load_filter(
         _assemble(
             _deny(
                 table,
@@ -134,7 +171,6 @@ def confine_reader() -> None:
     Raises:
         MachineError: a thread could not be covered.
     """
-    _prctl(_PR_SET_NO_NEW_PRIVS, 1)
     table = numbers()
     program: _Program = []
     program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _DENIED_CLONE_FLAGS, errno.EPERM)
@@ -144,7 +180,7 @@ def confine_reader() -> None:
     program += _deny(
         table, _READER_DENIED_FILE_CALLS + _READER_DENIED_PROCESS_CALLS + _DENIED_SOCKET_CALLS, errno.EPERM
     )
-    _load(_assemble(program + _deny_newer_calls(table)))
+    load_filter(_assemble(program + _deny_newer_calls(table)))
 
 
 def confinement() -> dict[str, int]:
@@ -158,13 +194,13 @@ def confinement() -> dict[str, int]:
     }
 
 
-def _initial_filter() -> _Program:
+def _initial_filter(family: int = _AF_UNIX) -> _Program:
     table = numbers()
     program: _Program = []
     for name, flags in (("open", 1), ("openat", 2)):
         if name in table:
             program += _deny_if_argument(table[name], flags, _ANY_BIT, _DENIED_OPEN_FLAGS, errno.EACCES)
-    program += _deny_if_argument(table["socket"], 0, _EQUAL, _AF_UNIX, errno.EPERM, refuse_match=False)
+    program += _deny_if_argument(table["socket"], 0, _EQUAL, family, errno.EPERM, refuse_match=False)
     # A child would inherit the weights but not the lease's timer: only threads may be made.
     program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _CLONE_THREAD, errno.EPERM, refuse_match=False)
     program += _deny_if_argument(table["tgkill"], 0, _EQUAL, os.getpid(), errno.EPERM, refuse_match=False)
@@ -236,7 +272,9 @@ class _SockFprog(ctypes.Structure):
     _fields_ = [("length", ctypes.c_ushort), ("filter", ctypes.c_char_p)]
 
 
-def _load(code: bytes) -> None:
+def load_filter(code: bytes) -> None:
+    """Add a filter to all threads of this process, which can gain no privileges from then on."""
+    _prctl(_PR_SET_NO_NEW_PRIVS, 1)
     libc = ctypes.CDLL(None, use_errno=True)
     program = _SockFprog(len(code) // 8, code)
     result = libc.syscall(

@@ -8,7 +8,7 @@ plus what the kernel counted since, suspend included; the host's wall clock is n
 from __future__ import annotations
 
 import os
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
@@ -24,6 +24,7 @@ from mythos.custody import (
     read_manifest,
 )
 from mythos.custody.memory import wipe
+from mythos.custody.reader import SealedReader, readers_of
 from mythos.custody.release import boot_seconds
 from mythos.custody.sealed import SealedFile, SealManifest
 from mythos.engines.frames import Frame
@@ -45,9 +46,15 @@ class SealedCustodian:
 
     Args:
         purpose: what this engine does with what it opens; a grant for anything else is refused.
+        recipe: the digest of the recipe that gets the weights, in a cell; likewise.
+
+    Attributes:
+        progress: told how much of a GGUF file is decrypted.
     """
 
-    def __init__(self, purpose: str = "serve") -> None:
+    def __init__(self, purpose: str = "serve", recipe: Digest | None = None) -> None:
+        self.progress: Callable[[int, int], None] | None = None
+        self._recipe = recipe
         self._release = EngineRelease()
         self._purpose = purpose
         self._lease: Lease | None = None
@@ -97,7 +104,8 @@ class SealedCustodian:
         manifest = read_manifest(Path(frame["folder"]))
         file = _model(manifest)
         with self._released(frame, manifest) as deks:
-            descriptor = open_into_memfd(file.within(Path(frame["folder"])), file, deks[file.dek_id])
+            sealed = file.within(Path(frame["folder"]))
+            descriptor = open_into_memfd(sealed, file, deks[file.dek_id], progress=self.progress)
         self.weights = manifest.weights.root
         return Opened(descriptor, self._facts(manifest, file.plaintext_bytes))
 
@@ -116,12 +124,34 @@ class SealedCustodian:
                 plain[file.path] = bytes(buffer)
         return manifest, plain, self._facts(manifest, sum(f.plaintext_bytes for f in manifest.files))
 
+    def open_files(self, frame: Frame, below: str = "model") -> tuple[dict[str, SealedReader], Frame]:
+        """Unlock every file of a seal. Return the readers by their paths `below` a folder, and opening facts.
+
+        Raises:
+            CustodyError: shares, keyring or manifest are not what was granted, or a file is missing.
+            LeaseError: the lease is over already.
+        """
+        manifest = read_manifest(folder := Path(frame["folder"]))
+        with self._released(frame, manifest) as deks:
+            readers = readers_of(folder, manifest, deks)
+        self.weights = manifest.weights.root
+        facts = self._facts(manifest, sum(file.plaintext_bytes for file in manifest.files))
+        return {f"{below}/{path}": reader for path, reader in readers.items()}, facts
+
+    def _combine(
+        self, release: EngineRelease, frame: Frame, manifest: SealManifest
+    ) -> tuple[dict[str, bytearray], Lease]:
+        return release.combine(
+            [decode64(answer) for answer in frame["answers"]],
+            request=decode64(frame["request"]),
+            manifest=manifest.to_bytes(),
+            purpose=self._purpose,
+            recipe=self._recipe,
+        )
+
     @contextmanager
     def _released(self, frame: Frame, manifest: SealManifest) -> Generator[dict[str, bytearray]]:
-        answers = [decode64(answer) for answer in frame["answers"]]
-        deks, self._lease = self._release.combine(
-            answers, request=decode64(frame["request"]), manifest=manifest.to_bytes(), purpose=self._purpose
-        )
+        deks, self._lease = self._combine(self._release, frame, manifest)
         self._manifest = manifest
         try:
             self.remaining()
@@ -147,10 +177,7 @@ class SealedCustodian:
         if release is None or manifest is None:
             raise CustodyError("no key was asked for, or nothing is open", expected="ask_anew before go_on")
         self._next = None
-        answers = [decode64(answer) for answer in frame["answers"]]
-        deks, lease = release.combine(
-            answers, request=decode64(frame["request"]), manifest=manifest.to_bytes(), purpose=self._purpose
-        )
+        deks, lease = self._combine(release, frame, manifest)
         for dek in deks.values():
             wipe(dek)
         state = lease.check(lease.now(boot_seconds()))
@@ -200,9 +227,9 @@ class SealedCustodian:
 class ServingCustodian(SealedCustodian):
     """Opens a base model and an optional adapter, each under its own lease."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self._adapter = SealedCustodian()
+    def __init__(self, recipe: Digest | None = None) -> None:
+        super().__init__(recipe=recipe)
+        self._adapter = SealedCustodian(recipe=recipe)
         self._beside: list[SealedCustodian] = []
 
     def hello(self) -> Frame:
@@ -230,6 +257,18 @@ class ServingCustodian(SealedCustodian):
         return Opened(
             descriptor=opened.descriptor, facts={**opened.facts, "adapter": [facts]}, adapter=descriptor
         )
+
+    def open_files(self, frame: Frame, below: str = "model") -> tuple[dict[str, SealedReader], Frame]:
+        """Unlock the base, and an adapter below `adapter`. One that names its base must name this one."""
+        readers, facts = super().open_files(frame, below)
+        if not frame.get("adapter"):
+            return readers, facts
+        more, adapter_facts = self._adapter.open_files(frame["adapter"][0], "adapter")
+        if lineage := more.get(f"adapter/{LINEAGE}"):
+            Lineage.parse(lineage.read(0, lineage.file.plaintext_bytes)).check_base(self.weights)
+        self._beside = [self._adapter]
+        until = min(facts["until"], adapter_facts["until"], key=Instant.parse)
+        return readers | more, {**facts, "until": until, "adapter": [adapter_facts]}
 
     def renew(self, frame: Frame) -> Frame:
         """Take the renewals of both leases; the earlier end counts."""

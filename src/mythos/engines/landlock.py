@@ -58,22 +58,44 @@ def around(writable: Iterable[Path], readable: Iterable[Path]) -> int:
     Raises:
         MachineError: the kernel has it and refused.
     """
-    version = _call(_CREATE, None, 0, _VERSION)
-    if version < 1:
+    package = Path(__file__).parents[1]
+    own = (sys.prefix, sys.base_prefix, sys.exec_prefix, package, *_SYSTEM)
+    return _restrict(
+        ([package.parent], _READ_DIR),  # where it is looked for
+        (own, _EXECUTE | _READ_FILE | _READ_DIR),
+        (["/proc"], _READ_FILE),  # DuckDB does not start without its `cgroup`
+        (readable, _READ_FILE | _READ_DIR),
+        ((*writable, "/dev/null"), ~_EXECUTE),
+    )
+
+
+def around_server(writable: Iterable[str | Path], readable: Iterable[str | Path]) -> None:
+    """Restrict the server of a cell that has no namespaces. It may run what it compiles.
+
+    Raises:
+        MachineError: the kernel has no Landlock, or refused.
+    """
+    seen = (*readable, *_SYSTEM, "/sbin", "/proc", "/dev/zero")
+    if not _restrict((seen, _EXECUTE | _READ_FILE | _READ_DIR), ((*writable, "/dev/null"), ~0)):
+        raise _refused()
+
+
+def available() -> int:
+    """Return the kernel's version of Landlock; 0 if it has none."""
+    return max(0, _call(_CREATE, None, 0, _VERSION))
+
+
+def _restrict(*allowed: tuple[Iterable[str | Path], int]) -> int:
+    if not (version := available()):
         return 0
     rights = (1 << max(count for since, count in _RIGHTS if version >= since)) - 1
     sizes = struct.pack("=QQQ", rights, 0, _SCOPES)[: 8 if version < 4 else 16 if version < 6 else 24]
     ruleset = _call(_CREATE, sizes, len(sizes), 0)
     if ruleset < 0:
         raise _refused()
-    package = Path(__file__).parents[1]
-    own = (sys.prefix, sys.base_prefix, sys.exec_prefix, package, *_SYSTEM)
     try:
-        _allow(ruleset, [package.parent], _READ_DIR)  # where it is looked for
-        _allow(ruleset, own, _EXECUTE | _READ_FILE | _READ_DIR)
-        _allow(ruleset, ["/proc"], _READ_FILE)  # DuckDB does not start without its `cgroup`
-        _allow(ruleset, readable, _READ_FILE | _READ_DIR)
-        _allow(ruleset, (*writable, "/dev/null"), rights & ~_EXECUTE)
+        for paths, wanted in allowed:
+            _allow(ruleset, paths, wanted & rights)
         _no_privileges()
         if _call(_RESTRICT, ruleset, 0) < 0:
             raise _refused()

@@ -95,6 +95,11 @@ def free_memory() -> Bytes:
     return Bytes(_meminfo().get("MemAvailable", 0))
 
 
+def swap() -> Bytes:
+    """The size of this machine's swap."""
+    return Bytes(_meminfo().get("SwapTotal", 0))
+
+
 def _memory() -> Finding:
     free = free_memory()
     if free < _NEEDED_MEMORY:
@@ -162,8 +167,7 @@ def _core_dumps() -> Finding:
 
 
 def _swap() -> Finding:
-    total = Bytes(_meminfo().get("SwapTotal", 0))
-    if total:
+    if total := swap():
         advice = "Plain weights in memory may be written to swap; run swapoff or encrypt it."
         return Finding("swap", "weaker", total.human, advice)
     return Finding("swap", "ok", "none")

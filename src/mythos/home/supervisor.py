@@ -25,6 +25,7 @@ from typing import Any, Final
 from mythos._base.databases import disk_is_full
 from mythos._base.files import private_folder
 from mythos._base.http import Peer, where
+from mythos._base.resources import memory_kills
 from mythos.errors import InputError, NetworkError, ProcessError
 from mythos.home.descriptors import DescriptorStore
 from mythos.units import Instant
@@ -135,7 +136,7 @@ class Supervisor:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
         try:
             service.output = os.fstat(descriptor).st_size
-            service.ready, service.restart_at, service.oom_kills = False, None, _oom_kills()
+            service.ready, service.restart_at, service.oom_kills = False, None, memory_kills()
             self._active_at = time.monotonic()
             argv, environment, descriptors = command_line(service.argv), None, list[int]()
             if service.fd_store is not None:
@@ -257,7 +258,7 @@ class Supervisor:
         if code is None:
             return "it is still running"
         how = f"ended with exit status {code}" if code >= 0 else f"ended by signal {-code} ({_signal(-code)})"
-        if code == -signal.SIGKILL and _oom_kills() > self._services[name].oom_kills:
+        if code == -signal.SIGKILL and memory_kills() > self._services[name].oom_kills:
             how += ": the kernel had no memory left"
         error = self.last_error(name)
         return f"{how}; its last error: {error}" if error else how
@@ -309,14 +310,6 @@ class Supervisor:
 
 def _signal(number: int) -> str:
     return signal.Signals(number).name if number in set(signal.Signals) else "unknown"
-
-
-def _oom_kills() -> int:
-    """Count the kernel's out-of-memory kills since boot."""
-    with contextlib.suppress(OSError, ValueError):
-        text = Path("/proc/vmstat").read_text(encoding="ascii")
-        return int(text.partition("\noom_kill ")[2].partition("\n")[0])
-    return 0
 
 
 def _total_activity(sessions: Collection[int]) -> int:
