@@ -105,7 +105,7 @@ def test_a_revocation_that_is_heard_ends_the_engine_at_once_and_says_so() -> Non
         assert script.engines[0].done()
         state = keeper.state
         assert isinstance(state, Problem)
-        assert "seized" in state.message
+        assert (state.code, "seized" in state.message) == ("revoked", False)
 
     play(script, act)
     assert script.told == ["revoked"]

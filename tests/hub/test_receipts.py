@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from cryptography.exceptions import InvalidTag
 
-from mythos.errors import NetworkError
+from mythos.errors import HubError, NetworkError
 from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import Wiped
 from mythos.evidence.statement import Envelope, Subject
@@ -177,3 +177,31 @@ def test_a_transcript_opens_only_for_its_own_receipt() -> None:
     ):
         with pytest.raises(InvalidTag):
             Vault(key).unlock(name, data)
+
+
+def test_an_answer_that_ends_on_a_full_disk_gets_its_receipt_once_there_is_room(tmp_path, world):
+    async def scenario():
+        store = Store(tmp_path / "hub.db")
+        receipts, text = Receipts(store, Vault(bytes(32)), world.host, world.log), b"long " * 9000
+        await receipts.begin("r", "acme", promise())
+        store._db.execute("PRAGMA max_page_count=1")  # as many as it has
+        for failing in (
+            receipts.finish("r", text, {"finish": "stop"}, clocks("ended")),
+            receipts.begin("never", "acme", promise(text)),
+            receipts.publish_due(),
+        ):
+            with pytest.raises(HubError, match="is full"):
+                await failing
+        await receipts.finish("never", b"", {"finish": "broken"}, clocks("ended"))
+        assert await store.is_full()
+        store._db.execute("PRAGMA max_page_count=1000000")
+        assert not await store.is_full()
+        await receipts.publish_due()
+        assert verify(
+            await receipts.fetch("r", "acme"), world.policy, now=int(time.time()), answer=text
+        ).verified
+        assert await receipts.fetch("never", "acme") is None
+        receipts.close()
+        store.close()
+
+    asyncio.run(scenario())

@@ -322,7 +322,8 @@ def test_a_revoked_hub_that_hears_the_log_ends_at_once(estate: Estate, tmp_path:
         assert (await state.engine.ended).code == "killed"
         refused = await hub.ask()
         assert refused.status_code == 503
-        assert "seized" in refused.text
+        assert refused.json()["error"]["code"] == "revoked"
+        assert "seized" not in refused.text, "the revoker's reason is not for every tenant"
 
     run(estate, grant, tmp_path, act)
     assert estate.reasons(grant)[0] == "revoked: seized"

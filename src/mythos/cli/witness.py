@@ -57,7 +57,7 @@ def serve(home: Home, party: str, name: str | None, address: str | None, policy:
     last_signed = witness.latest
     say(f"witness {key.name} for {', '.join(logs)}: {listen_address}")
     if last_signed:
-        say(
-            f"cosigned last at {Instant(last_signed * 1_000_000)}, {span(time.time() - last_signed)} from now"
-        )
+        age = time.time() - last_signed
+        when = f"{span(age)} {'ago' if age >= 0 else 'from now'}"
+        say(f"cosigned last at {Instant(last_signed * 1_000_000)}, {when}")
     run(witness_app(witness, SteadyClock(last_signed)), listen_address)

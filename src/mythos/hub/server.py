@@ -33,7 +33,7 @@ from mythos.errors import HubError
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import SigningKey
 from mythos.hub.asking.pool import Data, Desk, sweep
-from mythos.hub.backends.lifecycle import Keeper, Opener, Serving
+from mythos.hub.backends.lifecycle import GRANT_NOTICE, Keeper, Opener, Serving
 from mythos.hub.backends.seeds import SeedKeys
 from mythos.hub.http.app import create_app
 from mythos.hub.http.audit import Auditor, AuditRoute
@@ -254,7 +254,12 @@ async def serve(
             stopping.cancel()
             keeping, sweeping = keeper.run(opening.result()), _sweep(settings, store, keeper, replica)
             copying = _copy(replica) if replica else asyncio.sleep(0)
-            async with background(keeping, stop), background(sweeping, stop), background(copying, stop):
+            async with (
+                background(keeping, stop),
+                background(sweeping, stop),
+                background(copying, stop),
+                background(_announce_end(keeper), stop),
+            ):
                 ready(parts)
                 await stop.wait()
                 await admission.drain(_STOPPING, settings.drain)
@@ -372,6 +377,16 @@ async def _copy(replica: Replica) -> None:
         await asyncio.sleep(_COPY)
 
 
+async def _announce_end(keeper: Keeper) -> None:
+    """Warn once a day in the last week of the grant."""
+    while True:
+        end = keeper.state.grant_until if isinstance(keeper.state, Serving) else None
+        if end and end.since(Instant.now()) <= GRANT_NOTICE:
+            _LOG.warning("the grant ends at %s; have the next one issued, then: mythos grant take GRANT", end)
+            await asyncio.sleep(_DAY - _SWEEP)
+        await asyncio.sleep(_SWEEP)
+
+
 async def _sweep(settings: Settings, store: Store, keeper: Keeper, replica: Replica | None) -> None:
     """Erase what is past its retention, every hour: the host's, or the grant's when that is shorter."""
     days = settings.retention_days
@@ -379,7 +394,10 @@ async def _sweep(settings: Settings, store: Store, keeper: Keeper, replica: Repl
         if isinstance(keeper.state, Serving):
             days = min(settings.retention_days, keeper.state.retention_days)
         before = Instant.now().plus(-days * _DAY)
-        await store.run(store.erase, before)
+        try:
+            await store.run(store.erase, before)
+        except HubError as error:  # a full disk must not stop a hub that recovers by itself
+            _LOG.warning("old transcripts are not erased yet: %s", error)
         if replica is not None:
             with contextlib.suppress(sqlite3.Error):
                 await asyncio.to_thread(replica.erase, before.micros)

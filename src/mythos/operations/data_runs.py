@@ -49,7 +49,7 @@ def run(
     runner = _on_ray(ray, region) if ray else in_pool(workers)
     facts = {
         "name": admitted.name,
-        "dataset": dataset,
+        "dataset": str(admitted.digest),
         "region": region,
         "purpose": purpose,
         "on": str(on),

@@ -110,7 +110,7 @@ def adapt(
             _LOG.info("before: %s: %s: limit %s operations (%s)", name, limit.words, limit.limit, limit.cite)
     schedule = asdict(settings.run)
     message = {
-        "run": run,
+        "run": str(digest),
         "dataset": str(decided.dataset.digest),
         "schedule": schedule,
         "data": str((store.region(region) / "runs" / digest.hex).resolve()),

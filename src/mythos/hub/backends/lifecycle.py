@@ -10,7 +10,7 @@ import asyncio
 import logging
 import time
 from collections.abc import AsyncGenerator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final, Protocol, cast
 
 from mythos.engines import Ended, Engine, Frame
@@ -22,6 +22,9 @@ __all__ = ["Backend", "Keeper", "Opener", "Serving"]
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _BACKOFF: Final = (0.0, 1.0, 2.0, 5.0, 10.0, 30.0)  # seconds before another engine is opened
+GRANT_NOTICE: Final = 7 * 86_400.0
+"""Seconds before its end from which a grant's end is announced: time for two organisations to approve."""
+
 _STEADY: Final = 60.0
 _OVER: Final = frozenset({"lease_ended", "grant_ended", "revoked"})
 
@@ -54,6 +57,7 @@ class Serving:
         size: of the weights in bytes, where it is known.
         egress: how many bytes the grant lets leave in a day.
         native_tools: whether the backend takes tools as the OpenAI API does, instead of a grammar.
+        grant_until: when the grant ends; no lease runs beyond it.
     """
 
     engine: Backend
@@ -66,6 +70,7 @@ class Serving:
     size: int | None = None
     egress: int | None = None
     native_tools: bool = False
+    grant_until: Instant | None = field(default=None, kw_only=True)
 
     @property
     def sealed(self) -> bool:
@@ -171,7 +176,8 @@ class Keeper:
         if ended.code in {"killed", "gone"} and latest.until <= Instant.now():
             ended = Ended("lease_ended", f"the lease ended at {latest.until}")
         self.state = gone = _gone(latest, ended)
-        _LOG.warning("%s %s", Instant.now(), gone.message)
+        reason = f" {ended.detail}" if ended.code == "revoked" else ""
+        _LOG.warning("%s %s%s", Instant.now(), gone.message, reason)
         await self._opener.wiped(latest, ended)
         return ended
 
@@ -194,14 +200,21 @@ class Keeper:
 
 def _gone(serving: Serving, ended: Ended) -> Problem:
     if ended.code == "revoked":
-        return _problem("revoked", f"The grant was revoked: {ended.detail}")
+        return _revoked()
     if ended.code in _OVER:
         message = f"The lease ended at {serving.until}; ask the approvers to renew the grant."
         return _problem("lease_ended", message)
     return _problem("engine_ended", f"The engine ended ({ended.code}); another is being opened.", retry=2)
 
 
+def _revoked() -> Problem:
+    """Say it without the revoker's reason, which is for the log and the operator, not for every tenant."""
+    return _problem("revoked", "The grant was revoked.")
+
+
 def _refusal(error: Exception) -> Problem:
+    if isinstance(error, CustodyError) and error.code == "revoked":
+        return _revoked()
     if isinstance(error, CustodyError):
         return _problem("release_refused", f"The weights were not released: {error}")
     return _problem("engine_failed", f"The model could not be opened: {error}", retry=5)

@@ -56,15 +56,16 @@ __all__ = ["Release", "Site"]
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _OPEN_SECONDS: Final = 300.0
+_SLOWEST_DISK: Final = 10e6  # bytes a second: opening has this long for each byte, beyond `_OPEN_SECONDS`
 _REPLY_SECONDS: Final = 60.0
 _FACT: Final = "engine"
 _SERVING: Final = "serving"
-_MOVED: Final = "grants"
 _POLL_SECONDS: Final = 1.0
 
 TAKE: Final = "take"
 TAKEN: Final = "taken"
-"""Keys in the hub's database: the grant to switch to, and the last one tried with its error, if any."""
+MOVED: Final = "grants"
+"""Keys in the hub's database: the grant to switch to, the last one tried with its error, successors."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -298,7 +299,7 @@ class Release:
     ) -> None:
         """Record the outcome of a grant switch, and which grant was replaced."""
         facts = {TAKE: b"", TAKEN: json.dumps([wanted.decode(), problem]).encode()}
-        await self._receipts.post([], **facts, **({_MOVED: json.dumps(moved).encode()} if moved else {}))
+        await self._receipts.post([], **facts, **({MOVED: json.dumps(moved).encode()} if moved else {}))
 
     async def _take(self, serving: Serving, wanted: Digest) -> Serving:
         """Have the open weights released once more, under another grant; the engine goes on."""
@@ -312,11 +313,12 @@ class Release:
         self._site = site if number == 0 else replace(self._site, adapter=site)
         self._ends.append((wanted, part.about))
         statement = predicates.Lease(wanted, 0, now, until).statement(part.about)
-        moved = json.loads(await self._receipts.fact(_MOVED) or b"{}") | {str(former.site.grant): str(wanted)}
+        moved = json.loads(await self._receipts.fact(MOVED) or b"{}") | {str(former.site.grant): str(wanted)}
         name = "adapterGrant" if number else "grant"
         lease = {**serving.lease, name: str(wanted), "renewal": 0, "from": str(now), "until": str(until)}
         days = granted.request.retention_days
         serving = replace(serving, lease=lease, until=until, retention_days=days, egress=self._egress())
+        serving = replace(serving, grant_until=self._grant_until())
         facts = {_FACT: _encode_ends(self._ends), _SERVING: self._resume_state(serving)}
         await self._receipts.post([statement], **facts)
         await self._answer(str(wanted).encode(), moved=moved)
@@ -332,7 +334,7 @@ class Release:
 
     async def _as_taken(self, site: Site) -> Site:
         """The site under the grants that took the place of those it was started with."""
-        moved = json.loads(await self._receipts.fact(_MOVED) or b"{}")
+        moved = json.loads(await self._receipts.fact(MOVED) or b"{}")
         if wanted := await self._receipts.fact(TAKE):
             try:
                 number, other = await asyncio.to_thread(self._for, Digest.parse(wanted.decode()))
@@ -422,9 +424,13 @@ class Release:
     def _serving(self, engine: Engine, lease: Mapping[str, Any], size: int) -> Serving:
         days = min(part.granted.request.retention_days for part in self._parts)
         about, until = self._parts[-1].about, Instant.parse(lease["until"])
+        egress, end = self._egress(), self._grant_until()
         return Serving(
-            engine, about.name, about.digest, self._build, lease, until, days, size, self._egress()
+            engine, about.name, about.digest, self._build, lease, until, days, size, egress, grant_until=end
         )
+
+    def _grant_until(self) -> Instant:
+        return min(part.granted.not_after for part in self._parts)
 
     def _resume_state(self, serving: Serving) -> bytes:
         """Serialise what the next front needs to resume this engine; see `_restore`."""
@@ -508,7 +514,9 @@ class Release:
 
     async def _load(self, engine: Engine, message: Frame) -> Frame:
         """Wait for the engine to load. That can take minutes, so revocations and second hosts count now."""
-        loading = asyncio.create_task(engine.open(message, timeout=_OPEN_SECONDS))
+        files = [file for part in self._parts for file in part.site.folder.rglob("*") if file.is_file()]
+        seconds = _OPEN_SECONDS + sum(file.stat().st_size for file in files) / _SLOWEST_DISK
+        loading = asyncio.create_task(engine.open(message, timeout=seconds))
         watches = [asyncio.create_task(self.revoked())]
         if self._site.purpose == "serve":
             watches += [asyncio.create_task(self._be_present(part)) for part in self._parts]

@@ -33,6 +33,7 @@ _GAUGES: Final = {
     "mythos_live_requests": "Requests that are running or waiting.",
     "mythos_waiting_requests": "Requests that are waiting for a slot.",
     "mythos_lease_left_seconds": "Time until the lease expires unless it is renewed.",
+    "mythos_grant_left_seconds": "Time until the grant ends; no lease runs beyond it.",
     "mythos_egress_left_bytes": "Bytes that the grant still allows in the current 24 hours.",
 }
 _BOUNDS: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 40, 80, 160, 320, 640)

@@ -20,6 +20,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
 import logging
 import secrets
 import time
@@ -38,7 +39,7 @@ from mythos.access.people import UNKNOWN, Person
 from mythos.access.principals import Role, decide_chain
 from mythos.access.record import Record
 from mythos.access.sync import question, read_told
-from mythos.errors import AccessError, EvidenceError, FormatError, MythosError, NetworkError
+from mythos.errors import AccessError, EvidenceError, FormatError, HubError, MythosError, NetworkError
 from mythos.evidence.note import SigningKey
 from mythos.evidence.statement import Envelope, Subject
 from mythos.hub.policy.people import DecisionLog, Orders, People, Posts
@@ -55,8 +56,11 @@ _REPLY_SECONDS: Final = 10.0
 _LAST_EVENT: Final = 2.0  # seconds a cut client may take its last event before the hub acknowledges without
 _REST: Final = 0.005  # between two pulls: an owner that always has news cannot keep this hub busy
 _BACKOFF: Final = (0.1, 0.2, 0.5, 1.0, 2.0)
-_ACKNOWLEDGED: Final = "directives-acknowledged"
+ACKNOWLEDGED: Final = "directives-acknowledged"
+"""A fact in the hub's database: how many directives it has signed for."""
+
 _HALTED: Final = "directives.halted"
+_READMIT: Final = ". If this hub was restored, its owner runs: mythos directive serve --readmit {}"
 UNKNOWN_ORDERS: Final = Problem(
     503,
     "This hub does not know at present whom a directive refuses, so it answers nobody.",
@@ -131,6 +135,10 @@ class Enforcement:
     def halted(self) -> str:
         """Why the hub is halted until an operator intervenes; empty if it is not."""
         return self._lease.halted
+
+    def refusal(self) -> Problem | None:
+        """Return why nobody is served now, if so."""
+        return UNKNOWN_ORDERS if self._interval() is None else None
 
     async def run(self) -> None:
         """Obey until cancelled."""
@@ -296,7 +304,10 @@ class Enforcement:
         signed = question(self._hub, {"path": "/v1/lease", "challenge": challenge.to_dict()}, self._signer)
         status, reply = await self._renewals.post("/v1/lease", signed, seconds=_REPLY_SECONDS)
         if status != 200:
-            self.denied = _code(reply)
+            before, self.denied = self.denied, _code(reply)
+            if self.denied != before:
+                advice = _READMIT.format(self._hub) if self.denied == "rolled_back" else ""
+                _LOG.warning("the owner gives no lease: %s%s", self.denied, advice)
             return 1.0
         self.denied = ""
         self._known.set()
@@ -312,7 +323,7 @@ class Enforcement:
             return 0.02 if outcome == "behind" else 0.5
         self.leased.set()
         term = self._lease.term
-        if self.followed.held.size > int(await self._posts.fact(_ACKNOWLEDGED) or b"0"):
+        if self.followed.held.size > int(await self._posts.fact(ACKNOWLEDGED) or b"0"):
             self._changed.set()
         return 1.0 if term is None else term.seconds / 4
 
@@ -386,7 +397,8 @@ class Enforcement:
                         _LOG.warning("decisions cannot be written yet: %s", error)
             if now - closed > _LONG_POLL and self._interval() is not None and not self._decision_log.pending:
                 closed = now
-                await self._decision_log.close(self._posts, self._latest)
+                with contextlib.suppress(HubError):  # a full disk: the minutes stay open
+                    await self._decision_log.close(self._posts, self._latest)
 
     async def _acknowledging(self) -> None:
         while True:
@@ -410,7 +422,12 @@ class Enforcement:
                 now=Instant.now(),
             )
             statement = act.statement(Subject(f"{self._hub} {current.size}", current.head))
-            await self._posts.post([statement], **{_ACKNOWLEDGED: str(current.size).encode()})
+            try:
+                await self._posts.post([statement], **{ACKNOWLEDGED: str(current.size).encode()})
+            except HubError:  # a full disk: the next lease finds the set unacknowledged
+                self._due.requests |= due.requests
+                self._due.persons |= due.persons
+                continue
             entry = Envelope.sign(statement, self._signer).to_bytes()
             with contextlib.suppress(MythosError):  # the log has it in any case
                 await self._acknowledgements.post("/v1/acknowledge", entry, seconds=_REPLY_SECONDS)
@@ -429,8 +446,6 @@ def _admission_decision(decision: access.Decision) -> Decision:
 
 
 def _code(reply: bytes) -> str:
-    import json
-
     try:
         document: Any = json.loads(reply)
         return str(document["code"])[:80]

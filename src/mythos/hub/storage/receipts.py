@@ -26,7 +26,7 @@ from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from mythos.errors import EvidenceError, LogError, NetworkError, QuotaError
+from mythos.errors import EvidenceError, HubError, LogError, NetworkError, QuotaError
 from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.monitor import Monitor, act_of
@@ -122,6 +122,7 @@ class Receipts:
         self._signer = signer
         self._log = LogClient(log)
         self._open: dict[str, tuple[Commitment, dict[str, bytes], dict[str, Any]]] = {}
+        self._unwritten: dict[str, tuple[bytes, bytes]] = {}
         self._news = asyncio.Event()
         self._monitor = monitor or Monitor(self._log, None)
         self._clock = clock
@@ -135,22 +136,43 @@ class Receipts:
         self._open[name] = (promise, salts, transcript)
         locked = self._vault.lock(name, transcript)
         weights = str(promise.weights)
-        await self._store.write(
-            self._store.begin, name, tenant, promise.model, weights, locked, Instant.now()
-        )
+        try:
+            await self._store.write(
+                self._store.begin, name, tenant, promise.model, weights, locked, Instant.now()
+            )
+        except HubError:
+            del self._open[name]  # nothing was promised
+            raise
 
     async def finish(
         self, name: str, answer: bytes, generation: Mapping[str, Any], clocks: Mapping[str, Any]
     ) -> None:
-        """Commit to the answer: its exact bytes, and how it was generated and ended."""
+        """Commit to the answer: its exact bytes, and how it was generated and ended.
+
+        Raises:
+            HubError: it cannot be written now, as on a full disk. `run` tries again until it is.
+        """
+        if name not in self._open:
+            return
         promise, salts, transcript = self._open.pop(name)
         facts = dict(promise.facts)
         facts["engine"] = {**facts["engine"], **generation}
         facts["clocks"] = {**facts["clocks"], **clocks}
         complete = Commitment(promise.model, promise.weights, promise.request, facts)
         locked = self._vault.lock(name, transcript | {"facts": facts, "answer": encode64(answer)})
-        await self._store.write(self._store.finish, name, locked, _leaf(name, complete, salts, answer))
-        self._news.set()
+        leaf = _leaf(name, complete, salts, answer)
+        try:
+            await self._store.write(self._store.finish, name, locked, leaf)
+        except HubError:
+            self._unwritten[name] = (locked, leaf)
+            raise
+        finally:
+            self._news.set()
+
+    async def _write_again(self) -> None:
+        for name, line in [*self._unwritten.items()]:
+            await self._store.write(self._store.finish, name, *line)
+            self._unwritten.pop(name, None)
 
     async def post(self, statements: list[Statement], **facts: bytes) -> None:
         """Sign statements of this hub and have them logged in order, whatever becomes of this process."""
@@ -173,7 +195,7 @@ class Receipts:
         return len(rows)
 
     async def run(self) -> None:
-        """Publish what is due until cancelled; a log that does not answer is asked again."""
+        """Publish what is due until cancelled; after a silent log or a full disk, try again."""
         rest = 0.0
         while True:
             with contextlib.suppress(TimeoutError):
@@ -183,7 +205,7 @@ class Receipts:
             self._news.clear()
             try:
                 rest = await self.publish_due()
-            except (NetworkError, LogError, QuotaError):
+            except (NetworkError, LogError, QuotaError, HubError):
                 await asyncio.sleep(_RETRY)
                 self._news.set()
 
@@ -197,6 +219,7 @@ class Receipts:
         Raises:
             NetworkError, LogError: the log did not take or witness it now; nothing is lost or doubled.
         """
+        await self._write_again()
         await self._log_posted()
         await self._prove_logged()
         rest = self._pace.rest(self._clock())
@@ -210,6 +233,7 @@ class Receipts:
         Raises:
             NetworkError, LogError: the log did not take or witness it now; nothing is lost or doubled.
         """
+        await self._write_again()
         await self._log_posted()
         rows = await self._store.run(self._store.finished, _MOST)
         same = [row for row in rows if (row.model, row.weights) == (rows[0].model, rows[0].weights)]

@@ -31,6 +31,7 @@ from mythos.units import Instant
 
 __all__ = ["BatchRow", "Caller", "KeyRow", "ReceiptRow", "Store", "open_store"]
 
+_ROOM: Final = 1 << 18  # bytes of a trial write: more than the receipt of an ordinary answer
 _FORMATS: Final = (
     """
 CREATE TABLE keys(
@@ -139,7 +140,7 @@ class Store:
                 raise
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-db")
         self._waiting: list[_Write] = []
-        self._writing = False
+        self._writing = self._was_full = False
 
     def _prepare(self) -> None:
         for pragma in ("journal_mode=WAL", "synchronous=FULL", "secure_delete=ON", "busy_timeout=5000"):
@@ -202,6 +203,7 @@ class Store:
         except sqlite3.Error as error:
             folder = self._path.parent
             if disk_is_full(error, self._path):
+                self._was_full = True
                 raise HubError(
                     f"the disk of {folder} is full",
                     found=str(error),
@@ -214,6 +216,17 @@ class Store:
                 advice=f"Check that {folder} can be written; restore a damaged file from a backup.",
                 code="database_failed",
             ) from error
+
+    async def is_full(self) -> bool:
+        """Whether the disk is full. After a failed write it tries one: free space does not show a quota."""
+        if disk_is_full(OSError(), self._path):
+            return True
+        if self._was_full:
+            with contextlib.suppress(HubError):
+                await self.run(self.set_fact, "room", secrets.token_bytes(_ROOM))
+                await self.run(self.set_fact, "room", b"")
+                self._was_full = False
+        return self._was_full
 
     def close(self) -> None:
         """Finish pending operations and close the file."""
@@ -418,10 +431,11 @@ class Store:
         self._db.execute("BEGIN IMMEDIATE")
         try:
             yield
+            self._db.execute("COMMIT")
         except BaseException:
-            self._db.execute("ROLLBACK")
+            if self._db.in_transaction:  # on a full disk SQLite has rolled back already
+                self._db.execute("ROLLBACK")
             raise
-        self._db.execute("COMMIT")
 
 
 @contextlib.contextmanager
