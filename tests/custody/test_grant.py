@@ -21,11 +21,12 @@ from mythos.custody.record import Record
 from mythos.errors import MalformedError
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.policy import Entry
-from mythos.evidence.predicates import Approval, Approved, Grant, HubIdentity, Leg, Seal
+from mythos.evidence.predicates import Approval, Approved, Determination, Grant, HubIdentity, Leg, Seal
+from mythos.evidence.predicates.regimes import Coverage
 from mythos.evidence.statement import Subject
 from mythos.units import Digest, Instant
 
-from .world import KEYS, NOW, World
+from .world import KEYS, LEGS, NOW, ZERO, World
 
 
 def code(found: Granted | Quorum | Refused | None) -> str:
@@ -213,6 +214,23 @@ def test_the_law_says_no_unless_somebody_answers_for_it(finding: str) -> None:
     assert code(check(grant, world.record(), NOW)) == "override_differs"
 
 
+def test_approvers_see_the_gaps_and_no_override_lifts_an_embargo() -> None:
+    world = World()
+    gap = Coverage("SG", "personal_data", "not_examined")
+    law = Determination("2026-06-12", LEGS, ZERO, ZERO, (), False, (), (), ZERO, NOW, coverage=(gap,))
+
+    def asked(law: Determination, override: str | None = None) -> str | None:
+        request = world.request(determination=world.act(law), legs=law.legs, override=override)
+        refused = check_request(request, world.record())
+        return refused and refused.code
+
+    shown = dict(describe(request_bytes(world.request(determination=world.act(law))), world.record()))
+    assert shown["gaps"] == "not examined: SG personal data"
+    assert asked(law) is None
+    assert asked(replace(law, barred=True, embargoes=("US-EAR-746",)), "A. Officer: urgent") == "barred"
+    assert asked(replace(law, legs=(Leg("US", "JP", "none"),))) == "needs_review"
+
+
 def test_a_request_must_fit_the_log() -> None:
     world = World()
     request = world.request()
@@ -296,7 +314,8 @@ def test_requests_have_one_spelling_and_are_shown_from_it() -> None:
     assert shown["override"] == "A. Officer: licence"
     assert str(request.weights) in shown["model"]
     assert shown["lease"] == "3600 s, at most 3 opens"
-    assert shown["law"] == "nothing bars it (1 instruments)"
+    assert shown["law"] == "no bar was found, but see the gaps (1 instruments)"
+    assert shown["gaps"] == "what was examined is not recorded"
     for bad in (b"", b"{}", data + b" ", data.replace(b'"lease', b'"Lease'), data[:-1]):
         with pytest.raises(MalformedError):
             read_request(bad)

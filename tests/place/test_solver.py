@@ -12,9 +12,15 @@ import pytest
 from mythos.place import Licence, Problem, Region, Server, Site, place, with_what_ifs
 from mythos.place.report import document, text, what_if_text
 from mythos.regimes import shipped
+from mythos.regimes.coverage import Examined
 
 ON = date(2026, 12, 21)
 UNIT = 1000
+MAIN_USER = "US-EAR-744.23-MAIN-USER"
+EXPORT = {"export_models": Examined(("JP-FEFTA-LIST",))}
+PACK = replace(
+    shipped(), coverage=dict.fromkeys(["SG", "KR", "DE"], EXPORT) | dict(shipped().coverage) | {"KR": EXPORT}
+)
 CHIP = {"item": "gpu", "datacenter": True, "tops": "1979", "bits": "8"}
 FACTS = {
     "subject_to_ear": True,
@@ -66,7 +72,7 @@ def problem(sites, regions, **changes):
 
 
 def servers(case, on=ON):
-    return place(case, on, shipped(), gap=0).solution.servers
+    return place(case, on, PACK, gap=0).solution.servers
 
 
 def random_problem(seed):
@@ -80,6 +86,7 @@ def random_problem(seed):
             fixed_cost_per_day=rng.randrange(4000),
             carbon_g_per_kwh=rng.randrange(700),
             max_servers=rng.choice([None, None, 1]),
+            operator_hq=rng.choice([country, "JP"]),
         )
         for country in rng.sample(["US", "JP", "SG", "KR", "DE"], 3)
     ]
@@ -96,6 +103,7 @@ def random_problem(seed):
         carbon_price_per_tonne=rng.choice([0, 80]),
         max_sites=rng.choice([None, None, 1, 2]),
         supply=rng.choice([{}, {"rack": 4}]),
+        licences=tuple(Licence(s.name, MAIN_USER, "x") for s in sites),
     )
 
 
@@ -128,7 +136,11 @@ def brute_force(case):
         )
 
     def cost(sizes, small):
-        choices = tuple((i, n, unrestricted[i] or (i == small and n <= 2)) for i, n in enumerate(sizes))
+        abroad = [(s.operator_hq, n) for s, n in zip(case.sites, sizes, strict=True) if s.country != "US"]
+        together = sum(n for operator, n in abroad if operator == case.sites[small].operator_hq)
+        choices = tuple(
+            (i, n, unrestricted[i] or (i == small and together <= 2)) for i, n in enumerate(sizes)
+        )
         fixed = sum(s.fixed_cost_per_day + 500 * n for s, n in zip(case.sites, sizes, strict=True) if n)
         return fixed + sum(
             routing(p, choices, tuple(r.tokens_per_second[p] // UNIT for r in case.regions)) for p in (0, 1)
@@ -146,7 +158,7 @@ def brute_force(case):
 def test_placement_and_what_ifs_equal_exhaustive_search(seeds):
     for seed in seeds:
         case = random_problem(seed)
-        answer = with_what_ifs(place(case, ON, shipped(), gap=0), gap=0)
+        answer = with_what_ifs(place(case, ON, PACK, gap=0), gap=0)
         assert answer.solution.cost == pytest.approx(brute_force(case), abs=0.05), seed
         assert sum(document(answer)["costs"].values()) == pytest.approx(answer.solution.cost, abs=0.1)
         for one in answer.what_ifs:
@@ -156,7 +168,7 @@ def test_placement_and_what_ifs_equal_exhaustive_search(seeds):
 def test_a_loose_gap_still_brackets_the_optimum():
     for seed in range(8):
         case = random_problem(seed)
-        solution = place(case, ON, shipped(), gap=0.3).solution
+        solution = place(case, ON, PACK, gap=0.3).solution
         assert solution.bound - 0.05 <= brute_force(case) <= solution.cost + 0.05
 
 
@@ -173,7 +185,7 @@ def test_singapore_closes_on_the_day_of_the_rule(day, expected):
 
 @pytest.mark.parametrize(
     ("other_tpp", "customer", "expected"),
-    [(0, "CN", 2), (1, "CN", 1), (6_000_001, "CN", 0), (0, None, 2), (10**9, "KR", 4)],
+    [(0, "CN", 0), (0, None, 2), (1, None, 1), (6_000_001, None, 0), (10**9, "KR", 4)],
 )
 def test_the_tpp_threshold_limits_a_site_by_whom_it_serves(other_tpp, customer, expected):
     assert servers(problem([site("JP", other_tpp=other_tpp)], [region("KR", customer_hq=customer)])) == (
@@ -182,9 +194,32 @@ def test_the_tpp_threshold_limits_a_site_by_whom_it_serves(other_tpp, customer, 
 
 
 def test_demand_is_not_split_to_stay_under_the_threshold():
-    answer = place(problem([site("JP", power_mw=2), site("KR")], [region("HK")]), ON, shipped())
+    answer = place(problem([site("JP", power_mw=2), site("KR")], [region("KR", customer_hq=None)]), ON, PACK)
     assert sorted(answer.solution.servers) == [0, 2]
-    assert "Linked sites count together" in text(document(answer))
+    assert "sites in this plan count together" in text(document(answer))
+
+
+@pytest.mark.parametrize(("reason", "expected"), [("", 2), ("no shared work: opinion of 1 December", 4)])
+def test_an_operator_s_sites_count_together_unless_a_reason_is_given(reason, expected):
+    sites = [site("JP", name="Osaka"), site("JP", name="Tokyo", not_linked=reason)]
+    answer = place(problem(sites, [region(c, customer_hq=None) for c in ("KR", "SG")]), ON, PACK, gap=0)
+    assert sum(answer.solution.servers) == expected
+    assert all("law" in answer.limits(index) for index in (0, 1))
+    assert reason in text(document(answer))
+
+
+def test_control_counts_beside_headquarters():
+    cayman = region("KR", customer_hq="KY")
+    assert servers(problem([site("JP")], [cayman])) == (4,)
+    assert servers(problem([site("JP")], [replace(cayman, facts={"recipient_controlled_d5": True})])) == (0,)
+
+
+def test_unexamined_export_law_closes_a_route_and_other_gaps_are_named():
+    case = problem([site("PH")], [region("TH")])
+    assert servers(case) == (0,)
+    answer = place(replace(case, licences=(Licence("PH", "PH:export_models", "opinion"),)), ON, PACK)
+    assert answer.solution.servers == (4,)
+    assert "TH duties of AI providers, personal data" in text(document(answer))
 
 
 def test_personal_data_and_residency_keep_demand_at_home():
@@ -201,7 +236,7 @@ def test_a_missing_fact_closes_a_site_even_with_a_licence():
     case = problem(
         [site("JP", operator_hq=None)], [region("JP")], licences=(Licence("JP", "US-EAR-3A090-HQ", "x"),)
     )
-    result = document(with_what_ifs(place(case, ON, shipped())))
+    result = document(with_what_ifs(place(case, ON, PACK)))
     assert (result["served_share"], result["what_ifs"], result["gap"]) == (0, [], 0)
     assert "US-EAR-3A090-HQ: needs operator_hq" in text(result)
 
@@ -209,8 +244,7 @@ def test_a_missing_fact_closes_a_site_even_with_a_licence():
 def test_the_value_of_a_megawatt_a_licence_and_a_tonne():
     def savings(case):
         return {
-            one["change"]: one["saves"]
-            for one in document(with_what_ifs(place(case, ON, shipped())))["what_ifs"]
+            one["change"]: one["saves"] for one in document(with_what_ifs(place(case, ON, PACK)))["what_ifs"]
         }
 
     per_server = 8640 - 2400 - 500
@@ -223,7 +257,7 @@ def test_the_value_of_a_megawatt_a_licence_and_a_tonne():
 
 
 def test_running_out_of_time_is_reported():
-    answer = with_what_ifs(place(random_problem(0), ON, shipped(), seconds=0), seconds=0)
+    answer = with_what_ifs(place(random_problem(0), ON, PACK, seconds=0), seconds=0)
     assert answer.solution.gap > 0
     assert "the time limit ended the search" in text(document(answer))
     assert "no time left" in what_if_text(document(answer))

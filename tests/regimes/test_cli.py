@@ -14,7 +14,6 @@ from click.testing import CliRunner, Result
 from mythos._base.files import private_folder, write_private
 from mythos.cli import cli
 from mythos.errors import InputError, MythosError
-from mythos.evidence import client
 from mythos.evidence.client import Appended
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Determination
@@ -159,7 +158,12 @@ def test_sweep_draws_and_tabulates(facts: str, tmp_path: Path) -> None:
 
 def test_diff_list_and_facts() -> None:
     changed = answer("diff", "--from", "2026-12-31", "--to", "2027-01-01")["changes"]
-    assert [one["instrument"] for one in changed] == ["US-IL-SB315", "US-NY-RAISE", "US-NY-RAISE-LARGE"]
+    assert [one["instrument"] for one in changed] == [
+        "US-IL-SB315",
+        "US-IL-SB315-LARGE",
+        "US-NY-RAISE",
+        "US-NY-RAISE-LARGE",
+    ]
     assert call("diff", "--from", "2020-01-01", "--to", "2020-01-02").stdout == "nothing changed\n"
     assert len(answer("list")["instruments"]) > 30
     assert answer("facts")["weights"]["one_of"] == ["open", "closed"]
@@ -181,6 +185,7 @@ def test_diff_for_the_facts_of_a_case(tmp_path: Path) -> None:
         "US-EAR-740.27-AIA": ("out_of_scope", "not_in_force"),
         "US-EAR-744.24": ("not_in_force", "below_threshold"),
         "US-EAR-744.24-SERVICE": ("not_in_force", "out_of_scope"),
+        "US-EAR-744.23-MAIN-USER": ("not_in_force", "out_of_scope"),
         "US-EAR-4E091": ("out_of_scope", "not_in_force"),
     }
     assert call("diff", "--from", "2026-01-01", "--to", "2026-02-01", "--route", "US:SG").exit_code == 2
@@ -219,7 +224,7 @@ def test_append_signs_keeps_the_document_and_acts_once(
     for folder in (home, home / "owner", home / "owner" / "keys"):
         private_folder(folder)
     write_private(home / "owner" / "keys" / "owner.key", key.to_text().encode())
-    monkeypatch.setattr(client, "LogClient", FakeLog)
+    monkeypatch.setattr("mythos.home.party.LogClient", FakeLog)
     monkeypatch.setattr(FakeLog, "entries", {})
     argv = (
         "determine",

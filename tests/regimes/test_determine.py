@@ -183,7 +183,7 @@ def test_a_reporting_duty_does_not_bar() -> None:
             "barred",
             "JP-APPI-28",
         ),
-        ({"kr_market": None, "flop": "2e26", "ops": "2e26"}, "needs_fact", "KR-AIBA-32"),
+        ({"kr_market": None, "dest": "KR", "flop": "2e26", "ops": "2e26"}, "needs_fact", "KR-AIBA-32"),
         (
             {"dest": "CN", "cn_public_service": False, "end_use": "military_intelligence"},
             "barred",
@@ -274,6 +274,8 @@ LOOSE = sorted(CHOICES.keys() - SILENT - READ - SPECIAL - {"ops", "flop"})
 )
 def test_a_verdict_without_a_fact_holds_whatever_the_fact_is(facts, name, on, transfer) -> None:
     asked = {**facts, "transfer": transfer, "dest": "SG", "origin": "US", name: None}
+    if name in shipped().reach:  # what a route does not touch is presumed absent, so here there is no route
+        asked["origin"] = None
     without = determine(asked, on, shipped()).findings
     for value in CHOICES[name]:
         for before, after in zip(

@@ -23,10 +23,10 @@ def test_a_finding_is_written_as_it_was_in_0_1() -> None:
     assert json.loads(canonical(mine[0])) == golden
 
 
-def test_a_document_has_exactly_its_fields() -> None:
+def test_a_document_has_its_fields_of_0_1_and_its_coverage() -> None:
     body = document(determine(FACTS, date(2026, 4, 1), shipped().with_folder(MINE)), SAID)
     golden = json.loads((GOLDEN / "document-fields.json").read_text(encoding="utf-8"))
-    assert sorted(body) == golden
+    assert sorted(body) == sorted([*golden, "clear", "coverage", "embargoes"])
     assert body["unknown_facts"] == ["typing"]
     assert body["legs"] == []
     assert (body["date"], body["facts"], body["barred"]) == ("2026-04-01", str(SAID), True)
@@ -44,7 +44,7 @@ def test_the_act_reads_back_and_names_the_document() -> None:
         ("SG", "SG", "access"),
     ]
     assert made.barred
-    assert "SG-NO-NUMBER" in made.review
+    assert ("SG", "personal_data", "not_examined") in {(c.country, c.subject, c.state) for c in made.coverage}
     assert {one.id: one.outcome for one in made.instruments}["JP-FEFTA-INFORM"] == "applies"
     assert made.pack_digest == shipped().digest
     assert len(made.statement().to_bytes()) < 40_000

@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-import json
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import asdict
 from datetime import date
+from itertools import zip_longest
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._options import json_option
+from mythos.cli._options import FILE, FOLDER, json_option
 from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
 
 if TYPE_CHECKING:
-    from mythos.regimes import Leg, Pack
+    from mythos.regimes import Pack
 
 OUTCOMES: Final = {
     "applies": "適用",
@@ -34,9 +34,6 @@ OUTCOMES: Final = {
 }
 SIGNS: Final = {"gt": ">", "ge": "≥", "lt": "<", "le": "≤", "eq": "=", "ne": "≠", "in": "∈", "not_in": "∉"}
 QUIET: Final = ("below_threshold", "excluded", "out_of_scope", "not_in_force")
-BESIDE_FACTS: Final = frozenset({"name", "licence", "source", "route", "facts"})
-_FILE = click.Path(path_type=Path, exists=True, dir_okay=False)
-_FOLDER = click.Path(path_type=Path, exists=True, file_okay=False)
 
 
 def _to_day(_context: click.Context, parameter: click.Parameter, value: str | None) -> date | None:
@@ -50,7 +47,7 @@ def _day(name: str, *, required: bool = True, help_: str = "") -> Callable[[Any]
 
 
 regimes_option = click.option(
-    "--regimes", "folder", type=_FOLDER, help="A folder of your own instruments, added to the built-in ones."
+    "--regimes", "folder", type=FOLDER, help="A folder of your own instruments, added to the built-in ones."
 )
 
 
@@ -59,36 +56,6 @@ def load_pack(folder: Path | None) -> Pack:
     from mythos.regimes import shipped
 
     return shipped() if folder is None else shipped().with_folder(folder)
-
-
-def _question(path: Path, route: str | None) -> tuple[dict[str, Any], list[Leg]]:
-    """Read facts and legs from a file of plain facts, or one with `facts:`, `route:` and a name."""
-    from mythos.errors import InputError
-    from mythos.regimes import Leg
-    from mythos.regimes.pack import load
-    from mythos.regimes.shape import read
-
-    body: dict[str, Any] = read(dict[str, Any], load(path), path.name)
-    unknown_keys = sorted(body.keys() - BESIDE_FACTS) if "facts" in body else []
-    if unknown_keys:
-        expected = f"beside facts: only {', '.join(sorted(BESIDE_FACTS - {'facts'}))}"
-        raise InputError(f"{path.name} is wrong", expected=expected, found=", ".join(unknown_keys))
-    facts: dict[str, Any] = read(dict[str, Any], body["facts"], "facts") if "facts" in body else body
-    legs: list[Leg] = []
-    for part in filter(None, str(route or (body.get("route") if "facts" in body else None) or "").split(",")):
-        fields = part.strip().split(":")
-        act = fields[2] if len(fields) == 3 else facts.get("transfer")
-        if not 2 <= len(fields) <= 3 or not isinstance(act, str):
-            raise InputError("a leg is wrong", expected="FROM:TO:weights|api|hardware|none", found=part)
-        legs.append(Leg(fields[0], fields[1], act))
-    for fact, values in (
-        ("origin", {leg.from_ for leg in legs}),
-        ("dest", {leg.to for leg in legs}),
-        ("transfer", {leg.act for leg in legs}),
-    ):
-        if legs and facts.get(fact) is not None and values != {facts[fact]}:
-            say(f"mythos: the route replaces the fact {fact} ({facts[fact]}) in its legs")
-    return facts, legs
 
 
 @click.group(short_help="Which law applies, on a route, on a date.")
@@ -103,7 +70,7 @@ def command() -> None:
 
 
 @command.command()
-@click.argument("facts", type=_FILE)
+@click.argument("facts", type=FILE)
 @_day("--on", help_="The date to evaluate.")
 @click.option("--route", metavar="FROM:TO[:ACT],…", help="Legs; ACT is weights, api, hardware or none.")
 @regimes_option
@@ -132,65 +99,49 @@ def determine(
     mythos regimes determine facts.yaml --on 2026-11-23 --trace
     mythos regimes determine facts.yaml --on 2026-11-23 --append --weights sha256:… --name my-model
     """
-    from mythos.evidence.statement import canonical
-    from mythos.regimes import determine as over_facts
-    from mythos.regimes import determine_route
-    from mythos.regimes.report import document
-    from mythos.units import Digest
+    from mythos.errors import InputError
+    from mythos.evidence.statement import Subject
+    from mythos.home import names
+    from mythos.operations import regimes
 
-    pack = load_pack(folder)
-    stated, legs = _question(facts, route)
-    determination = determine_route(legs, stated, on, pack) if legs else over_facts(stated, on, pack)
-    body = document(determination, Digest.of(canonical(stated)))
+    pack, question = load_pack(folder), regimes.read_question(facts, route)
+    body = regimes.answer(question, on, pack)
     if append:
-        body |= _append(session, body, legs, stated, weights, name)
-    _warn_of_unknown(body["unknown_facts"])
-    for contradiction in body["contradictions"]:
-        say(f"mythos: the facts contradict each other: {contradiction}")
+        if weights is None or name is None:
+            expected = "--weights DIGEST and --name NAME with --append"
+            raise InputError("nothing to append to", expected=expected)
+        subject = Subject(name, names.weights(session.party, weights))
+        body |= asdict(regimes.append(session.party, question, body, subject))
     if session.as_json:
         emit(body, as_json=True)
     else:
-        _show(body, trace=trace)
-        _warn_of_stale(pack, on)
+        _show_verdict(body, pack)
+        _show_legs(body, trace=trace)
 
 
-def _append(
-    session: Session,
-    body: dict[str, Any],
-    legs: list[Leg],
-    stated: dict[str, Any],
-    weights: str | None,
-    name: str | None,
-) -> dict[str, Any]:
-    from mythos._base.files import private_folder, write_private
-    from mythos.errors import InputError
-    from mythos.evidence.statement import Subject, canonical
-    from mythos.home import names
-    from mythos.regimes import Leg
-    from mythos.regimes.report import act
-    from mythos.units import Digest, Instant
+def _show_verdict(body: dict[str, Any], pack: Pack) -> None:
+    from mythos.evidence.predicates.regimes import Coverage
+    from mythos.regimes.coverage import describe
 
-    if weights is None or name is None:
-        raise InputError("nothing to append to", expected="--weights DIGEST and --name NAME with --append")
-    subject = Subject(name, names.weights(session.party, weights))
-    leg_fields = [str(stated.get(fact) or "") for fact in ("origin", "dest", "transfer")]
-    route = legs or ([Leg(leg_fields[0], leg_fields[1], leg_fields[2])] if all(leg_fields) else [])
-    text = canonical(body)
-    digest = Digest.of(text)
-    path = private_folder(session.home.party(session.party.name) / "documents") / f"{digest.hex}.json"
-    if not path.exists():
-        write_private(path, text)
-    appended = session.party.act(
-        f"determination:{weights}:{digest}", lambda: act(body, route, Instant.now()).statement(subject)
-    )
-    leaf = f"sha256:{appended.leaf_hash.hex()}"
-    return {"index": appended.index, "digest": leaf, "document": str(digest), "path": str(path)}
+    if body["clear"]:
+        click.secho("✓ 妨げなし / nothing here stands in the way; this is not legal advice", fg="green")
+    elif not body["bars"]:
+        click.secho("! 未調査あり / no bar was found, but not everything was examined", fg="yellow")
+    stated = (bar for bar in body["bars"] if bar["reason"] != "needs_fact")
+    for line in dict.fromkeys(
+        f"✗ {bar['reason']} {bar['instrument']}: {', '.join(bar['review']) or bar['cite']}" for bar in stated
+    ):
+        click.secho(line, fg="red")
+    for fact in body["needs"]:
+        click.secho(f"✗ needs_fact {fact}: {pack.vocabulary[fact].en}", fg="red")
+    for line in describe(Coverage(**entry) for entry in body["coverage"]):
+        click.secho(f"! {line}", fg="yellow")
 
 
-def _show(body: dict[str, Any], *, trace: bool) -> None:
+def _show_legs(body: dict[str, Any], *, trace: bool) -> None:
     for leg in body["legs"] or [body]:
         place = f" {leg['from']} → {leg['to']} ({leg['act']})" if leg is not body else ""
-        click.secho(f"{body['date']}{place}", bold=True)
+        click.secho(f"\n{body['date']}{place}", bold=True)
         findings = sorted(leg["instruments"], key=lambda finding: list(OUTCOMES).index(finding["outcome"]))
         for finding in findings:
             if trace or finding["outcome"] not in QUIET:
@@ -201,11 +152,6 @@ def _show(body: dict[str, Any], *, trace: bool) -> None:
                 click.echo(f"  {OUTCOMES[outcome]} / {outcome}: {', '.join(ids)}")
     if body["unstated"]:
         click.echo(f"  記載なし・質問せず / not stated, and so not asked: {', '.join(body['unstated'])}")
-    for bar in body["bars"]:
-        what = ", ".join(bar["needs"] or bar["review"]) or bar["cite"]
-        click.secho(f"  ✗ {bar['reason']} {bar['instrument']}: {what}", fg="red")
-    if not body["bars"]:
-        click.secho("  ✓ 妨げなし / nothing here stands in the way; this is not legal advice", fg="green")
 
 
 def _show_finding(finding: dict[str, Any], *, trace: bool) -> None:
@@ -213,8 +159,8 @@ def _show_finding(finding: dict[str, Any], *, trace: bool) -> None:
     title = f"{finding['title']['ja']} / {finding['title']['en']}{own}"
     click.echo(f"  {OUTCOMES[finding['outcome']]} / {finding['outcome']}  {finding['id']}  {title}")
     click.secho(f"      {finding['cite']}  [{finding['confidence']}]", dim=True)
-    for en, ja in zip(finding["obligations"], finding["obligations_ja"], strict=True):
-        click.echo(f"      · {ja} / {en}" if ja != en else f"      · {en}")
+    for en, ja, due in zip_longest(finding["obligations"], finding["obligations_ja"], finding.get("due", ())):
+        click.echo((f"      · {ja} / {en}" if ja != en else f"      · {en}") + (f" ({due})" if due else ""))
     for note in finding["notes"]:
         click.secho(f"      注 / note: {note}", dim=True)
     for line in finding["trace"] if trace else ():
@@ -227,7 +173,7 @@ def _show_finding(finding: dict[str, Any], *, trace: bool) -> None:
 
 
 @command.command()
-@click.argument("file", type=_FILE)
+@click.argument("file", type=FILE)
 @regimes_option
 @json_option
 def cases(file: Path, folder: Path | None, as_json: bool) -> None:
@@ -249,7 +195,7 @@ def cases(file: Path, folder: Path | None, as_json: bool) -> None:
 
 
 @command.command()
-@click.argument("folder", type=_FOLDER)
+@click.argument("folder", type=FOLDER)
 @json_option
 def lint(folder: Path, as_json: bool) -> None:
     r"""Check your own instruments (DIR/*.yaml) and their cases (DIR/cases/*.yaml).
@@ -267,7 +213,7 @@ def lint(folder: Path, as_json: bool) -> None:
 
 
 @command.command()
-@click.argument("facts", type=_FILE)
+@click.argument("facts", type=FILE)
 @_day("--on", help_="The day of the compute panel.")
 @_day("--from", required=False, help_="First day. Default: 2023-10-01.")
 @_day("--to", required=False, help_="Last day. Default: 2028-01-01.")
@@ -282,21 +228,10 @@ def sweep(
     \b
     mythos regimes sweep facts.yaml --on 2026-11-23 --out sweep.svg
     """
-    from mythos._base.files import write_atomic
-    from mythos.regimes.picture import draw
-    from mythos.regimes.sweep import own_compute
-    from mythos.regimes.sweep import sweep as over
+    from mythos.operations.regimes import read_question, sweep_over
 
-    stated, legs = _question(facts, None)
-    if legs:
-        stated = {**stated, "origin": legs[0].from_, "dest": legs[0].to, "transfer": legs[0].act}
-    first, last = days["from"] or date(2023, 10, 1), days["to"] or date(2028, 1, 1)
-    pack = load_pack(folder)
-    rows = over(stated, on, first, last, pack)
-    if out is not None:
-        name = str(stated.get("model_name") or facts.stem)
-        title = f"{name}: which instruments bind / 適用法令"
-        write_atomic(out, draw(rows, on, title, own_compute(stated, pack)).encode())
+    between = days["from"] or date(2023, 10, 1), days["to"] or date(2028, 1, 1)
+    rows = sweep_over(read_question(facts), on, between, load_pack(folder), out)
     table = {
         row.instrument.id: {
             "time": [{"from": span.says, "outcome": span.outcome} for span in row.time],
@@ -317,7 +252,7 @@ def sweep(
 @command.command()
 @_day("--from", help_="After this day.")
 @_day("--to", help_="Until this day.")
-@click.option("--facts", type=_FILE, help="Show what changed for these facts, not in the texts.")
+@click.option("--facts", type=FILE, help="Show what changed for these facts, not in the texts.")
 @click.option("--route", metavar="FROM:TO[:ACT],…", help="With --facts: legs, as for determine.")
 @regimes_option
 @json_option
@@ -328,8 +263,8 @@ def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bo
     mythos regimes diff --from 2025-12-31 --to 2026-12-21
     mythos regimes diff --from 2026-10-31 --to 2026-12-21 --facts facts.yaml --route US:SG:hardware
     """
-    from mythos.regimes.facts import Facts
-    from mythos.regimes.sweep import changed_outcomes, changes
+    from mythos.operations.regimes import changes_for, read_question
+    from mythos.regimes.sweep import changes
 
     if facts is None and route is not None:
         raise click.UsageError("--route needs --facts FILE")
@@ -337,9 +272,7 @@ def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bo
     if facts is None:
         changed = changes(days["from"], days["to"], pack)
     else:
-        stated, legs = _question(facts, route)
-        changed = changed_outcomes(stated, legs, days["from"], days["to"], pack)
-        _warn_of_unknown(Facts.parse(stated, pack.vocabulary).strangers)
+        changed = changes_for(read_question(facts, route), days["from"], days["to"], pack)
     rows: list[dict[str, Any]] = []
     lines: list[str] = []
     for change in changed:
@@ -355,11 +288,6 @@ def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bo
     emit({"changes": rows}, as_json=as_json, line="\n".join(lines) or "nothing changed")
     if not as_json:
         _warn_of_stale(pack, days["to"])
-
-
-def _warn_of_unknown(facts: Iterable[str]) -> None:
-    for fact in facts:
-        say(f"mythos: no rule reads the fact {fact!r}: check its spelling (mythos regimes facts)")
 
 
 def _warn_of_stale(pack: Pack, on: date) -> None:
@@ -411,4 +339,4 @@ def facts(folder: Path | None, as_json: bool) -> None:
     for name, fact in pack.vocabulary.items():
         kind = " | ".join(fact.one_of) or fact.type
         lines.append(f"{name + ': null':34} # {kind}. {fact.en} / {fact.ja}")
-    emit(json.loads(json.dumps(described)), as_json=as_json, line="\n".join(lines))
+    emit(described, as_json=as_json, line="\n".join(lines))

@@ -14,6 +14,7 @@ from mythos.custody.record import Record
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.predicates import Determination, GrantRequest, Platform, Seal
 from mythos.evidence.statement import canonical, parse_canonical
+from mythos.regimes.coverage import describe as describe_gaps
 from mythos.units import Bytes, Digest, Instant
 
 PURPOSES: Final = ("serve", "adapt")
@@ -263,7 +264,7 @@ def _check_determination(request: GrantRequest, record: Record) -> Refused | Non
             str(request.determination),
         )
     against = _against(law)
-    if against is None or is_named_override(request.override):
+    if against is None or (is_named_override(request.override) and not law.embargoes):
         return None
     code, reason = against
     cites = [f"{f.id}: {f.cite}" for f in law.instruments if f.outcome in _CITED]
@@ -271,13 +272,29 @@ def _check_determination(request: GrantRequest, record: Record) -> Refused | Non
 
 
 def _against(law: Determination) -> tuple[str, str] | None:
+    if law.embargoes:
+        return "barred", f"an embargo bars this route, and no override lifts it: {', '.join(law.embargoes)}"
     if law.barred:
         return "barred", "an instrument in force bars this route"
     if law.needs:
         return "needs_fact", f"facts are missing: {', '.join(law.needs)}"
     if law.review:
         return "needs_review", f"this needs legal review: {', '.join(law.review)}"
+    # A hub may stand at the end of any leg, but only legs that move weights are judged as their export.
+    moved = {country for leg in law.legs if leg.act == "transfer" for country in (leg.from_, leg.to)}
+    unjudged = {leg.to for leg in law.legs if leg.act not in ANSWERS and leg.from_ != leg.to} - moved
+    if unjudged and law.coverage is not None:
+        return "needs_review", f"moving the weights to {', '.join(sorted(unjudged))} was not examined"
     return None
+
+
+def _describe_law(law: Determination) -> list[tuple[str, str]]:
+    """Describe the verdict, and what it does not cover: the request binds both by the entry's digest."""
+    gaps = ["what was examined is not recorded"] if law.coverage is None else describe_gaps(law.coverage)
+    clear = "no bar was found, but see the gaps" if gaps else "nothing bars it"
+    against = _against(law)
+    verdict = against[1] if against else f"{clear} ({len(law.instruments)} instruments)"
+    return [("law", verdict), *([("gaps", ". ".join(gaps))] if gaps else [])]
 
 
 def is_named_override(override: str | None) -> bool:
@@ -326,7 +343,6 @@ def describe(data: bytes, record: Record) -> list[tuple[str, str]]:
     """Describe the request for an approver, from the exact bytes to be signed."""
     request = read_request(data)
     logged = record.act(request.determination, Determination)
-    against = _against(logged[1]) if logged else None
     return [
         ("digest", str(Digest.of(data))),
         ("model", f"{request.model}, {request.weights}"),
@@ -339,12 +355,7 @@ def describe(data: bytes, record: Record) -> list[tuple[str, str]]:
         ("host", _describe_host(request, record)),
         *(describe_recipe(request.recipe) if request.recipe else ()),
         ("route", route(request)),
-        (
-            "law",
-            (against[1] if against else f"nothing bars it ({len(logged[1].instruments)} instruments)")
-            if logged
-            else "the determination is not in the log",
-        ),
+        *(_describe_law(logged[1]) if logged else [("law", "the determination is not in the log")]),
         ("override", request.override or "none"),
         ("time", f"{request.not_before} to {request.not_after}"),
         ("lease", f"{request.lease_seconds} s, at most {request.max_opens} opens"),

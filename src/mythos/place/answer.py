@@ -5,6 +5,7 @@ An integer program has no shadow prices, so each limit is relaxed by one unit an
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +14,8 @@ from datetime import date
 from typing import Final
 
 from mythos._base.resources import cores
-from mythos.place.law import Law, Obstacle, check_routes
+from mythos.evidence.predicates.regimes import Coverage
+from mythos.place.law import Band, Law, Obstacle, check_routes
 from mythos.place.problem import Licence, Problem, Site
 from mythos.place.solver import Solution, solve
 from mythos.regimes import Pack
@@ -60,11 +62,31 @@ class Answer:
         return [limit for limit, is_reached in reached.items() if is_reached]
 
     def obstacles_to_growth(self, index: int) -> frozenset[Obstacle]:
-        """What would stop a site, or a route that it serves, if it had one more server."""
-        bands = self.law.bands(self.problem, self.problem.sites[index])
-        band = next(band for band in bands if band.covers(self.solution.servers[index] + 1))
-        routes = zip(band.routes, self.solution.flows[index], strict=True)
-        return band.obstacles.union(*(obstacles for obstacles, flow in routes if flow.any()))
+        """What would stop a site, a linked one, or a route that they serve, if it had one more server."""
+        problem = self.problem
+        grown = [count + (number == index) for number, count in enumerate(self.solution.servers)]
+        obstacles = frozenset[Obstacle]()
+        for number in (number for number in problem.linked(index) if grown[number]):
+            band = self.band(number, grown)
+            routes = zip(band.routes, self.solution.flows[number], strict=True)
+            obstacles = obstacles.union(band.obstacles, *(route for route, flow in routes if flow.any()))
+        return obstacles
+
+    def band(self, index: int, servers: Sequence[int]) -> Band:
+        """Return the law for a site with at least one server, its linked sites counted in."""
+        site = self.problem.sites[index]
+        size = max(servers[index], 1) + math.ceil(self.problem.linked_tpp(index, servers) / site.server.tpp)
+        return next(band for band in self.law.bands(self.problem, site) if band.covers(size))
+
+    @property
+    def gaps(self) -> tuple[Coverage, ...]:
+        """What was not examined, or is out of date, for the sites and routes that the placement uses."""
+        used: list[tuple[str, str | None]] = []
+        solution = self.solution
+        for site, servers, flows in zip(self.problem.sites, solution.servers, solution.flows, strict=True):
+            served = [r.name for r, flow in zip(self.problem.regions, flows, strict=True) if flow.any()]
+            used += [(site.name, region) for region in (None, *served) if servers]
+        return tuple(dict.fromkeys(gap for key in used for gap in self.law.gaps.get(key, ())))
 
 
 def place(problem: Problem, on: date, pack: Pack, *, seconds: float = 300, gap: float = 1e-4) -> Answer:

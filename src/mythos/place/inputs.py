@@ -16,6 +16,7 @@ from mythos.place.law import ROUTE_FACTS
 from mythos.place.problem import Licence, Position, Problem, Region, Server, Site
 from mythos.place.tables import Row, Table, country_code, hour_of, read_table
 from mythos.regimes import Pack
+from mythos.regimes.coverage import SUBJECTS
 from mythos.regimes.facts import Facts, plain
 from mythos.regimes.scalar import number
 
@@ -237,6 +238,7 @@ class _Input:
             fixed_cost_per_day=row.optional_number("fixed_cost_per_day", 0, _LARGEST, plan.currency) or 0,
             max_servers=row.optional_integer("max_servers", 0, _LARGEST),
             other_tpp=row.optional_integer("other_tpp", 0, _LARGEST) or 0,
+            not_linked=_reason(row, "not_linked"),
             position=_position(row),
             facts=self._fact_columns(row),
         )
@@ -291,7 +293,17 @@ class _Input:
     def _licence(self, licence: Licence, sites: Mapping[str, Site]) -> Licence:
         if plain(licence.site) not in sites:
             raise InputError(f"licences: {self._plan.sites} has no site {licence.site!r}")
-        return Licence(sites[plain(licence.site)].name, self._pack[licence.instrument].id, licence.reference)
+        country, _, subject = licence.instrument.partition(":")
+        unexamined = country_code(country) == country and subject in SUBJECTS  # counsel has examined it
+        instrument = licence.instrument if unexamined else self._pack[licence.instrument].id
+        return Licence(sites[plain(licence.site)].name, instrument, licence.reference)
+
+
+def _reason(row: Row, column: str) -> str:
+    """Read a cell that has to give a reason: a bare yes or no is none."""
+    if plain(row.text(column)) in {"yes", "no", "true", "false", "y", "n", "x", "0", "1", "はい", "いいえ"}:
+        raise row.error(column, "a reason and on whose word, or an empty cell")
+    return row.text(column) if plain(row.text(column)) else ""
 
 
 def _country(text: str, where: str) -> str:

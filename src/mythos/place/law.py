@@ -8,13 +8,15 @@ are cut into bands at every `site_tpp` threshold in the pack, and each band is c
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from fractions import Fraction
-from typing import Final
+from typing import Any, Final
 
 from mythos.errors import InputError
+from mythos.evidence.predicates.regimes import Coverage
 from mythos.place.problem import Problem, Region, Site
 from mythos.regimes import Instrument, Leg, Pack, bars, determine_route
 
@@ -69,11 +71,15 @@ class Band:
 
 @dataclass(frozen=True, slots=True)
 class Law:
-    """The bands of each site before licences, the instruments checked, and those that may bind later."""
+    """The bands of each site before licences, the instruments checked, and those that may bind later.
+
+    `gaps` has what was not examined for a site (region None) and for its route to a region, by their names.
+    """
 
     unlicensed: Mapping[str, tuple[Band, ...]]
     instruments: tuple[Instrument, ...]
     cautions: tuple[tuple[str, str], ...]
+    gaps: Mapping[tuple[str, str | None], Iterable[Coverage]] = field(default_factory=dict[Any, Any])
 
     def bands(self, problem: Problem, site: Site) -> list[Band]:
         """A site's bands with its licences applied; neighbours that are then alike become one."""
@@ -102,9 +108,9 @@ def check_routes(problem: Problem, on: date, pack: Pack) -> Law:
         InputError: a fact has the wrong type, or facts contradict each other.
     """
     barring = tuple(one for one in pack.instruments if one.bars_when)
-    checker = _Checker(problem, on, replace(pack, instruments=barring))
+    checker = _Checker(problem, on, pack)
     bands = {site.name: checker.bands(site) for site in problem.sites}
-    return Law(bands, barring, tuple(sorted(checker.cautions)))
+    return Law(bands, barring, tuple(sorted(checker.cautions)), checker.gaps)
 
 
 class _Checker:
@@ -115,7 +121,12 @@ class _Checker:
         self._on = on
         self._pack = pack
         self._thresholds = sorted(set(_tpp_thresholds(pack)))
-        self._answers: dict[object, frozenset[Obstacle]] = {}
+        self._duties = {rule.id for rule in pack.instruments if not rule.bars_when}
+        # Where a model is offered follows from each route, and decides only duties.
+        self._markets = {name: None for name, tie in pack.reach.items() if tie.served}
+        self._answers: dict[object, tuple[frozenset[Obstacle], tuple[Coverage, ...]]] = {}
+        self._asking: tuple[str, str | None] = ("", None)
+        self.gaps = defaultdict[tuple[str, str | None], dict[Coverage, None]](dict)
         self.cautions: set[tuple[str, str]] = set()
 
     def bands(self, site: Site) -> tuple[Band, ...]:
@@ -128,6 +139,7 @@ class _Checker:
 
     def _band(self, site: Site, first: int, last: int | None) -> Band:
         tpp = site.other_tpp + first * site.server.tpp
+        self._asking = (site.name, None)
         weights = Leg(self._problem.weights_from, site.country, "weights", _recipient(site.operator_hq))
         obstacles = self._chips(site, tpp) | self._ask("weights", weights, site.facts, tpp)
         routes = tuple(self._route(site, region, tpp) - obstacles for region in self._problem.regions)
@@ -136,12 +148,14 @@ class _Checker:
     def _route(self, site: Site, region: Region, tpp: Fraction) -> frozenset[Obstacle]:
         if self._problem.out_of_reach(site, region):
             return frozenset()
+        self._asking = (site.name, region.name)
         facts = {**site.facts, **region.facts}
         # APPI's fact: a site outside Japan is a third party abroad, unless the user states otherwise.
         abroad = {**self._problem.facts, **facts}.get("foreign_third_party", site.country != "JP")
         operator = {"recipient_hq": site.operator_hq, "foreign_third_party": abroad}
         prompts = Leg(region.country, site.country, "none", operator)
-        answers = Leg(site.country, region.country, "api", _recipient(region.customer_hq))
+        served = {"serves_d5": self._serves_listed(site, region)}
+        answers = Leg(site.country, region.country, "api", _recipient(region.customer_hq) | served)
         return (
             self._ask("prompts", prompts, facts, tpp)
             | self._ask("answers", answers, facts, tpp)
@@ -151,14 +165,19 @@ class _Checker:
     def _chips(self, site: Site, tpp: Fraction, region: Region | None = None) -> frozenset[Obstacle]:
         """Obstacles to shipping the chips, assuming that the region's customers may become the main user."""
         facts = {**site.server.facts, **site.facts, **(region.facts if region else {})}
-        parents = [site.operator_hq, *([region.customer_hq] if region else [])]
-        listed = self._pack.places["us-ear-d5-macau"].codes
-        if {**self._problem.facts, **facts}.get("serves_d5") or any(one in listed for one in parents):
-            facts["serves_d5"] = True
-        else:
-            facts["serves_d5"] = None if None in parents else False
-        leg = Leg(site.server.origin, site.country, "hardware", _recipient(site.operator_hq))
+        served = {"serves_d5": self._serves_listed(site, region)}
+        leg = Leg(site.server.origin, site.country, "hardware", _recipient(site.operator_hq) | served)
         return self._ask("chips", leg, facts, tpp)
+
+    def _serves_listed(self, site: Site, region: Region | None) -> bool | None:
+        """Whether the operator or the customers are of D:5 or Macau, by headquarters or by control."""
+        parties = [(site.operator_hq, site.facts), *([(region.customer_hq, region.facts)] if region else [])]
+        for headquarters, own in parties:
+            facts = {**self._problem.facts, **own}
+            listed = headquarters in self._pack.places["us-ear-d5-macau"].codes
+            if listed or facts.get("serves_d5") or facts.get("recipient_controlled_d5"):
+                return True
+        return None if any(headquarters is None for headquarters, _ in parties) else False
 
     def _ask(
         self, transfer: str, leg: Leg, facts: Mapping[str, object], tpp: Fraction
@@ -166,18 +185,25 @@ class _Checker:
         sides = tuple((tpp > threshold, tpp < threshold) for threshold in self._thresholds)
         key = (transfer, leg.from_, leg.to, frozenset({**facts, **leg.facts}.items()), sides)
         if key not in self._answers:
-            stated = {**self._problem.facts, **facts, "site_tpp": str(tpp)}
+            stated = {**self._problem.facts, **facts, **self._markets, "site_tpp": str(tpp)}
             result = determine_route([leg], stated, self._on, self._pack)
             if result.contradictions:
                 raise InputError("the facts contradict each other", found=result.contradictions[0])
             [(_, findings)] = result.legs
             self.cautions |= {
-                (one.instrument.id, one.outcome) for one in findings if one.outcome in _CAUTIONS
+                (finding.instrument.id, finding.outcome)
+                for finding in findings
+                if finding.outcome in _CAUTIONS and finding.instrument.bars_when
             }
-            self._answers[key] = frozenset(
-                Obstacle(bar.instrument, transfer, bar.reason, bar.cite, bar.needs) for bar in bars(result)
+            obstacles = frozenset(
+                Obstacle(bar.instrument, transfer, bar.reason, bar.cite, bar.needs)
+                for bar in bars(result)
+                if bar.instrument not in self._duties
             )
-        return self._answers[key]
+            self._answers[key] = obstacles, result.gaps
+        obstacles, gaps = self._answers[key]
+        self.gaps[self._asking] |= dict.fromkeys(gaps)
+        return obstacles
 
 
 def _recipient(headquarters: str | None) -> dict[str, object]:

@@ -6,7 +6,7 @@ Money is in one currency and per day. Hourly series divide one day evenly and st
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Final
@@ -36,7 +36,10 @@ class Server:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Site:
-    """A candidate site. `other_tpp` counts the chips that are already there or at linked sites."""
+    """A candidate site. `other_tpp` counts chips that are already there, or at linked sites outside the plan.
+
+    `not_linked` is the reason why it does not count together with its operator's other sites.
+    """
 
     name: str
     country: str
@@ -49,6 +52,7 @@ class Site:
     fixed_cost_per_day: float = 0
     max_servers: int | None = None
     other_tpp: int = 0
+    not_linked: str = ""
     position: Position | None = None
     facts: Mapping[str, object] = field(default_factory=dict[str, object])
 
@@ -114,6 +118,25 @@ class Problem:
     def period_hours(self) -> float:
         """The length of one step of the series."""
         return 24 / len(self.regions[0].tokens_per_second)
+
+    def linked(self, index: int) -> list[int]:
+        """List the sites whose chips count together with a site's: itself, and its operator's others.
+
+        Sites with parents in one country are taken for one operator's. The United States is outside the rule.
+        """
+
+        def group(number: int) -> object:
+            site = self.sites[number]
+            return number if site.not_linked or site.country == "US" else (site.operator_hq,)
+
+        return [number for number in range(len(self.sites)) if group(number) == group(index)]
+
+    def linked_tpp(self, index: int, servers: Sequence[int]) -> Fraction:
+        """Add up the TPP of the other sites that are linked with a site, given every site's servers."""
+        others = (number for number in self.linked(index) if number != index)
+        return sum(
+            (self.sites[n].other_tpp + servers[n] * self.sites[n].server.tpp for n in others), Fraction()
+        )
 
     def latency(self, site: Site, region: Region) -> float | None:
         """The round trip in ms: as measured, otherwise estimated from the distance, otherwise None."""

@@ -11,7 +11,7 @@ from rich.cells import cell_len
 
 from mythos.place.answer import Answer, WhatIf
 from mythos.place.law import Obstacle
-from mythos.regimes.instrument import STALE_AFTER_DAYS
+from mythos.regimes.coverage import describe
 
 Document = dict[str, Any]
 
@@ -37,6 +37,7 @@ def document(answer: Answer) -> Document:
         "regions": [_region(answer, index) for index in range(len(problem.regions))],
         "what_ifs": [_what_if(answer, one) for one in answer.what_ifs],
         "instruments": [one.id for one in answer.law.instruments],
+        "gaps": describe(answer.gaps),
         "notes": list(_notes(answer)),
     }
 
@@ -56,6 +57,7 @@ def _site(answer: Answer, index: int) -> Document:
         "country": site.country,
         "servers": servers,
         "tpp": str(site.other_tpp + servers * site.server.tpp),
+        "linked_tpp": str(problem.linked_tpp(index, solution.servers)),
         "mw": round(servers * site.server.kw * site.pue / 1000, 4),
         "available_mw": site.power_mw,
         "carbon_tonnes": None if site.carbon_g_per_kwh is None else round(carbon, 3),
@@ -74,10 +76,8 @@ def _region(answer: Answer, index: int) -> Document:
     region = problem.regions[index]
     demand = sum(region.tokens_per_second)
     routes: list[Document] = []
-    for site, servers, flows in zip(
-        problem.sites, answer.solution.servers, answer.solution.flows, strict=True
-    ):
-        band = next(band for band in answer.law.bands(problem, site) if band.covers(max(servers, 1)))
+    for number, (site, flows) in enumerate(zip(problem.sites, answer.solution.flows, strict=True)):
+        band = answer.band(number, answer.solution.servers)
         latency = problem.latency(site, region)
         routes.append(
             {
@@ -119,8 +119,10 @@ def _notes(answer: Answer) -> Iterator[str]:
             if flows[region].any():
                 yield (
                     f"{site.name} may serve {problem.regions[region].name} only under a TPP threshold. "
-                    "Linked sites count together: ask counsel which are, and add them to other_tpp."
+                    "Its operator's sites in this plan count together; add any others to other_tpp."
                 )
+        if site.not_linked:
+            yield f"Assumed that {site.name} is linked with no other site: {site.not_linked}"
     unmeasured = Counter(
         "unknown, so they are not used"
         if problem.latency(site, region) is None
@@ -137,8 +139,6 @@ def _notes(answer: Answer) -> Iterator[str]:
         yield f"Some routes stay closed until these facts are stated: {_fact_names(needs)}."
     for instrument, outcome in law.cautions:
         yield f"{instrument} closes no route on this day but may later ({outcome.replace('_', ' ')})."
-    if stale := [one for one in law.instruments if one.is_stale(answer.on)]:
-        yield f"{len(stale)} rules were last verified more than {STALE_AFTER_DAYS} days before {answer.on}."
     yield "Only the rules in `mythos regimes list` are checked. This is not legal advice."
 
 
@@ -154,6 +154,7 @@ def headline(result: Document) -> str:
     return (
         f"{used} of {len(result['sites'])} sites serve {_percent(result['served_share'])} of demand for "
         f"{result['cost']:,.0f} {result['currency']} a day, under the law of {result['on']}"
+        + (" as far as it was examined" if result["gaps"] else "")
     )
 
 
@@ -165,6 +166,7 @@ def text(result: Document) -> str:
     site_header = ["site", "country", "servers", "MW", "of MW", "t CO2e", "cost", "limited by"]
     blocks = [
         f"{headline(result)}.\n{quality} Costs: {costs}.",
+        "\n".join(f"! {line}" for line in result["gaps"]),
         _table(site_header, "<<>>>>><", map(_site_row, result["sites"])),
         _table(["region", "served", "from"], "<><", _region_rows(result)),
         _table(["site", "closed to", "transfer", "by"], "<<<<", _law_rows(result)),

@@ -122,9 +122,11 @@ class _Model:
         self._carbon: _Terms = []
         self._open: list[int] = []
         self._small_sites = defaultdict[int, list[int]](list)
+        self._capped: list[tuple[int, int, int]] = []  # site, binary column, the most servers lawful with it
         for index, site in enumerate(problem.sites):
             self._add_site(index, site, law)
         self._add_shared_limits()
+        self._add_linked_limits()
 
     def _column(self, cost: float, upper: float, start: float, *, integer: bool) -> int:
         self._columns.append((cost, upper, integer, start))
@@ -164,7 +166,12 @@ class _Model:
         }
         permitting = {region: columns for region, columns in permitting.items() if columns}
         for region in sorted(law.size_limited(problem, site) & permitting.keys()):
+            most = max(bands[column].last or 0 for column in permitting[region])
             permitting[region] = [self._add_small_site(index, region, permitting[region])]
+            self._capped.append((index, permitting[region][0], most))
+        if law.bands(problem, site)[-1].obstacles:
+            most = max((band.last or 0 for band in bands.values()), default=0)
+            self._capped += [(index, column, most) for column in bands]
         self._add_routes(index, prices, permitting)
 
     def _add_small_site(self, index: int, region: int, bands: list[int]) -> int:
@@ -219,6 +226,18 @@ class _Model:
             self._sum_at_most(self._open, problem.max_sites)
         if problem.max_carbon_tonnes_per_day is not None:
             self._rows.append((self._carbon, problem.max_carbon_tonnes_per_day))
+
+    def _add_linked_limits(self) -> None:
+        """Hold linked sites under a threshold together, counted in servers of the site that depends on it."""
+        problem = self._problem
+        for index, column, most in self._capped:
+            unit, linked = problem.sites[index].server.tpp, problem.linked(index)
+            sizes = {number: float(problem.sites[number].server.tpp / unit) for number in linked}
+            room = most - float(problem.linked_tpp(index, [0] * len(problem.sites)) / unit)
+            excess = sum(size * problem.sites[number].capacity for number, size in sizes.items()) - room
+            if len(linked) > 1 and excess > 0:
+                terms = [(self._servers[number], size) for number, size in sizes.items()]
+                self._rows.append(([*terms, (column, excess)], room + excess))
 
     def _program(self, highspy: Any) -> Any:
         costs, uppers, integers, _ = zip(*self._columns, strict=True)

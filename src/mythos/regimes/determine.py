@@ -8,6 +8,8 @@ from datetime import date
 from typing import Any, Final, Literal, cast, get_args
 
 from mythos.errors import InputError
+from mythos.evidence.predicates.regimes import Coverage
+from mythos.regimes.coverage import SUBJECTS, covered, gaps, presume
 from mythos.regimes.derived import DERIVED
 from mythos.regimes.facts import Facts
 from mythos.regimes.instrument import (
@@ -69,6 +71,11 @@ class Finding:
     notes: tuple[str, ...]
     unstated: tuple[str, ...]
 
+    @property
+    def bars(self) -> bool:
+        """Whether the outcome prohibits the act."""
+        return self.outcome in self.instrument.bars_when
+
 
 @dataclass(frozen=True, slots=True)
 class Leg:
@@ -82,13 +89,22 @@ class Leg:
 
 @dataclass(frozen=True, slots=True)
 class Determination:
-    """The findings of each leg, facts that no rule reads, facts that contradict each other, and the pack."""
+    """The findings of each leg, facts that no rule reads, facts that contradict each other, and the pack.
+
+    `coverage` says for each leg how far the law that it touches was examined.
+    """
 
     on: date
     legs: tuple[tuple[Leg | None, tuple[Finding, ...]], ...]
     strangers: tuple[str, ...]
     contradictions: tuple[str, ...]
     pack: Digest
+    coverage: tuple[tuple[Coverage, ...], ...] = field(default=(), kw_only=True)
+
+    @property
+    def gaps(self) -> tuple[Coverage, ...]:
+        """What was not examined or is out of date, over all legs. With any, no answer is an all-clear."""
+        return gaps(entry for leg in self.coverage for entry in leg)
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -138,32 +154,60 @@ def determine_route(legs: Sequence[Leg], facts: Mapping[str, object], on: date, 
 def _determination(
     questions: Sequence[tuple[Leg | None, Mapping[str, object]]], on: date, pack: Pack
 ) -> Determination:
-    parsed = [(leg, Facts.parse(stated, pack.vocabulary)) for leg, stated in questions]
     d5_macau = pack.places["us-ear-d5-macau"].codes
+    legs: list[tuple[Leg | None, tuple[Finding, ...]]] = []
+    coverage: list[tuple[Coverage, ...]] = []
+    strangers: set[str] = set()
+    contradictions: list[str] = []
+    for leg, stated in questions:
+        facts, against_route = presume(Facts.parse(stated, pack.vocabulary), pack.reach)
+        findings = tuple(evaluate(instrument, facts, on) for instrument in pack.instruments)
+        legs.append((leg, findings))
+        coverage.append(tuple(dict.fromkeys(_coverage(findings, facts, on, pack))))
+        strangers.update(facts.strangers)
+        contradictions += [*facts.contradictions(d5_macau), *against_route]
     return Determination(
         on,
-        tuple(
-            (leg, tuple(evaluate(instrument, facts, on) for instrument in pack.instruments))
-            for leg, facts in parsed
-        ),
-        tuple(sorted({name for _, facts in parsed for name in facts.strangers})),
-        tuple(dict.fromkeys(message for _, facts in parsed for message in facts.contradictions(d5_macau))),
+        tuple(legs),
+        tuple(sorted(strangers)),
+        tuple(dict.fromkeys(contradictions)),
         pack.digest,
+        coverage=tuple(coverage),
     )
+
+
+def _coverage(findings: Sequence[Finding], facts: Facts, on: date, pack: Pack) -> Iterator[Coverage]:
+    """List the subjects that a leg touches, stale instruments that belong to none, and open facts."""
+    yield from covered(facts, on, pack.reach, pack.coverage, {rule.id: rule for rule in pack.instruments})
+    dated = {name for law in pack.coverage.values() for entry in law.values() for name in entry.instruments}
+    insisting = replace(facts, required=pack.expected)
+    for finding in findings:
+        rule = finding.instrument
+        if finding.outcome != "out_of_scope" and rule.id not in dated and rule.is_stale(on):
+            yield Coverage("", rule.id, "out_of_date", str(rule.verified_to))
+        # Asked again without the clauses' defaults, a rule names only what could still change its outcome.
+        if pack.expected.intersection(finding.unstated):
+            left_open = pack.expected.intersection(evaluate(rule, insisting, on).needs) - set(finding.needs)
+            yield from (Coverage("", name, "not_stated") for name in sorted(left_open))
 
 
 def bars(determination: Determination) -> tuple[Bar, ...]:
     """List what blocks the act: prohibitions, contradictions, missing facts and points that need review.
 
     Each instrument's `bars_when` decides whether it prohibits. A reporting duty does not, and an unenforced
-    rule (`applies_not_enforced`) is only a warning. An unknown outcome blocks the act.
+    rule (`applies_not_enforced`) is only a warning. An unknown outcome blocks the act, and so does export
+    law that was not examined in the country that something leaves.
     """
     blockers = [Bar("contradiction", "", message, 0) for message in determination.contradictions]
     for n, (_, findings) in enumerate(determination.legs):
         for f in findings:
-            reason = "barred" if f.outcome in f.instrument.bars_when else f.outcome
+            reason = "barred" if f.bars else f.outcome
             if reason in {"barred", "needs_fact", "needs_review"}:
                 blockers.append(Bar(cast("Any", reason), f.instrument.id, f.cite, n, f.needs, f.review))
+    for n, coverage in enumerate(determination.coverage):
+        for gap in (entry for entry in coverage if entry.needs_override):
+            reason = f"the law of {gap.country} on the {SUBJECTS[gap.subject].en} was not examined"
+            blockers.append(Bar("needs_review", f"{gap.country}:{gap.subject}", reason, n, (), (reason,)))
     return tuple(blockers)
 
 
@@ -263,7 +307,9 @@ class _Trace:
             if leaf.comparator in {"in", "not_in"}
             else Seen.of(leaf.value)
         )
-        if not actual.stated and leaf.unstated:
+        if leaf.fact in self.facts.presumed:
+            self.unstated.add(leaf.fact)
+        if not actual.stated and leaf.unstated and leaf.fact not in self.facts.required:
             self.unstated.update(DERIVED[leaf.fact].reads if leaf.fact in DERIVED else {leaf.fact})
             return Held(leaf.unstated == "holds"), actual, against
         return compare(actual, cast("Comparator", leaf.comparator), against), actual, against

@@ -13,13 +13,14 @@ from mythos.errors import InputError
 from mythos.regimes.scalar import Scalar, day, number
 from mythos.regimes.truth import Seen
 
-_COUNTRIES: Final = frozenset(
+COUNTRIES: Final = frozenset(
     code
     for line in Path(__file__).with_name("countries.txt").read_text("ascii").splitlines()
     if not line.startswith("#")
     for code in line.split()
 )
 _MAX_TEXT_LENGTH: Final = 200
+_BOOLEANS: Final = {"TRUE": True, "True": True, "FALSE": False, "False": False}  # as spreadsheets write them
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +48,7 @@ class FactType:
         }.get(self.type, "text")
         match self.type:
             case "boolean":
+                value = _BOOLEANS.get(value, value) if isinstance(value, str) else value
                 valid = value is None or isinstance(value, bool)
             case "number" | "share":
                 value = None if value is None else number(value, name)
@@ -58,7 +60,7 @@ class FactType:
                 value = plain(text) if text and self.type == "name" else value
                 valid = value is None or (
                     text is not None
-                    and (self.type != "country" or text in _COUNTRIES)
+                    and (self.type != "country" or text in COUNTRIES)
                     and (self.type != "choice" or text in self.one_of)
                 )
         if not valid:
@@ -70,10 +72,15 @@ class FactType:
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """The known values. `strangers` lists stated names that no rule reads."""
+    """The known values. `strangers` lists stated names that no rule reads.
+
+    `presumed` values follow from the route. A `required` fact is asked even by a clause that would skip it.
+    """
 
     values: Mapping[str, Scalar]
     strangers: tuple[str, ...] = ()
+    presumed: frozenset[str] = frozenset()
+    required: frozenset[str] = frozenset()
 
     @classmethod
     def parse(cls, stated: Mapping[str, object], vocabulary: Mapping[str, FactType]) -> Facts:
@@ -85,6 +92,8 @@ class Facts:
 
     def __getitem__(self, name: str) -> Seen:
         value = self.values.get(name)
+        if value is not None and name in self.presumed:
+            return Seen.of(value, (name, "not stated: follows from the route"))
         return Seen.unknown(name) if value is None else Seen.of(value)
 
     def number(self, name: str) -> Fraction | None:

@@ -112,11 +112,12 @@ class Interval:
 
 @dataclass(frozen=True, slots=True)
 class Obligation:
-    """What follows when the instrument binds, possibly only on a condition."""
+    """What follows when the instrument binds, possibly only on a condition. `due`: by when, or how long."""
 
     en: str
     ja: str = ""
     when: Condition | None = None
+    due: Words | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +126,10 @@ class Words:
 
     en: str
     ja: str = ""
+
+    def say(self, language: str) -> str:
+        """Return the text in a language, or in English where it has no other."""
+        return (self.ja if language == "ja" else "") or self.en
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +158,11 @@ class Counts:
 
 @dataclass(frozen=True, slots=True)
 class Instrument:
-    """One record of law, guidance, policy or notice. `bars_when`: outcomes that bar the act."""
+    """One record of law, guidance, policy or notice. `bars_when`: outcomes that bar the act.
+
+    `verified_to` is the date of the newest source, and `opened` says what was read. No override lifts an
+    `embargo`.
+    """
 
     id: str
     title: Words
@@ -173,6 +182,8 @@ class Instrument:
     unverified: tuple[str, ...] = ()
     facts: dict[str, FactType] = field(default_factory=dict[str, FactType])
     user: bool = field(default=False, metadata={"written": False})
+    opened: tuple[str, ...] = field(default=(), kw_only=True)
+    embargo: bool = field(default=False, kw_only=True)
 
     def leaves(self) -> Iterator[tuple[str, Condition]]:
         """Every comparison with its label."""

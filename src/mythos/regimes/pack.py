@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_yaml
 from mythos.errors import FormatError, RegimeError
+from mythos.regimes.coverage import Examined, Reach
 from mythos.regimes.facts import FactType
 from mythos.regimes.instrument import Instrument, parse
 from mythos.regimes.shape import located, read
@@ -32,13 +33,26 @@ class Places:
 
 
 @dataclass(frozen=True, slots=True)
+class _Questions:
+    facts: dict[str, FactType]
+    expected: tuple[str, ...]
+    reach: dict[str, Reach]
+
+
+@dataclass(frozen=True, slots=True)
 class Pack:
-    """Instruments with the facts and country lists they use; `digest` covers exactly these files."""
+    """Instruments with the facts and country lists they use; `digest` covers exactly these files.
+
+    `coverage` is by country and subject. `questions.yaml` explains `expected` and `reach`.
+    """
 
     instruments: tuple[Instrument, ...]
     vocabulary: Mapping[str, FactType]
     places: Mapping[str, Places]
     digest: Digest
+    coverage: Mapping[str, Mapping[str, Examined]] = field(default_factory=dict[str, Any], kw_only=True)
+    expected: frozenset[str] = field(default=frozenset(), kw_only=True)
+    reach: Mapping[str, Reach] = field(default_factory=dict[str, Reach], kw_only=True)
 
     def __getitem__(self, name: str) -> Instrument:
         for instrument in self.instruments:
@@ -102,14 +116,23 @@ def load(path: Path) -> Any:
 @cache
 def shipped() -> Pack:
     """The instruments that come with Mythos."""
-    base = [HERE / "facts.yaml", HERE / "places.yaml"]
+    base = [HERE / f"{name}.yaml" for name in ("facts", "places", "questions", "coverage")]
     vocabulary = read(dict[str, FactType], load(base[0]), base[0].name)
     places = read(dict[str, Places], load(base[1]), base[1].name)
+    questions: _Questions = read(_Questions, load(base[2]), base[2].name)
     digest = Digest.of(
         b"".join(hashlib.sha256(path.read_bytes()).digest() for path in (*base, HERE / "countries.txt"))
     )
-    files = (HERE / "instruments").glob("*.yaml")
-    return Pack((), vocabulary, places, digest).with_files(files, user=False)
+    empty = Pack(
+        (),
+        vocabulary | questions.facts,
+        places,
+        digest,
+        coverage=read(dict[str, dict[str, Examined]], load(base[3]), base[3].name),
+        expected=frozenset(questions.expected),
+        reach=questions.reach,
+    )
+    return empty.with_files((HERE / "instruments").glob("*.yaml"), user=False)
 
 
 def digest_of(names: Iterable[str]) -> Digest:

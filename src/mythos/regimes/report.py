@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any, Final
 
+from mythos.evidence.predicates.regimes import Coverage
 from mythos.evidence.predicates.regimes import Determination as Act
 from mythos.evidence.predicates.regimes import Finding as ActFinding
 from mythos.evidence.predicates.regimes import Leg as ActLeg
 from mythos.evidence.statement import canonical
+from mythos.regimes.coverage import SUBJECTS
 from mythos.regimes.determine import Determination, Finding, Leg, bars
 from mythos.regimes.instrument import Condition
 from mythos.regimes.pack import Pack
@@ -40,6 +42,9 @@ def document(determination: Determination, facts: Digest) -> dict[str, Any]:
             for leg, findings in legs
         ],
         "barred": any(bar.reason == "barred" for bar in blockers),
+        "embargoes": [f.instrument.id for f in determination.findings if f.instrument.embargo and f.bars],
+        "clear": not blockers and not determination.gaps,
+        "coverage": [asdict(e) for e in dict.fromkeys(e for leg in determination.coverage for e in leg)],
         "needs": sorted({fact for bar in blockers for fact in bar.needs}),
         "review": sorted(review),
         "bars": [{**asdict(bar), "needs": list(bar.needs), "review": list(bar.review)} for bar in blockers],
@@ -52,7 +57,7 @@ def document(determination: Determination, facts: Digest) -> dict[str, Any]:
 
 
 def _finding(finding: Finding) -> dict[str, Any]:
-    instrument = finding.instrument
+    instrument, due = finding.instrument, [duty.due and duty.due.en for duty in finding.obligations]
     return {
         "id": instrument.id,
         "outcome": finding.outcome,
@@ -64,6 +69,7 @@ def _finding(finding: Finding) -> dict[str, Any]:
         "confidence": finding.confidence,
         "obligations": [duty.en for duty in finding.obligations],
         "obligations_ja": [duty.ja or duty.en for duty in finding.obligations],
+        **({"due": due} if any(due) else {}),
         "needs": list(finding.needs),
         "review": list(finding.review),
         "notes": list(finding.notes),
@@ -87,6 +93,8 @@ def act(body: dict[str, Any], legs: Sequence[Leg], now: Instant) -> Act:
         review=tuple(body["review"]),
         pack_digest=Digest.parse(body["pack"]),
         decided_at=now,
+        coverage=tuple(Coverage(**entry) for entry in body["coverage"]),
+        embargoes=tuple(body["embargoes"]),
     )
 
 
@@ -103,7 +111,15 @@ def reference(pack: Pack) -> str:
     parts = [
         f"# Instruments\n\n{len(pack.instruments)} records. Confidence: {confidence}.\n",
         "Words in quotation marks are the text's own; a reading of it, or of a report of it, has none.\n",
-        "| instrument | | effect |\n|---|---|---|",
+        "A subject that this table lacks was not examined.\n",
+        "| country | subject | instruments | left out |\n|---|---|---|---|",
+        *(
+            f"| {country} | {SUBJECTS[subject].en} | {', '.join(entry.instruments)} "
+            f"| {entry.limits.en if entry.limits else ''} |"
+            for country, subjects in pack.coverage.items()
+            for subject, entry in subjects.items()
+        ),
+        "\n| instrument | | effect |\n|---|---|---|",
         *(
             f"| [{rule.id}](#{rule.id.lower().replace('.', '')}) | {rule.title.en} | {rule.effect} |"
             for rule in pack.instruments
@@ -127,5 +143,6 @@ def reference(pack: Pack) -> str:
             )
             words = f"“{clause.words}”" if clause.words else clause.reading
             parts += [f"| {clause.kind} | {conditions} | {words} | {clause.cite} | {clause.confidence} |"]
-        parts += ["", *(f"* Not verified: {gap}" for gap in rule.unverified), ""]
+        parts += ["", *(f"* Opened: {source}" for source in rule.opened)]
+        parts += [*(f"* Not verified: {gap}" for gap in rule.unverified), ""]
     return "\n".join(parts)

@@ -100,10 +100,10 @@ cases:
   - {set: {origin: CN, dest: SG}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
   - {set: {origin: CN, dest: SG, transfer: null}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
   - {set: {origin: CN, dest: SG, transfer: none}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: out_of_scope}]}
-  - {date: 2023-12-20, set: {origin: CN}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: not_in_force}]}
-  - {date: 2023-12-21, set: {origin: CN}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
-  - {date: 2025-07-15, set: {origin: CN}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
-  - {date: 2025-07-14, set: {origin: CN}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
+  - {date: 2023-12-20, set: {origin: CN, dest: SG}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: not_in_force}]}
+  - {date: 2023-12-21, set: {origin: CN, dest: SG}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
+  - {date: 2025-07-15, set: {origin: CN, dest: SG}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
+  - {date: 2025-07-14, set: {origin: CN, dest: SG}, expect: [{instrument: CN-TECH-CATALOGUE, outcome: needs_review}]}
 - id: taiwan
   date: 2026-01-14
   facts: {origin: TW, dest: JP}

@@ -85,7 +85,8 @@ cases:
   # First labelled not_in_force: the licence has been required since November 2023.
   - {date: 2026-07-09, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {date: 2026-07-10, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
-  - {set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
+  # First labelled excluded: only entities named in Supp. No. 8 are approved.
+  - {set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
 
 - id: B08
   title: Country groups D:1, D:4 and D:5
@@ -153,7 +154,8 @@ cases:
   - {set: {serves_d5: null, owner_refused: true}, expect: [{instrument: US-EAR-744.24, outcome: applies}]}
   - {set: {origin: TW, dest: US}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
   - {set: {item: hbm, tops: null, hbm_gb_s: 1200, hbm_mm2: 110}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
-  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
+  # First labelled out_of_scope: Note 2 forbids relying on de minimis.
+  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24, outcome: needs_review}]}
   - {set: {recipient_hq: CN, serves_d5: null}, expect: [{instrument: US-EAR-744.24, outcome: applies}]}
 
 - id: B13
@@ -253,7 +255,8 @@ cases:
   variants:
   - {date: 2026-12-31, expect: [{instrument: US-IL-SB315, outcome: not_in_force}]}
   - {set: {ops: 1.0e26}, expect: [{instrument: US-IL-SB315, outcome: below_threshold}]}
-  - {set: {revenue_prev_year: 500000000}, expect: [{instrument: US-IL-SB315, outcome: below_threshold}]}
+  # First labelled below_threshold: some duties are reported to bind every frontier developer.
+  - {set: {revenue_prev_year: 500000000}, expect: [{instrument: US-IL-SB315, outcome: needs_review}]}
 
 - id: B23
   title: California counts integer operations

@@ -173,13 +173,13 @@ cases:
   - {set: {datacenter: false, tops: 4799, die_mm2: 100}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
   - {set: {tops: 4799, die_mm2: 100}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {set: {dest: QA}, expect: [{instrument: US-EAR-3A090-AE, outcome: out_of_scope}]}
-  - {set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
+  - {set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {set: {ae_approved: true}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
   - {set: {ae_approved: false}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {date: 2023-11-16, expect: [{instrument: US-EAR-3A090-AE, outcome: not_in_force}]}
   - {date: 2023-11-17, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {date: 2026-07-09, set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
-  - {date: 2026-07-10, set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
+  - {date: 2026-07-10, set: {recipient_hq: US}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {date: 2026-07-09, set: {ae_approved: true}, expect: [{instrument: US-EAR-3A090-AE, outcome: applies}]}
   - {date: 2026-07-10, set: {ae_approved: true}, expect: [{instrument: US-EAR-3A090-AE, outcome: excluded}]}
 
@@ -201,7 +201,7 @@ cases:
   - {set: {item: gpu}, expect: [{instrument: US-EAR-744.24, outcome: applies}]}
   - {set: {item: inference card}, expect: [{instrument: US-EAR-744.24, outcome: needs_review}]}
   - {set: {transfer: none}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
-  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
+  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24, outcome: needs_review}]}
   - {set: {site_tpp: 12000000}, expect: [{instrument: US-EAR-744.24, outcome: below_threshold}]}
   - {set: {site_tpp: null}, expect: [{instrument: US-EAR-744.24, outcome: needs_fact}]}
   - {set: {serves_d5: false}, expect: [{instrument: US-EAR-744.24, outcome: below_threshold}]}
@@ -236,7 +236,7 @@ cases:
   - {set: {transfer: weights}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: out_of_scope}]}
   - {set: {origin: US}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: out_of_scope}]}
   - {set: {origin: null}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
-  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: out_of_scope}]}
+  - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
   - {date: 2026-11-18, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: not_in_force}]}
   - {date: 2026-11-19, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
   - {date: 2027-02-16, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}

@@ -39,7 +39,18 @@ cases:
   expect: [{instrument: US-IL-SB315, outcome: applies}]
   variants:
   - {set: {ops: 1.0e26}, expect: [{instrument: US-IL-SB315, outcome: below_threshold}]}
-  - {set: {revenue_prev_year: 500000000}, expect: [{instrument: US-IL-SB315, outcome: below_threshold}]}
+  - {set: {revenue_prev_year: 500000000}, expect: [{instrument: US-IL-SB315, outcome: needs_review}]}
   - {set: {us_state_nexus_il: false}, expect: [{instrument: US-IL-SB315, outcome: out_of_scope}]}
   - {set: {us_state_nexus_il: null}, expect: [{instrument: US-IL-SB315, outcome: needs_fact}]}
   - {date: 2026-12-31, expect: [{instrument: US-IL-SB315, outcome: not_in_force}]}
+
+- id: illinois-large
+  date: 2027-01-01
+  facts: {us_state_nexus_il: true, ops: 100000000000000000000000001, revenue_prev_year: 500000001}
+  expect: [{instrument: US-IL-SB315-LARGE, outcome: applies}]
+  variants:
+  - {set: {ops: 1.0e26}, expect: [{instrument: US-IL-SB315-LARGE, outcome: below_threshold}]}
+  - {set: {revenue_prev_year: 500000000}, expect: [{instrument: US-IL-SB315-LARGE, outcome: below_threshold}]}
+  - {set: {us_state_nexus_il: false}, expect: [{instrument: US-IL-SB315-LARGE, outcome: out_of_scope}]}
+  - {set: {us_state_nexus_il: null}, expect: [{instrument: US-IL-SB315-LARGE, outcome: needs_fact}]}
+  - {date: 2026-12-31, expect: [{instrument: US-IL-SB315-LARGE, outcome: not_in_force}]}

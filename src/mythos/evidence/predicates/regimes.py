@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar
 
 from mythos.evidence.predicates.codec import Predicate, Record
@@ -28,8 +28,25 @@ class Finding(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Coverage(Record):
+    """How far one subject of a country's law was examined: `examined`, `out_of_date` or `not_examined`.
+
+    With the state `not_stated`, `subject` is a fact that could change the answer, and there is no country.
+    """
+
+    country: str
+    subject: str
+    state: str
+    examined_to: str | None = None
+    needs_override: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Determination(Predicate):
-    """The instruments over the facts on a date. `document` is the full result with its trace, by digest."""
+    """The instruments over the facts on a date. `document` is the full result with its trace, by digest.
+
+    `coverage` is absent where it was not recorded. `embargoes` are instruments that no override lifts.
+    """
 
     NAME: ClassVar[str] = "determination"
 
@@ -43,3 +60,5 @@ class Determination(Predicate):
     review: tuple[str, ...]
     pack_digest: Digest
     decided_at: Instant
+    coverage: tuple[Coverage, ...] | None = field(default=None, kw_only=True)
+    embargoes: tuple[str, ...] = field(default=(), kw_only=True)

@@ -10,7 +10,9 @@ from mythos._base import strict_yaml
 from mythos._base.files import private_folder, write_atomic
 from mythos.engines.libraries import TRANSFORMERS, library_for, refuse_quantised
 from mythos.errors import InputError
+from mythos.evidence.predicates.regimes import Coverage
 from mythos.operations.up.journal import Life
+from mythos.regimes.coverage import describe
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import format_of
 from mythos.weights.manifest import model_files
@@ -55,9 +57,13 @@ def register_model(life: Life, model: str, facts: Path | None) -> str:
         law = life.once(f"determination {weights} {today} {stated}", *determine)
         life.keep("determination", {"index": law["index"]})
         binding = [item["id"] for item in law["instruments"] if item["outcome"] == "applies"]
+        route = (
+            ", ".join(f"{leg['from']} to {leg['to']}" for leg in law.get("legs", ())) or "the stated route"
+        )
         fact(
-            f"US to JP on {today}: of {len(law['instruments'])} instruments, "
+            f"{route} on {today}: of {len(law['instruments'])} instruments, "
             f"applying: {', '.join(binding) or 'none'}"
+            + "".join(f". {line}" for line in describe(Coverage(**e) for e in law.get("coverage", ())))
         )
     return weights
 

@@ -11,6 +11,7 @@ status:
 - {from: null, state: in_force, cite: "record of a search", confidence: L, note: "no AI statute with a compute number was found; that is not proof of none"}
 clauses:
 - {kind: scope, fact: origin, comparator: eq, value: AU, reading: "technology leaving the country", cite: "defence trade control law", confidence: L}
+- {kind: scope, fact: dest, comparator: ne, value: AU, unstated: holds, reading: "to another country", cite: "defence trade control law", confidence: L}
 - {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "a transfer of goods, software or technology", cite: "defence trade control law", confidence: L}
 - {kind: review, fact: origin, comparator: eq, value: AU, reading: "intangible transfers are reached by list and end use; the text was not read", cite: "defence trade control law", confidence: L}
 unverified:

@@ -12,6 +12,13 @@ status:
 - {from: 2025-10-09, state: in_force, cite: "Cabinet decision 4 Apr 2025, in force 9 Oct 2025", confidence: M}
 clauses:
 - {kind: scope, fact: origin, comparator: eq, value: JP, reading: "technology provided, or goods exported, from Japan", cite: "FEFTA art. 25(1), 48(1)", confidence: M}
+- kind: scope
+  any_of:
+  - {fact: dest, comparator: ne, value: JP, unstated: holds}
+  - {fact: jp_nonresident, comparator: eq, value: true, unstated: fails}
+  reading: "abroad, or to a non-resident; a move between residents inside Japan is no export"
+  cite: "FEFTA art. 25(1), 48(1)"
+  confidence: M
 - {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "a provision of technology or an export of goods", cite: "FEFTA art. 25(1), 48(1)", confidence: M}
 - kind: scope
   any_of:

@@ -12,6 +12,14 @@ status:
 - {from: 2025-10-09, state: in_force, cite: "Cabinet decision 4 Apr 2025, in force 9 Oct 2025", confidence: M}
 clauses:
 - {kind: scope, fact: origin, comparator: eq, value: JP, reading: "technology provided, or goods exported, from Japan", cite: "FEFTA art. 25(1)", confidence: M}
+- kind: scope
+  any_of:
+  - {fact: dest, comparator: ne, value: JP, unstated: holds}
+  - {fact: jp_nonresident, comparator: eq, value: true, unstated: fails}
+  - {fact: meti_inform, comparator: eq, value: true, unstated: fails}
+  reading: "abroad, or to a non-resident; a move between residents inside Japan is no export"
+  cite: "FEFTA art. 25(1), 48(1)"
+  confidence: M
 - {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "a provision of technology or an export of goods", cite: "FEFTA art. 25(1)", confidence: M}
 - {kind: scope, until: 2025-10-09, fact: dest, comparator: not_in, value: {list: jp-group-a}, unstated: holds, reading: "notices reach Group A destinations only since the reform", cite: "METI, 4 Apr 2025", confidence: L}
 - {kind: scope, fact: meti_inform, comparator: eq, value: true, reading: "METI has informed the exporter that a licence is needed, whatever the compute", cite: "Foreign Exchange Order art. 17; complementary control", confidence: M}

@@ -11,6 +11,13 @@ status:
 - {from: null, state: in_force, cite: "FEFTA art. 25, 48", confidence: M, note: "its first day was not verified"}
 clauses:
 - {kind: scope, fact: origin, comparator: eq, value: JP, reading: "technology provided, or goods exported, from Japan", cite: "FEFTA art. 25(1), 48(1)", confidence: M}
+- kind: scope
+  any_of:
+  - {fact: dest, comparator: ne, value: JP, unstated: holds}
+  - {fact: jp_nonresident, comparator: eq, value: true, unstated: fails}
+  reading: "abroad, or to a non-resident; a move between residents inside Japan is no export"
+  cite: "FEFTA art. 25(1), 48(1)"
+  confidence: M
 - {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "a provision of technology or an export of goods", cite: "FEFTA art. 25(1), 48(1)", confidence: M}
 - kind: scope
   any_of:

@@ -11,6 +11,7 @@ status:
 - {from: null, state: in_force, cite: "record of a search", confidence: L, note: "no AI statute with a compute number was found; that is not proof of none"}
 clauses:
 - {kind: scope, fact: origin, comparator: eq, value: SG, reading: "technology leaving the country", cite: "the Strategic Goods (Control) Act", confidence: L}
+- {kind: scope, fact: dest, comparator: ne, value: SG, unstated: holds, reading: "to another country", cite: "the Strategic Goods (Control) Act", confidence: L}
 - {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "a transfer of goods, software or technology", cite: "the Strategic Goods (Control) Act", confidence: L}
 - {kind: review, fact: origin, comparator: eq, value: SG, reading: "intangible transfers are reached by list and end use; the text was not read", cite: "the Strategic Goods (Control) Act", confidence: L}
 unverified:

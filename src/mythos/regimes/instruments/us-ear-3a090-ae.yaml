@@ -3,10 +3,10 @@ title: {en: "Advanced chips to the United Arab Emirates", ja: "先端半導体�
 jurisdiction: US
 kind: law
 effect: bars
-cite: "15 CFR 742.6(a)(6)(iii); 91 FR 43034"
-source: https://www.govinfo.gov/app/collection/fr
-checked_on: 2026-12-21
-verified_to: 2026-12-21
+cite: "15 CFR 742.6(a)(6)(iii)(A)(2); 91 FR 43034"
+source: https://www.federalregister.gov/documents/2026/07/14/2026-14132/enhanced-favorable-treatment-for-the-united-arab-emirates-under-the-export-administration
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2023-11-17, state: in_force, cite: "88 FR 73458 (17 Nov 2023)", confidence: M, note: "as a country of group D:4"}
 - {from: 2026-07-10, state: in_force, cite: "91 FR 43034 (10 Jul 2026)", confidence: M, note: "in group A:5 since; the requirement for advanced computing items stays"}
@@ -15,8 +15,7 @@ clauses:
 - {kind: scope, fact: transfer, comparator: eq, value: hardware, reading: "an export, reexport or transfer of the commodity", cite: "15 CFR 734.13-.14", confidence: H}
 - {kind: scope, fact: item, comparator: not_in, value: [cpu, hbm, dram, ssd], reading: "the Notes include GPUs, TPUs, ... and ASICs; these kinds are read as outside", cite: "3A090, Notes; 4A090", confidence: M}
 - {kind: scope, fact: dest, comparator: eq, value: AE, reading: "to or within the United Arab Emirates", cite: "91 FR 43034", confidence: M}
-- {kind: exclusion, fact: recipient_hq, comparator: eq, value: US, from: 2026-07-10, reading: "not for companies of the United States", cite: "91 FR 43034", confidence: M}
-- {kind: exclusion, fact: ae_approved, comparator: eq, value: true, unstated: fails, from: 2026-07-10, reading: "not for the government of the Emirates, nor for the entities that the rule approves", cite: "91 FR 43034; Supp. No. 8 to part 740", confidence: M}
+- {kind: exclusion, fact: ae_approved, comparator: eq, value: true, unstated: fails, from: 2026-07-10, words: "when the ultimate consignee and all end users are approved entities in the United Arab Emirates listed in supplement no. 8", cite: "15 CFR 742.6(a)(6)(iii)(A)(2)", confidence: M}
 - kind: exclusion
   all_of:
   - {fact: datacenter, comparator: eq, value: false}
@@ -42,6 +41,8 @@ clauses:
 obligations:
 - {en: "licence", ja: "許可が必要"}
 facts:
-  ae_approved: {type: boolean, en: "Recipient is the government of the Emirates, or approved in Supp. No. 8 to part 740", ja: "受領者がUAE政府、またはPart 740付則8の承認先"}
+  ae_approved: {type: boolean, en: "The recipient and all end users are approved for these chips in Supp. No. 8 to part 740 (a US parent is not enough)", ja: "受領者と全需要者がPart 740付則8で当該半導体の承認先(米国親会社だけでは足りない)"}
+opened:
+- "15 CFR 742.6(a)(6)(iii)(A), 743.10 and 744.24 as filed for public inspection on 16 November 2026, in a third party's copy"
 unverified:
 - "the text of 91 FR 43034: read in reports that agree, not in the Federal Register"

@@ -5,8 +5,8 @@ kind: law
 effect: bars
 cite: "15 CFR 742.6(a)(6)(iii); ECCN 3A090, 4A090"
 source: https://www.morganlewis.com/pubs/2026/01/bis-revises-export-review-policy-for-advanced-ai-chips-destined-for-china-and-macau
-checked_on: 2026-11-23
-verified_to: 2026-07-23
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2023-11-17, state: in_force, cite: "88 FR 73458 (17 Nov 2023)", confidence: M}
 clauses:
@@ -37,3 +37,5 @@ clauses:
 - {kind: review, fact: item, comparator: not_in, value: [accelerator, gpu, tpu, npu, asic, fpga, processor, computer, server, board], reading: "whether a kind of item that the text does not name is reached was not settled", cite: "3A090, Notes; 4A090", confidence: L}
 obligations:
 - {en: "licence; presumption of denial to D:5 and Macau, but see the policy of 15 January 2026 for exports from the United States to China", ja: "許可が必要。D:5・マカオは原則不許可。米国から中国への輸出は2026年1月15日の方針を参照"}
+opened:
+- "15 CFR 742.6(a)(6)(iii)(A), 743.10 and 744.24 as filed for public inspection on 16 November 2026, in a third party's copy"

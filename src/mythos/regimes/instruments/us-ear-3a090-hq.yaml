@@ -3,17 +3,17 @@ title: {en: "Advanced chips to anyone headquartered in D:5 or Macau", ja: "先�
 jurisdiction: US
 kind: law
 effect: bars
-cite: "15 CFR 774 Supp. 1, ECCN 3A090, 4A090; 742.6(a)(6), formerly 744.23(a)(3)"
+cite: "15 CFR 774 Supp. 1, ECCN 3A090, 4A090; 744.23(a)(3)(i)(A), before 19 Nov 2026 742.6(a)(6)"
 source: https://www.hoganlovells.com/en/publications/biss-new-enforcement-guidance-clarifies-license-requirement-for-exports-of-advanced-computing-items
-checked_on: 2026-11-23
-verified_to: 2026-07-23
+checked_on: 2026-12-26
+verified_to: 2026-11-18
 status:
 - {from: 2023-11-17, state: in_force, cite: "88 FR 73458 (17 Nov 2023); BIS guidance 31 May 2026", confidence: H, note: "survives the non-enforcement policy of 13 May 2025, as the guidance of 31 May 2026 confirms"}
 clauses:
 - {kind: scope, fact: subject_to_ear, comparator: eq, value: true, reading: "the item is subject to the EAR", cite: "15 CFR 734.3", confidence: H}
 - {kind: scope, fact: transfer, comparator: eq, value: hardware, reading: "an export, reexport or transfer of the commodity", cite: "15 CFR 734.13-.14", confidence: H}
 - {kind: scope, fact: item, comparator: not_in, value: [cpu, hbm, dram, ssd], reading: "the Notes include GPUs, TPUs, ... and ASICs; these kinds are read as outside", cite: "3A090, Notes; 4A090.a-.b", confidence: M}
-- {kind: scope, fact: headquartered_in, comparator: eq, value: true, with: {countries: {list: us-ear-d5-macau}}, reading: "headquartered, or with an ultimate parent headquartered, in D:5 or Macau", cite: "15 CFR 742.6(a)(6)", confidence: H}
+- {kind: scope, fact: headquartered_in, comparator: eq, value: true, with: {countries: {list: us-ear-d5-macau}}, reading: "headquartered, or with an ultimate parent headquartered, in D:5 or Macau", cite: "15 CFR 744.23(a)(3)(i)(A)", confidence: H}
 - kind: exclusion
   all_of:
   - {fact: datacenter, comparator: eq, value: false}
@@ -39,5 +39,7 @@ clauses:
 - {kind: review, fact: item, comparator: not_in, value: [accelerator, gpu, tpu, npu, asic, fpga, processor, computer, server, board], reading: "whether a kind of item that the text does not name is reached was not settled", cite: "3A090, Notes; 4A090.a-.b", confidence: L}
 obligations:
 - {en: "licence before export, reexport or transfer, wherever the recipient is; trace the ultimate parent", ja: "受領者の所在地を問わず輸出・再輸出・移転前に許可。最終親会社を確認"}
+opened:
+- "a third party's register of export controls as of 18 November 2026"
 unverified:
 - "a general-purpose CPU is read as outside: the list in the Notes is not exhaustive"

@@ -5,8 +5,8 @@ kind: law
 effect: bars
 cite: "15 CFR 742.6(a)(6)(iii)(A)(1)"
 source: https://www.federalregister.gov/d/2026-23529
-checked_on: 2026-12-21
-verified_to: 2026-12-21
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2026-11-19, state: in_force, cite: "91 FR 74970 (19 Nov 2026, FR Doc 2026-23529)", confidence: M}
 clauses:
@@ -47,6 +47,8 @@ obligations:
 - {en: "licence, reviewed case by case", ja: "許可が必要(個別審査)"}
 facts:
   files_743_10_reports: {type: boolean, en: "The monthly reports of 15 CFR 743.10 are filed", ja: "15 CFR 743.10の月次報告を提出"}
+opened:
+- "15 CFR 742.6(a)(6)(iii)(A), 743.10 and 744.24 as filed for public inspection on 16 November 2026, in a third party's copy"
 unverified:
 - "the text of 91 FR 74970: its sections were read in a third party's copy of the public-inspection version, its preamble only in reports"
 - "the 30 days reported for shipments that were under way on 19 November 2026 are not applied"

@@ -5,8 +5,8 @@ kind: law
 effect: bars
 cite: "15 CFR 742.6(a)(6)(iii)(A); ECCN 3A090.a, 4A090.a"
 source: https://www.ecfr.gov/api/versioner/v1/full/2026-07-23/title-15.xml?part=774
-checked_on: 2026-12-21
-verified_to: 2026-12-21
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2025-01-13, state: compliance_pending, cite: "90 FR 4544 (15 Jan 2025), DATES", confidence: H, note: "compliance from 15 May 2025"}
 - {from: 2025-05-13, state: applies_not_enforced, cite: "BIS release 13 May 2025; GAO B-337935", confidence: H, note: "codified; BIS said it will not enforce"}
@@ -35,5 +35,7 @@ clauses:
 - {kind: review, fact: item, comparator: not_in, value: [accelerator, gpu, tpu, npu, asic, fpga, processor, computer, server, board], reading: "whether a kind of item that the text does not name is reached was not settled", cite: "3A090, Notes; 4A090.a", confidence: L}
 obligations:
 - {en: "codified licence requirement for every destination; not enforced: see the destination and headquarters rules", ja: "規定上は全仕向地で許可が必要だが執行されない。仕向地・本社の規則を確認"}
+opened:
+- "the summary of FR Doc 2026-23529 as filed for public inspection, in a third party's copy"
 unverified:
 - "the text of 91 FR 74970: read in several law firms' reports that agree, not in the Federal Register"

@@ -5,8 +5,8 @@ kind: law
 effect: bars
 cite: "15 CFR 774 Supp. 1, ECCN 4E091; 742.6(a)(13)"
 source: https://www.ecfr.gov/api/versioner/v1/full/2026-07-23/title-15.xml?part=774
-checked_on: 2026-12-21
-verified_to: 2026-12-21
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2025-01-13, state: compliance_pending, cite: "90 FR 4544 (15 Jan 2025), DATES", confidence: H, note: "compliance from 15 May 2025 (some security conditions 15 Jan 2026)"}
 - {from: 2025-05-13, state: applies_not_enforced, cite: "BIS release 13 May 2025; GAO B-337935", confidence: H, note: "codified; BIS said it will not enforce and will rescind; no rescission in the last text read (eCFR 23 Jul 2026)"}
@@ -36,6 +36,8 @@ obligations:
 - {en: "if it were enforced: License Exception AIA (740.27) for entities headquartered in Supp. No. 5(a), outside Macau and D:5", ja: "執行された場合：付則5(a)の国に本社を置く者への許可例外AIA(740.27)", when: {fact: recipient_hq, comparator: in, value: {list: us-ear-740-supp5a}}}
 - {en: "rule out Note 2 by fact: fewer operations than needed to match the most advanced published model (self-classify, or ask BIS)", ja: "注2(公開最先端モデルに並ぶのに必要な演算数未満)の該当性を事実で確認"}
 counts: {unit: operations, own_training: counted, later_training: counted, ancestors: counted, synthetic_generation: unpublished, discarded_samples: unsettled, generator_training: unpublished, distillation_teacher: unsettled, auxiliary_models: unsettled, evaluation: not_counted, failed_runs: unsettled, recomputation: unsettled, data_processing: not_counted, synthetic_over: "0.10", note: "Technical Notes 2-3: one generator, the largest closed one; no operation twice; its training only if its parameters are unpublished"}
+opened:
+- "the summary of FR Doc 2026-23529 as filed for public inspection, in a third party's copy"
 unverified:
 - "25 percent is read as 25 percent of the base model's operations"
 - "full text of 742.6(a)(13) and 734.9(l)"

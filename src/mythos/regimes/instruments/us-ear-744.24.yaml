@@ -5,12 +5,24 @@ kind: law
 effect: bars
 cite: "15 CFR 744.24"
 source: https://www.federalregister.gov/d/2026-23529
-checked_on: 2026-12-21
-verified_to: 2026-12-21
+checked_on: 2026-12-26
+verified_to: 2026-11-19
 status:
 - {from: 2026-11-19, state: in_force, cite: "91 FR 74970 (19 Nov 2026, FR Doc 2026-23529)", confidence: M}
 clauses:
-- {kind: scope, fact: subject_to_ear, comparator: eq, value: true, reading: "the item is subject to the EAR", cite: "15 CFR 734.3", confidence: H}
+- kind: scope
+  any_of:
+  - {fact: subject_to_ear, comparator: eq, value: true}
+  - all_of:
+    - {fact: us_chips, comparator: eq, value: true, unstated: holds}
+    - any_of:
+      - {fact: serves_d5, comparator: eq, value: true, unstated: fails}
+      - {fact: owner_refused, comparator: eq, value: true, unstated: fails}
+      - {fact: recipient_controlled_d5, comparator: eq, value: true, unstated: fails}
+      - {fact: headquartered_in, comparator: eq, value: true, unstated: fails, with: {countries: {list: us-ear-d5-macau}}}
+  reading: "subject to the EAR; or, with knowledge of this end use, foreign-made with such US chips inside"
+  cite: "15 CFR 734.3; 744.24(a)(1), Note 2"
+  confidence: M
 - {kind: scope, fact: transfer, comparator: eq, value: hardware, reading: "an export, reexport or transfer of the commodity", cite: "15 CFR 734.13-.14", confidence: H}
 - {kind: scope, fact: item, comparator: not_in, value: [cpu, hbm, dram, ssd], reading: "the Notes include GPUs, TPUs, ... and ASICs; these kinds are read as outside", cite: "3A090, Notes; 4A090", confidence: M}
 # `datacenter` says what a chip is marketed for; a stated `site_tpp` says where it goes.
@@ -30,7 +42,8 @@ clauses:
   - {fact: serves_d5, comparator: eq, value: true}
   - {fact: headquartered_in, comparator: eq, value: true, unstated: fails, with: {countries: {list: us-ear-d5-macau}}}
   - {fact: owner_refused, comparator: eq, value: true, unstated: fails}
-  reading: "for a company with its headquarters or ultimate parent in D:5 or Macau; a refused answer presumes it"
+  - {fact: recipient_controlled_d5, comparator: eq, value: true, unstated: fails}
+  reading: "for a company headquartered in D:5 or Macau, or owned or controlled from there; a refused answer presumes it"
   cite: "15 CFR 744.24(a)(1) and Note 3"
   confidence: M
 - {kind: threshold, fact: site_tpp, comparator: gt, value: 12000000, words: "provide access to more than 12,000,000 'aggregate TPP' either at one data center or through 'linked data centers'", cite: "15 CFR 744.24(a)(1)", confidence: M}
@@ -48,14 +61,14 @@ clauses:
   source: https://www.ecfr.gov/api/versioner/v1/full/2026-07-23/title-15.xml?part=774
   confidence: H
 - {kind: review, fact: item, comparator: not_in, value: [accelerator, gpu, tpu, npu, asic, fpga, processor, computer, server, board], reading: "whether a kind of item that the text does not name is reached was not settled", cite: "3A090, Notes; 4A090", confidence: L}
+- {kind: review, fact: subject_to_ear, comparator: eq, value: false, words: "may not rely on the de minimis provisions for incorporating or commingling U.S.-origin items", cite: "15 CFR 744.24(a)(1), Note 2", confidence: M}
 obligations:
 - {en: "licence before the chips go there; know the ultimate parent of every customer of the data centre", ja: "出荷前に許可が必要。データセンターの全顧客の最終親会社を把握"}
 - {en: "a customer that cannot or will not say who owns it is a red flag, and presumes knowledge until it is resolved", ja: "所有者を示せない、または示さない顧客は警告兆候であり、解消まで認識があったものと推定"}
 facts:
-  site_tpp: {type: number, max: 1e15, en: "Aggregate TPP of the data centre's advanced chips, linked sites included", ja: "データセンター(連結拠点を含む)の先端半導体のTPP合計"}
-  serves_d5: {type: boolean, en: "Companies with headquarters or ultimate parent in D:5 or Macau together get more than 12,000,000 TPP there, whatever their share; or one owns the data centre or is its main remote user; or somebody trains models for one there", ja: "本社または最終親会社がD:5・マカオの企業に、割合を問わず合計1,200万TPP超を提供。または当該企業が所有者か主たる遠隔利用者、もしくはそのためのモデルを学習"}
   reported_recommender_only: {type: boolean, en: "Such companies use the data centre only for a commercial recommender system that generates no content, and this was reported to BIS", ja: "当該企業の利用がコンテンツを生成しない商用レコメンダーに限られ、その旨をBISに報告済み"}
-  owner_refused: {type: boolean, en: "A customer refuses or cannot give its ownership", ja: "所有関係を示さない、または示せない顧客がいる"}
+opened:
+- "15 CFR 742.6(a)(6)(iii)(A), 743.10 and 744.24 as filed for public inspection on 16 November 2026, in a third party's copy"
 unverified:
 - "the text of 91 FR 74970: its sections were read in a third party's copy of the public-inspection version, its preamble only in reports"
 - "the 30 days reported for shipments that were under way on 19 November 2026 are not applied"

@@ -1,0 +1,140 @@
+"""Read a question about the law, answer it, and sign the answer into the log."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from datetime import date
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import private_folder, write_atomic, write_private
+from mythos.errors import InputError
+from mythos.evidence.statement import Subject, canonical
+from mythos.home.party import Party
+from mythos.regimes import Determination, Leg, Pack, determine, determine_route
+from mythos.regimes.facts import Facts
+from mythos.regimes.pack import load
+from mythos.regimes.picture import draw
+from mythos.regimes.report import act, document
+from mythos.regimes.shape import read
+from mythos.regimes.sweep import Change, Row, changed_outcomes, own_compute, sweep
+from mythos.units import Digest, Instant
+
+_LOG = logging.getLogger(__name__)
+_BESIDE_FACTS: Final = frozenset({"name", "licence", "source", "route", "facts"})
+_ROUTE_FACTS: Final = ("origin", "dest", "transfer")
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """The facts of a case as they were stated, and the legs of its route if it has one."""
+
+    facts: Mapping[str, Any]
+    legs: tuple[Leg, ...] = ()
+    name: str = ""
+
+    @property
+    def route(self) -> tuple[Leg, ...]:
+        """The legs; without any, the one leg that the facts describe, if they do."""
+        origin, dest, transfer = (str(self.facts.get(name) or "") for name in _ROUTE_FACTS)
+        return self.legs or ((Leg(origin, dest, transfer),) if origin and dest and transfer else ())
+
+    def determine(self, on: date, pack: Pack) -> Determination:
+        """Evaluate the pack for these facts on a day."""
+        if self.legs:
+            return determine_route(self.legs, self.facts, on, pack)
+        return determine(self.facts, on, pack)
+
+
+@dataclass(frozen=True, slots=True)
+class Filed:
+    """A determination in the log: its entry, and the digest and file of its full document."""
+
+    index: int
+    digest: str
+    document: str
+    path: str
+
+
+def read_question(path: Path, route: str | None = None) -> Question:
+    """Read a file of plain facts, or one with `facts:`, `route:` and a name; `route` replaces the file's.
+
+    Raises:
+        InputError: an unknown key beside `facts:`, or a leg that is not FROM:TO[:ACT].
+    """
+    body: dict[str, Any] = read(dict[str, Any], load(path), path.name)
+    if "facts" not in body:
+        body = {"facts": body}
+    if unknown_keys := sorted(body.keys() - _BESIDE_FACTS):
+        expected = f"beside facts: only {', '.join(sorted(_BESIDE_FACTS - {'facts'}))}"
+        raise InputError(f"{path.name} is wrong", expected=expected, found=", ".join(unknown_keys))
+    facts: dict[str, Any] = read(dict[str, Any], body["facts"], "facts")
+    parts = filter(None, str(route or body.get("route") or "").split(","))
+    legs = tuple(_leg(part, facts.get("transfer")) for part in parts)
+    by_fact = zip(*((leg.from_, leg.to, leg.act) for leg in legs), strict=True)
+    for fact, values in zip(_ROUTE_FACTS, by_fact, strict=False):
+        if facts.get(fact) is not None and any(value != facts[fact] for value in values):
+            _LOG.warning("the route replaces the fact %s (%s) in its legs", fact, facts[fact])
+    return Question(facts, legs, str(facts.get("model_name") or body.get("name") or path.stem))
+
+
+def _leg(text: str, transfer: object) -> Leg:
+    fields = text.strip().split(":")
+    moved = fields[2] if len(fields) == 3 else transfer
+    if not 2 <= len(fields) <= 3 or not isinstance(moved, str):
+        raise InputError("a leg is wrong", expected="FROM:TO:weights|api|hardware|none", found=text)
+    return Leg(fields[0], fields[1], moved)
+
+
+def answer(question: Question, on: date, pack: Pack) -> dict[str, Any]:
+    """Return the determination's document, and warn of facts that are misspelt or contradictory."""
+    determination = question.determine(on, pack)
+    warn_of_unknown(determination.strangers)
+    for contradiction in determination.contradictions:
+        _LOG.warning("the facts contradict each other: %s", contradiction)
+    return document(determination, Digest.of(canonical(dict(question.facts))))
+
+
+def warn_of_unknown(facts: Iterable[str]) -> None:
+    """Warn of stated facts that no rule reads."""
+    for fact in facts:
+        _LOG.warning("no rule reads the fact %r: check its spelling (mythos regimes facts)", fact)
+
+
+def append(party: Party, question: Question, body: dict[str, Any], subject: Subject) -> Filed:
+    """Sign a determination into the log, and keep its document and its facts in the party's folder."""
+    folder = private_folder(party.home.party(party.name) / "documents")
+    text = canonical(body)
+    digest = Digest.of(text)
+    for content in (text, canonical(dict(question.facts))):  # newer law is tried on the same facts
+        if not (path := folder / f"{Digest.of(content).hex}.json").exists():
+            write_private(path, content)
+    appended = party.act(
+        f"determination:{subject.digest}:{digest}",
+        lambda: act(body, question.route, Instant.now()).statement(subject),
+    )
+    leaf = f"sha256:{appended.leaf_hash.hex()}"
+    return Filed(appended.index, leaf, str(digest), str(folder / f"{digest.hex}.json"))
+
+
+def sweep_over(
+    question: Question, on: date, days: tuple[date, date], pack: Pack, out: Path | None
+) -> tuple[Row, ...]:
+    """Evaluate the first leg over time and over compute, and draw the result into `out`."""
+    facts = dict(question.facts)
+    for leg in question.legs[:1]:
+        facts |= {"origin": leg.from_, "dest": leg.to, "transfer": leg.act}
+    rows = sweep(facts, on, *days, pack)
+    if out is not None:
+        title = f"{question.name}: which instruments bind / 適用法令"
+        write_atomic(out, draw(rows, on, title, own_compute(facts, pack)).encode())
+    return rows
+
+
+def changes_for(question: Question, first: date, last: date, pack: Pack) -> tuple[Change, ...]:
+    """List the outcomes that change for a question between two days."""
+    changed = changed_outcomes(question.facts, question.legs, first, last, pack)
+    warn_of_unknown(Facts.parse(question.facts, pack.vocabulary).strangers)
+    return changed

@@ -1,0 +1,133 @@
+"""Which subjects of which countries' law a leg touches, and how far each was examined."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import date
+from typing import Final, Literal
+
+from mythos.evidence.predicates.regimes import Coverage
+from mythos.regimes.facts import Facts
+from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument, Words
+
+SUBJECTS: Final = {
+    "embargoes": Words("embargoes", "禁輸措置"),
+    "listed_parties": Words("listed parties", "制限リスト掲載者"),
+    "export_models": Words("export of models", "モデルの輸出"),
+    "export_chips": Words("export of chips", "半導体の輸出"),
+    "ai_duties": Words("duties of AI providers", "AI提供者の義務"),
+    "personal_data": Words("personal data", "個人データ"),
+}
+_GAPS: Final = {
+    "not_examined": Words("not examined", "未調査"),
+    "out_of_date": Words("out of date", "調査が古い"),
+    "not_stated": Words("not stated, so not examined", "記載がなく未調査"),
+}
+_EXPORTS: Final = {"weights": "export_models", "api": "export_models", "hardware": "export_chips"}
+_ROUTE: Final = ("origin", "dest", "transfer")
+
+
+@dataclass(frozen=True, slots=True)
+class Examined:
+    """The instruments that an examination of one subject found, and what it left out."""
+
+    instruments: tuple[str, ...]
+    limits: Words | None = None
+
+    def until(self, instruments: Mapping[str, Instrument], on: date) -> date:
+        """Return the day up to which the subject is known: the oldest of its instruments in force."""
+        named = [instruments[name] for name in self.instruments]
+        return min(rule.verified_to for rule in [rule for rule in named if rule.in_force(on)] or named)
+
+
+@dataclass(frozen=True, slots=True)
+class Reach:
+    """How a fact brings a country's law into a question; `questions.yaml` explains the fields."""
+
+    law: str
+    subjects: tuple[str, ...]
+    asked_in: tuple[str, ...] | None = None
+    asked_if: str = ""
+    served: bool = False
+
+
+def presume(facts: Facts, reach: Mapping[str, Reach]) -> tuple[Facts, list[str]]:
+    """Add what follows from the route, so that a leg asks only about the law that it touches.
+
+    Returns:
+        The facts, and a sentence for each stated fact that the route contradicts.
+    """
+    origin, dest, transfer = (facts.values.get(name) for name in _ROUTE)
+    if origin is None or dest is None:
+        return facts, []
+    presumed: dict[str, bool] = {}
+    contradictions: list[str] = []
+    for name, tie in reach.items():
+        if tie.asked_in is None:
+            continue
+        if tie.served and transfer == "api" and dest in tie.asked_in:
+            presumed[name] = True
+            if facts.flag(name) is False:
+                contradictions.append(f"{name} is false, but the route serves {dest}")
+        elif not ({origin, dest} & set(tie.asked_in) or facts.flag(tie.asked_if)):
+            presumed[name] = False
+    values = {**presumed, **facts.values}
+    return replace(facts, values=values, presumed=frozenset(presumed.keys() - facts.values)), contradictions
+
+
+def _touched(facts: Facts, reach: Mapping[str, Reach]) -> Iterator[tuple[str, str]]:
+    origin, dest, transfer = (str(facts.values.get(name, "")) for name in _ROUTE)
+    export, abroad = _EXPORTS.get(transfer, ""), origin != dest
+    if export:
+        leaving = ("embargoes", "listed_parties", export) if abroad else ("listed_parties",)
+        yield from ((origin, subject) for subject in leaving)
+    if transfer != "hardware":
+        yield from ((country, "ai_duties") for country in (origin, dest))
+        # Prompts travel against the answers, so an API touches the data law of both ends.
+        yield from ((c, "personal_data") for c in ((dest,) if transfer == "weights" else (origin, dest)))
+    for name, tie in reach.items():
+        if facts.flag(name):
+            yield from ((tie.law, export if subject == "export" else subject) for subject in tie.subjects)
+
+
+def covered(
+    facts: Facts,
+    on: date,
+    reach: Mapping[str, Reach],
+    examined: Mapping[str, Mapping[str, Examined]],
+    instruments: Mapping[str, Instrument],
+) -> Iterator[Coverage]:
+    """Say, for each country and subject that a leg touches, whether it was examined and up to which day."""
+    yield from (Coverage("", name, "not_stated") for name in _ROUTE if name not in facts.values)
+    origin, dest = facts.values.get("origin"), facts.values.get("dest")
+    for country, subject in dict.fromkeys(pair for pair in _touched(facts, reach) if all(pair)):
+        if entry := examined.get(country, {}).get(subject):
+            until = entry.until(instruments, on)
+            state = "out_of_date" if (on - until).days > STALE_AFTER_DAYS else "examined"
+            yield Coverage(country, subject, state, str(until))
+        else:
+            leaves = subject in _EXPORTS.values() and country == origin != dest
+            yield Coverage(country, subject, "not_examined", needs_override=leaves)
+
+
+def gaps(coverage: Iterable[Coverage]) -> tuple[Coverage, ...]:
+    """Select what was not examined or is out of date, each once."""
+    return tuple(dict.fromkeys(entry for entry in coverage if entry.state != "examined"))
+
+
+def describe(coverage: Iterable[Coverage], language: Literal["en", "ja"] = "en") -> list[str]:
+    """Name the gaps in one line for each kind, such as `not examined: SG personal data, export of chips`."""
+    named: dict[str, defaultdict[str, list[str]]] = {state: defaultdict(list) for state in _GAPS}
+    for gap in gaps(replace(entry, needs_override=False) for entry in coverage):
+        subject = SUBJECTS.get(gap.subject, Words(gap.subject)).say(language)
+        until = Words(f" (to {gap.examined_to})", f"({gap.examined_to}まで)").say(language)
+        state = gap.state if gap.state in _GAPS else "not_examined"  # a state that a later release added
+        named[state][gap.country].append(subject + (until if gap.examined_to else ""))
+    return [
+        f"{_GAPS[state].say(language)}: "
+        + "; ".join(f"{country} {', '.join(subjects)}".strip() for country, subjects in countries.items())
+        for state, countries in named.items()
+        if countries
+    ]

@@ -1,0 +1,22 @@
+id: US-IL-SB315-LARGE
+title: {en: "Illinois SB 315: large frontier developers", ja: "イリノイ州SB 315：大規模フロンティア開発者"}
+jurisdiction: US-IL
+kind: law
+effect: duty
+cite: "P.A. 104-0538 (Ill. SB 315, signed 6 Jul 2026)"
+source: https://gov-pritzker-newsroom.prezly.com/gov-pritzker-signs-nation-leading-artificial-intelligence-safety-law
+checked_on: 2026-12-26
+verified_to: 2026-09-18
+status:
+- {from: 2027-01-01, state: in_force, cite: "Ill. SB 315, in force 1 Jan 2027; audits 1 Jan 2028", confidence: M}
+clauses:
+- {kind: scope, fact: us_state_nexus_il, comparator: eq, value: true, reading: "a developer whom Illinois law reaches", cite: "Ill. SB 315", confidence: M}
+- {kind: threshold, fact: operations_with_base, comparator: gt, value: 1.0e26, reading: "more than 10^26 integer or floating-point operations", cite: "P.A. 104-0538 (frontier model)", confidence: M}
+- {kind: threshold, fact: revenue_prev_year, comparator: gt, value: 500000000, reading: "more than USD 500 million of yearly revenue", cite: "P.A. 104-0538 (large frontier developer)", confidence: M}
+obligations:
+- {en: "reported: published framework, and an annual third-party audit", ja: "報道：枠組みの公表、年次第三者監査", due: {en: "audits from 1 January 2028", ja: "監査は2028年1月1日から"}}
+counts: {unit: operations, own_training: counted, later_training: counted, ancestors: unsettled, evaluation: not_counted, note: "read as California's words"}
+opened:
+- "reports of the act as signed, the newest written after 18 September 2026"
+unverified:
+- "the act as signed: both figures are from reports that agree"

@@ -1,0 +1,107 @@
+"""Silence is never permission: every answer says what was not examined."""
+
+from dataclasses import replace
+from datetime import date
+
+import pytest
+
+from mythos.regimes import Leg, bars, determine, determine_route, shipped
+from mythos.regimes.coverage import SUBJECTS, Examined, covered, describe
+from mythos.regimes.facts import COUNTRIES, Facts
+from mythos.regimes.report import document
+from mythos.units import Digest
+
+DAY = date(2026, 12, 26)
+MODEL = {"subject_to_ear": True, "weights": "closed", "ops": "6e24", "flop": "6e24", "meti_inform": False}
+STORED = MODEL | {"data_jp_personal": False, "recipient_hq": "JP"}
+KNOWN = STORED | {"end_use": "civil", "recipient_listed": False}
+EMBARGOED = ("CU", "IR", "KP", "SY")
+
+
+def ask(route, facts=STORED, on=DAY, pack=None):
+    return determine_route([Leg(*leg.split(":")) for leg in route.split(",")], facts, on, pack or shipped())
+
+
+def states(result, state):
+    return {(gap.country, gap.subject) for gap in result.gaps if gap.state == state}
+
+
+@pytest.mark.parametrize("act", ["weights", "hardware", "api"])
+def test_every_country_of_a_route_is_named_unless_it_was_examined(act):
+    pack, subject = shipped(), "export_chips" if act == "hardware" else "export_models"
+    rules = {rule.id: rule for rule in pack.instruments}
+    for country in COUNTRIES - {"US"}:
+        leaving, arriving = (
+            list(covered(Facts({"origin": a, "dest": b, "transfer": act}), DAY, {}, pack.coverage, rules))
+            for a, b in ((country, "US"), ("US", country))
+        )
+        overrides = [(entry.country, entry.subject) for entry in leaving + arriving if entry.needs_override]
+        assert overrides == ([] if subject in pack.coverage.get(country, {}) else [(country, subject)])
+        assert act == "hardware" or (country, "personal_data") in {(e.country, e.subject) for e in arriving}
+
+
+@pytest.mark.parametrize("act", ["weights", "hardware", "api"])
+@pytest.mark.parametrize("on", [DAY, date(2040, 1, 1)])
+def test_an_embargo_bars_on_any_day_and_whoever_sends(act, on):
+    for dest in (*EMBARGOED, "RU", "BY"):
+        assert bars(ask(f"DE:{dest}:{act}", {"subject_to_ear": False}, on))
+        assert bars(ask(f"{dest}:{dest}:{act}", STORED | {"subject_to_ear": False}, on))
+        body = document(ask(f"SG:{dest}:{act}", on=on), Digest.of(b""))
+        assert not body["clear"]
+        assert dest not in EMBARGOED or "US-EAR-746" in body["embargoes"]
+
+
+@pytest.mark.parametrize("on", [DAY, date(2027, 1, 11), date(2040, 1, 1)])
+def test_new_facts_and_old_records_bar_nothing(on):
+    result = ask("US:JP:weights", on=on)
+    assert bars(result) == ()
+    assert {("", "end_use"), ("", "recipient_listed")} <= states(result, "not_stated")
+    assert ("US", "embargoes") in states(result, "out_of_date")
+
+
+def test_only_facts_that_can_change_the_answer_are_missed():
+    assert states(ask("US:JP:weights", KNOWN), "not_stated") == set()
+    assert states(ask("US:UA:weights", KNOWN), "not_stated") == {("", "occupied_region")}
+    assert ("", "dest") in states(determine(KNOWN, DAY, shipped()), "not_stated")
+
+
+def test_unexamined_export_law_needs_an_override_and_other_gaps_do_not():
+    assert [bar.instrument for bar in bars(ask("VN:JP:weights"))] == ["VN:export_models"]
+    for route in ("US:VN:weights", "VN:VN:api", "SG:SG:api"):
+        assert bars(ask(route)) == ()
+    assert describe(ask("US:VN:weights").gaps)[0] == "not examined: VN duties of AI providers, personal data"
+    assert describe(ask("US:VN:weights").gaps, "ja")[0] == "未調査: VN AI提供者の義務, 個人データ"
+
+
+def test_a_route_asks_only_about_the_law_that_it_touches():
+    def needs(route, **facts):
+        return {fact for bar in bars(ask(route, MODEL | {"ops": "2e26"} | facts)) for fact in bar.needs}
+
+    foreign = {"eu_market", "us_state_nexus_ca", "act_in_japan", "kr_market"}
+    assert not needs("JP:SG:api") & foreign
+    assert needs("JP:SG:api", us_developer=True) & foreign == {"us_state_nexus_ca"}
+    assert "modifier" in needs("JP:DE:api") & needs("JP:SG:api", eu_market=True)
+    assert ask("JP:DE:api", STORED | {"eu_market": False}).contradictions
+
+
+def test_the_tick_needs_everything_examined_and_fresh():
+    fresh = tuple(replace(rule, verified_to=DAY) for rule in shipped().instruments)
+    whole = dict.fromkeys(SUBJECTS, Examined(("JP-AI-PROMOTION",)))
+    pack = replace(shipped(), instruments=fresh, coverage={"US": whole, "JP": whole})
+    for on, clear in ((DAY, True), (date(2027, 3, 1), False)):
+        assert document(ask("US:JP:weights", KNOWN, on, pack), Digest.of(b""))["clear"] is clear
+
+
+def test_the_tables_name_what_exists():
+    pack = shipped()
+    assert pack.expected | pack.reach.keys() <= pack.vocabulary.keys()
+    for subjects in pack.coverage.values():
+        assert subjects.keys() <= SUBJECTS.keys()
+        assert all(pack[name] for entry in subjects.values() for name in entry.instruments)
+
+
+def test_true_in_capitals_is_read():
+    assert Facts.parse({"foss": "TRUE", "modifier": "False"}, shipped().vocabulary).values == {
+        "foss": True,
+        "modifier": False,
+    }
