@@ -33,7 +33,7 @@ class Peer:
 
     approvers: dict[str, Approver]
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, **_) -> None:
         self.approver = self.approvers[address.rsplit("release-", 1)[1].removesuffix(".sock")]
 
     def request(self, method: str, path: str, body: bytes) -> Reply:
@@ -58,7 +58,7 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> World:
         if name != "root":
             write_private(home.key(name), f"{key.to_text()}\n".encode())
     home.policy.write_text(policy_text(ROOT))
-    for module in ("evidence.client", "home.party", "cli._session"):
+    for module in ("home.party", "cli._session", "evidence.client"):
         monkeypatch.setattr(f"mythos.{module}.LogClient", lambda *_, **__: made)
     follower: Any = Follower(made, POLICY)  # type: ignore[arg-type]
     Peer.approvers = {

@@ -314,7 +314,7 @@ def test_requests_have_one_spelling_and_are_shown_from_it() -> None:
     assert shown["override"] == "A. Officer: licence"
     assert str(request.weights) in shown["model"]
     assert shown["lease"] == "3600 s, at most 3 opens"
-    assert shown["law"] == "no bar was found, but see the gaps (1 instruments)"
+    assert shown["law"] == "no bar was found, but see the gaps (1 instruments), as of 2026-06-12"
     assert shown["gaps"] == "what was examined is not recorded"
     for bad in (b"", b"{}", data + b" ", data.replace(b'"lease', b'"Lease'), data[:-1]):
         with pytest.raises(MalformedError):

@@ -88,7 +88,7 @@ def test_an_older_release_needs_a_reason_that_the_approver_reads() -> None:
     older, newer = world.modern(1, OLD), world.modern(2)
     assert check_new(newer, world.record()) is None
     assert code(check_new(older, world.record())) == "older_release"
-    assert "OLDER than release 2: no reason" in shown(older, world)["release"]
+    assert "OLDER than release 2 of 2026-06-12T12:00:00Z: no reason" in shown(older, world)["release"]
     assert granted(older, world) == "older_release"
     said = replace(older, older_release="the newer one is not evaluated yet")
     assert check_new(said, world.record()) is None

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
 import click
 
+from mythos.errors import InputError
 from mythos.home.layout import DEFAULT_HOME, Home, open_home
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -28,6 +29,14 @@ def stacked(*options: Callable[[Any], Any]) -> Callable[[_F], _F]:
         return function
 
     return decorate
+
+
+def named(items: Sequence[str]) -> dict[str, str]:
+    """Parse `NAME=TEXT` options into a dictionary."""
+    pairs = dict(item.split("=", 1) for item in items if "=" in item)
+    if wrong := [item for item in items if "=" not in item]:
+        raise InputError("the option value has no '='", expected="NAME=TEXT", found=wrong[0][:80])
+    return pairs
 
 
 def _to_home(_context: click.Context, _parameter: click.Parameter, path: Path) -> Home:

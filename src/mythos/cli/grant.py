@@ -10,14 +10,24 @@ from typing import Any
 
 import click
 
-from mythos.cli._options import END_USES, FILE, as_option, home_option, hub_option, json_option
+from mythos.cli._options import (
+    END_USES,
+    FILE,
+    as_option,
+    home_option,
+    hub_option,
+    json_option,
+    log_option,
+    named,
+)
 from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting, reading
 from mythos.custody import request_digest
 from mythos.errors import InputError
+from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party
-from mythos.operations import grants
+from mythos.operations import grants, revocation
 from mythos.units import Instant
 
 
@@ -34,13 +44,24 @@ def _tenant_uses(
     return uses
 
 
+_release_option = click.option(
+    "--release",
+    "releases",
+    multiple=True,
+    metavar="KEYNAME=ADDRESS",
+    help="An approver's release service. Default: the home's own sockets. Repeatable.",
+)
+
+
 @click.group()
 def command() -> None:
     """Request, approve, issue and revoke a hub's permission to open sealed weights."""
 
 
 @command.command()
-@click.option("--weights", required=True, metavar="DIGEST", help="The weights' digest.")
+@click.option(
+    "--weights", required=True, metavar="DIGEST", help="The weights' digest, its start, or the model's name."
+)
 @click.option("--name", required=True, help="The model's name.")
 @click.option(
     "--sealed",
@@ -69,10 +90,9 @@ def command() -> None:
 )
 @click.option(
     "--determination",
-    type=int,
     required=True,
     metavar="INDEX",
-    help="The log index printed by `mythos regimes determine --append`.",
+    help="The log index printed by `mythos regimes determine --append`, or the model's name for the newest.",
 )
 @click.option(
     "--days", type=click.IntRange(1, 3650), default=30, show_default=True, help="How long the grant runs."
@@ -125,6 +145,7 @@ def command() -> None:
     metavar="'NAME: REASON'",
     help="Who takes responsibility for overriding a legal finding, and why.",
 )
+@click.option("--replaces", metavar="GRANT", help="A grant to this hub that ends when the new one is issued.")
 @click.option(
     "--out", type=click.Path(path_type=Path, dir_okay=False), required=True, help="The request file to write."
 )
@@ -166,12 +187,12 @@ def approve(session: Session, file: Path, max_lease: int | None, until: str | No
                 "cannot ask for confirmation without a terminal",
                 advice="Read the lines above, then add --yes.",
             )
-        click.confirm(f"Sign this as {party.key.id}?", abort=True, err=True)
+        click.confirm(f"Sign this as {party.key_in(reviewed.record).id}?", abort=True, err=True)
     logged = grants.approve(party, reviewed, until=end, max_lease=max_lease)
     document = {
         "request": str(request_digest(reviewed.request)),
         "approval": str(logged.leaf),
-        "organisation": reviewed.record.organisation(party.key.id),
+        "organisation": reviewed.record.organisation(party.key_in(reviewed.record).id),
         "index": logged.index,
         "shown": dict(reviewed.shown),
     }
@@ -180,13 +201,7 @@ def approve(session: Session, file: Path, max_lease: int | None, until: str | No
 
 @command.command()
 @click.argument("file", type=FILE)
-@click.option(
-    "--release",
-    "releases",
-    multiple=True,
-    metavar="KEYNAME=ADDRESS",
-    help="An approver's release service. Default: the home's own sockets. Repeatable.",
-)
+@_release_option
 @click.option(
     "--shares",
     type=click.Path(path_type=Path, file_okay=False),
@@ -203,8 +218,7 @@ def issue(
     mythos grant issue request.json
     mythos grant issue request.json --shares ./carry   # then: mythos release deposit carry/approver-b.share
     """
-    addresses = {name: address for name, _, address in (item.partition("=") for item in releases)}
-    issued = grants.issue(session.party, file, releases=addresses, shares=shares, keys=keys)
+    issued = grants.issue(session.party, file, releases=named(releases), shares=shares, keys=keys)
     granted = issued.grant
     document = {
         "grant": str(granted.leaf),
@@ -225,14 +239,30 @@ def show(session: Session, target: str) -> None:
     session.emit(dict(shown), _table(shown))
 
 
+@command.command("list")
+@reading
+def list_grants(session: Session) -> None:
+    """List every grant with its state now. The first column is enough to name one."""
+    rows = [grant.to_dict() for grant in grants.listed(session.party)]
+    columns = ("grant", "state", "notAfter", "opens", "hub", "purpose", "model")
+    table = [["GRANT", "STATE", "UNTIL", "OPENS", "HUB", "PURPOSE", "MODEL"]]
+    table += [[names.short(str(row["grant"])), *(str(row[name]) for name in columns[1:])] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*table, strict=True)]
+    lines = ["  ".join(map(str.ljust, cells, widths)).rstrip() for cells in table]
+    session.emit({"grants": rows}, "\n".join(lines) if rows else "the log holds no grant")
+
+
 @command.command()
 @click.argument("grant")
 @click.option("--wait", default=60.0, show_default=True, help="Seconds to wait for the hub's answer.")
 @home_option
 @as_option("host")
 @hub_option
+@log_option
 @json_option
-def take(grant: str, wait: float, home: Home, party: str, hub: str | None, as_json: bool) -> None:
+def take(
+    grant: str, wait: float, home: Home, party: str, hub: str | None, log: str | None, as_json: bool
+) -> None:
     r"""Switch this home's running hub to GRANT, a new grant for the same sealed weights.
 
     Its engine stays the same process: answers are not interrupted, and the weights are not opened again. A
@@ -241,21 +271,30 @@ def take(grant: str, wait: float, home: Home, party: str, hub: str | None, as_js
     \b
     mythos grant take sha256:… --as host
     """
-    leaf = grants.take(Party(home, party), grant, hub=hub, wait=wait)
+    with Party(home, party, log) as operator:
+        leaf = grants.take(operator, grant, hub=hub, wait=wait)
     emit({"grant": str(leaf), "taken": True}, as_json=as_json, line=f"the hub now runs under {leaf}")
 
 
 @command.command()
 @click.argument("grant")
 @click.option("--reason", required=True, help="Why; this is written to the log.")
+@_release_option
 @acting("owner")
-def revoke(session: Session, grant: str, reason: str) -> None:
-    """End GRANT: no further release or renewal; a hub that can reach the log ends its engine at once.
+def revoke(session: Session, grant: str, reason: str, releases: Sequence[str]) -> None:
+    r"""End GRANT, and every other grant of its weights to its hub, until a quorum approves anew.
 
     The owner can revoke. So can each approving organisation, unless the request said --revoked-by owner.
+    GRANT can also be a request's file, which withdraws it. The revocation binds this home's release service
+    at once. While the log is away, bring it to the others with --release; it is logged later.
+
+    \b
+    mythos grant revoke my-model --as approver-b --reason "licence withdrawn"
     """
-    revoked = grants.revoke(session.party, grant, reason)
-    session.emit(revoked.to_dict(), f"revoked; readable at the hub until {revoked.readable_until} at most")
+    revoked = revocation.revoke(session.party, grant, reason, releases=named(releases))
+    line = f"revoked; readable at the hub until {revoked.readable_until} at most"
+    others = [names.short(leaf) for leaf in revoked.ended if leaf != revoked.grant]
+    session.emit(revoked.to_dict(), f"{line}\nthis also ends {', '.join(others)}" if others else line)
 
 
 def _table(rows: Sequence[tuple[str, object]]) -> str:

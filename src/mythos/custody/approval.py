@@ -12,6 +12,7 @@ from typing import Final
 from mythos.custody.recipe import describe_recipe, fault_of
 from mythos.custody.record import Record
 from mythos.evidence.note import VerifyKey
+from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Determination, GrantRequest, Platform, Seal
 from mythos.evidence.statement import canonical, parse_canonical
 from mythos.regimes.coverage import describe as describe_gaps
@@ -117,20 +118,17 @@ def release_of(request: GrantRequest, record: Record) -> int | None:
 
 def newest_release(request: GrantRequest, record: Record, *, before: int | None = None) -> int:
     """The newest sealed release of this model, matched by name or by weights."""
+    sealed = _releases(request, record)
+    return max((seal.release for entry, seal in sealed if before is None or entry.index < before), default=0)
+
+
+def _releases(request: GrantRequest, record: Record) -> list[tuple[Entry, Seal]]:
     own = record.act(request.seal, Seal)
     if own is None:
-        return 0
+        return []
     about = own[0].statement.subjects[0]
-    sealed = ((entry.index, entry.statement.subjects[0], seal) for entry, seal in record.all(Seal))
-    return max(
-        (
-            seal.release
-            for index, subject, seal in sealed
-            if (before is None or index < before)
-            and (subject.name == about.name or subject.digest == about.digest)
-        ),
-        default=0,
-    )
+    sealed = ((entry, entry.statement.subjects[0], seal) for entry, seal in record.all(Seal))
+    return [(entry, seal) for entry, of, seal in sealed if of.name == about.name or of.digest == about.digest]
 
 
 def hub_places(request: GrantRequest) -> frozenset[str]:
@@ -143,7 +141,8 @@ def _check_country(request: GrantRequest, record: Record) -> Refused | None:
     """Refuse if the stated country of the hub, or of an export's target hub, is not on the route."""
     to = request.purpose.removeprefix(EXPORT) if request.purpose.startswith(EXPORT) else ""
     stated = {key.id: record.keys[key.id].country for key in record.verify_keys if key.id in record.keys}
-    hub = stated.get(VerifyKey.parse(request.hub.key).id)
+    key = record.successor(VerifyKey.parse(request.hub.key))
+    hub = stated.get(key.id) if key else None
     if request.hub.country and hub and request.hub.country != hub:
         return Refused(
             "other_country",
@@ -236,10 +235,11 @@ def _check_seal(request: GrantRequest, record: Record) -> Refused | None:
 
 def _check_hub(request: GrantRequest, record: Record) -> Refused | None:
     hub = request.hub
-    signer = VerifyKey.parse(hub.key).id
-    known = record.key(signer)
-    if known is None or str(known) != hub.key:
-        return Refused("other_hub", f"the hub {hub.name!r} is not in the trust root", signer)
+    named = VerifyKey.parse(hub.key)
+    known = record.successor(named)
+    if known is None or str(named) != hub.key:
+        return Refused("other_hub", f"the hub {hub.name!r} is not in the trust root", named.id)
+    signer = known.id
     if record.organisation(signer) != hub.organisation:
         return Refused(
             "other_hub", f"the hub {hub.name!r} belongs to another organisation", record.organisation(signer)
@@ -263,15 +263,16 @@ def _check_determination(request: GrantRequest, record: Record) -> Refused | Non
             "the determination is for other weights or another route",
             str(request.determination),
         )
-    against = _against(law)
-    if against is None or (is_named_override(request.override) and not law.embargoes):
+    finding = against(law)
+    if finding is None or (is_named_override(request.override) and not law.embargoes):
         return None
-    code, reason = against
+    code, reason = finding
     cites = [f"{f.id}: {f.cite}" for f in law.instruments if f.outcome in _CITED]
     return Refused(code, reason, "; ".join(cites)[:1000] or str(request.determination))
 
 
-def _against(law: Determination) -> tuple[str, str] | None:
+def against(law: Determination) -> tuple[str, str] | None:
+    """Return the code and the sentence of what a determination holds against its route, if anything."""
     if law.embargoes:
         return "barred", f"an embargo bars this route, and no override lifts it: {', '.join(law.embargoes)}"
     if law.barred:
@@ -292,8 +293,9 @@ def _describe_law(law: Determination) -> list[tuple[str, str]]:
     """Describe the verdict, and what it does not cover: the request binds both by the entry's digest."""
     gaps = ["what was examined is not recorded"] if law.coverage is None else describe_gaps(law.coverage)
     clear = "no bar was found, but see the gaps" if gaps else "nothing bars it"
-    against = _against(law)
-    verdict = against[1] if against else f"{clear} ({len(law.instruments)} instruments)"
+    finding = against(law)
+    verdict = finding[1] if finding else f"{clear} ({len(law.instruments)} instruments)"
+    verdict += f", as of {law.on}"
     return [("law", verdict), *([("gaps", ". ".join(gaps))] if gaps else [])]
 
 
@@ -309,7 +311,8 @@ def _release(request: GrantRequest, record: Record) -> str:
         return "its seal is not in the log"
     if own >= newest:
         return f"{own}, the newest"
-    return f"{own}, OLDER than release {newest}: {request.older_release or 'no reason given'}"
+    sealed = max(seal.sealed_at for _, seal in _releases(request, record) if seal.release == newest)
+    return f"{own}, OLDER than release {newest} of {sealed}: {request.older_release or 'no reason given'}"
 
 
 def _describe_end_use(request: GrantRequest) -> str:

@@ -4,6 +4,7 @@
     shares/GRANT.keyring    the grant's keyring: useless without enough shares
     releases/NONCE.dsse     the signed `release` act for the request with this nonce
     releases/NONCE.done     the answer to it left
+    releases/GRANT.ended    the log holds this approver's word that it renews the grant no more
 
 The act is on disk before it is logged, and logged and witnessed before the share leaves. A service killed
 anywhere continues with the same act, never a second one; a request whose answer left is a replay.
@@ -15,14 +16,15 @@ import contextlib
 import hashlib
 import threading
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from mythos._base.files import private_folder, write_private
 from mythos.custody.approval import Refused
-from mythos.custody.grant import Granted, check
+from mythos.custody.grant import Granted, check, ended
 from mythos.custody.hardware import Examiner
+from mythos.custody.heard import Heard
 from mythos.custody.keys import HpkePrivateKey, Keyring
 from mythos.custody.lease import Renewal, Renewers, Voice
 from mythos.custody.presence import Presence, Present
@@ -40,15 +42,26 @@ from mythos.custody.release import (
     sign_message,
     without_evidence,
 )
-from mythos.errors import GrantError, KeyReusedError, LogError, MalformedError, NetworkError
+from mythos.errors import (
+    GrantError,
+    KeyReusedError,
+    LogError,
+    MalformedError,
+    NetworkError,
+    NotTrustedError,
+    QuorumError,
+)
 from mythos.evidence.client import LogClient
-from mythos.evidence.monitor import PAGE, Monitor
+from mythos.evidence.monitor import PAGE, Monitor, act_of
 from mythos.evidence.note import Checkpoint, Note, SigningKey, decode64
 from mythos.evidence.policy import Policy
-from mythos.evidence.predicates import Grant, GrantRequest, Predicate, Release, Share
+from mythos.evidence.predicates import Grant, GrantRequest, Predicate, Release, Revocation, Share
 from mythos.evidence.predicates import Refused as RefusedAct
 from mythos.evidence.statement import Envelope, Subject, canonical
 from mythos.units import Digest, Instant
+
+_TO_REVOKE: Final = frozenset({"trust-root", "approval", "grant"})
+"""What a party must have on its disk in order to revoke while the log is away."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,9 +86,20 @@ class Follower:
         log: the log's service.
         policy: whom the party trusts.
         path: where it remembers what it read (see `mythos.evidence.monitor`); `None` forgets.
+        revocations: the folder for those that no witness vouches for yet (see `mythos.custody.heard`).
+        reread: gives the policy as it is now, when a checkpoint is signed by keys that this one lacks.
     """
 
-    def __init__(self, log: LogClient, policy: Policy, path: Path | None = None) -> None:
+    def __init__(
+        self,
+        log: LogClient,
+        policy: Policy,
+        path: Path | None = None,
+        *,
+        revocations: Path | None = None,
+        reread: Callable[[], Policy] | None = None,
+    ) -> None:
+        self._heard, self._reread = Heard(revocations), reread
         self.monitor = Monitor(log, policy, path)
         self._log = log
         self._lock = threading.Lock()
@@ -101,20 +125,56 @@ class Follower:
         attempts, failures = self._attempts, self._failures
         with self._lock:
             if self._last_success > attempts:  # that attempt began after this call, so it missed nothing
-                return self._record
+                return self._known()
             if self._failure is not None and self._failures > failures:
                 raise self._failure
             self._attempts += 1
             try:
-                reading = self.monitor.read(self._log.checkpoint("witnessed"), self._acts_read)
+                self._follow(self._log.checkpoint("witnessed"))
             except (LogError, NetworkError) as error:
                 self._failure, self._failures = error, self._failures + 1
                 raise
-            self._record = self._record.follow(reading)
-            self._acts_read += len(reading.acts)
             self._scan_unwitnessed()
             self._last_success = self._attempts
-            return self._record
+            return self._known()
+
+    def _follow(self, checkpoint: str) -> None:
+        try:
+            reading = self.monitor.read(checkpoint, self._acts_read)
+        except (NotTrustedError, QuorumError):
+            if self._reread is None or (policy := self._reread()) == self._record.policy:
+                raise
+            self.monitor.trust(policy)
+            self._record = replace(self._record, policy=policy)
+            reading = self.monitor.read(checkpoint, self._acts_read)
+        self._record = self._record.follow(reading)
+        self._acts_read += len(reading.acts)
+        if any(act_of(data) in _TO_REVOKE for _, data in reading.acts):
+            self.monitor.save()
+
+    def _known(self) -> Record:
+        return self._record.recall(self._heard.all())
+
+    def remembered(self) -> Record:
+        """Return what this party read last, in this process or an earlier one, without asking the log."""
+        if self._record.trust is None and (reading := self.monitor.remembered()):
+            return self._record.follow(reading).recall(self._heard.all())
+        return self._known()
+
+    def keep(self, data: bytes) -> Record:
+        """Accept a signed revocation without the log. From now on it binds every record of this home.
+
+        Raises:
+            GrantError: it is no revocation, or its signer may not revoke that grant.
+        """
+        record = self.remembered()
+        early = replace(record, early=()).hear([(record.size, data)]).early
+        grant = Revocation.of(early[0].statement).grant if early else None
+        # A grant that is not known here yet is judged when it is.
+        if grant is None or (record.act(grant, Grant) and not record.may_revoke(early[0].signers, grant)):
+            raise refusal(Refused("other_role", "not a revocation by somebody who may revoke", str(grant)))
+        self._heard.keep(data)
+        return self.remembered()
 
     @property
     def address(self) -> str:
@@ -129,18 +189,19 @@ class Follower:
     def latest(self) -> Record:
         """Return the newest record, or the last one read if the log is unreachable.
 
-        Whoever decides on it looks at its age (`Record.fresh`).
+        A checkpoint without the trusted signatures is like none. Whoever decides on the record looks at its
+        age (`Record.fresh`).
 
         Raises:
-            EvidenceError: a fork, a rollback, too few cosigners, or an entry that does not hold.
+            EvidenceError: a fork, a rollback, or an entry that does not hold.
             LogError, NetworkError: nobody answers, and nothing was read before.
         """
         try:
             return self.update()
-        except (LogError, NetworkError):
+        except (LogError, NetworkError, NotTrustedError, QuorumError):
             if self._record.trust is None:
                 raise
-            return self._record
+            return self._known()
 
     def _scan_unwitnessed(self) -> None:
         """Scan entries that are not witnessed yet for revocations, which apply immediately."""
@@ -151,6 +212,9 @@ class Follower:
                 self._record = self._record.hear(enumerate(page, start))
                 start += len(page)
             self._scanned = start
+        with contextlib.suppress(OSError):  # on a full disk they still count until the process ends
+            for entry in self._record.early:
+                self._heard.keep(entry.data)
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,12 +334,52 @@ class Approver:
         )
         return sign_message(renewal, request.release_request, signer)
 
+    def revoke(self, data: bytes) -> bytes:
+        """Obey a signed revocation that comes without the log; `catch_up` logs it.
+
+        Raises:
+            GrantError: its signer may not revoke.
+        """
+        self.follower.keep(data)
+        return b""
+
+    def catch_up(self) -> None:
+        """Log the revocations that came without the log, and which grants this approver has stopped renewing.
+
+        Renewals are not logged, so only that tells a dossier's reader when the last lease must have ended.
+
+        Raises:
+            MythosError: the log does not take them now.
+        """
+        record = self.follower.update()
+        for entry in record.unlogged():
+            with contextlib.suppress(NotTrustedError):  # its key was replaced: only its signer can repeat it
+                self.log.append([entry.data])
+        for entry, grant in record.all(Grant):
+            leaf = Digest(entry.leaf)
+            mark = private_folder(self.folder / "releases") / f"{leaf.hex}.ended"
+            holds = self._organisation(record) in {share.organisation for share in grant.shares}
+            if not holds or mark.exists() or grant.request.not_after < self._now():
+                continue
+            if refused := ended(leaf, record):
+                self._log_refusal(replace(refused, reason=f"renews no more: {refused.cite}"), leaf, record)
+                write_private(mark, b"")
+
+    def _organisation(self, record: Record) -> str:
+        return record.organisation(self._signer(record).id)
+
     def judge(self) -> bytes:
         """The newest witnessed head, and this approver's signature over the index of everything up to it.
 
         Whoever shows somebody a part of the log proves with it that nothing was left out.
+
+        Raises:
+            GrantError: this approver knows of a revocation that the head lacks.
         """
         record = self.follower.update()
+        if waiting := record.unlogged():
+            reason = "a revocation is not in the witnessed log yet"
+            raise refusal(Refused("revocation_unlogged", reason, str(Digest(waiting[0].leaf))))
         head, index = self.follower.monitor.listed()
         signed = self._signed_indexes.get(head.text)
         if signed is None:

@@ -2,19 +2,21 @@
 
 Distinctness is by organisation, not by key: two officers of one organisation are one voice. The narrowest
 approval wins: the latest start, the earliest end, the shortest lease. A grant that is not in a log head
-cosigned by two parties does not exist.
+cosigned by two parties does not exist. One request makes one grant, and an approval does not count against
+a revocation that its approver was not shown.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from mythos.custody.approval import Refused, check_new, check_request, in_force, request_digest
+from mythos.custody.history import check_history
 from mythos.custody.record import Record
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.policy import Entry
-from mythos.evidence.predicates import Approval, Approved, Grant, GrantRequest, Share
+from mythos.evidence.predicates import Approval, Approved, Grant, GrantRequest, Revocation, Share
 from mythos.units import Digest, Instant
 
 
@@ -35,6 +37,7 @@ class Granted:
     Attributes:
         leaf: how later acts name it.
         lease_seconds: the longest lease that every approver allowed.
+        hub: the hub's key now; it may have been replaced since the request.
     """
 
     leaf: Digest
@@ -44,15 +47,16 @@ class Granted:
     not_before: Instant
     not_after: Instant
     lease_seconds: int
+    hub: VerifyKey | None = field(default=None, kw_only=True)
 
     @property
     def hub_key(self) -> VerifyKey:
         """The only key whose release requests count."""
-        return VerifyKey.parse(self.request.hub.key)
+        return self.hub or VerifyKey.parse(self.request.hub.key)
 
 
 def check_approvals(
-    request: GrantRequest, approvals: Sequence[Entry], record: Record, now: Instant
+    request: GrantRequest, approvals: Sequence[Entry], record: Record, now: Instant, before: int | None = None
 ) -> Quorum | Refused:
     """Whether these approvals, all of them in force, make a quorum for this request.
 
@@ -61,6 +65,7 @@ def check_approvals(
         approvals: entries of the log; each must be an approval of this very request.
         record: what the log says.
         now: the present.
+        before: the index of the grant, if there is one already.
     """
     refused = check_request(request, record) or in_force(
         request.not_before, request.not_after, now, "the request", str(request_digest(request))
@@ -79,6 +84,13 @@ def check_approvals(
             return Refused("duplicate_approver", f"{signer} approved twice", str(leaf))
         counted.append(Approved(leaf, signer, approval.organisation))
         read.append(approval)
+    if refused := _revoked(record.unanswered(request, read)):
+        return refused
+    # Approvals of 0.2.0 and before keep the rules under which they were signed.
+    if any(a.revocations is not None for a in read) and (
+        refused := check_history(request, record, before=before)
+    ):
+        return refused
     needed, organisations = request.organisations_required, {one.organisation for one in counted}
     if missing := [name for name in request.required_organisations if name not in organisations]:
         return Refused(
@@ -136,10 +148,27 @@ def _check_approval(
 def approvals_of(request: GrantRequest, record: Record, now: Instant) -> list[Entry]:
     """The newest usable approval of each signer for this request, as the log has them."""
     newest: dict[str, Entry] = {}
+    digest = request_digest(request)
     for entry, approval in record.all(Approval):
-        if _check_approval(entry, approval, request, record, now) is None:
+        if (
+            approval.request == digest
+            and entry.signers[0] in record.keys  # no share is wrapped to a key that was replaced since
+            and _check_approval(entry, approval, request, record, now) is None
+            and record.unanswered(request, [approval]) is None
+        ):
             newest[entry.signers[0]] = entry
     return sorted(newest.values(), key=lambda entry: entry.index)
+
+
+def _revoked(found: tuple[Entry, Revocation] | None) -> Refused | None:
+    return found and Refused("revoked", f"revoked: {found[1].reason}", str(Digest(found[0].leaf)))
+
+
+def ended(leaf: Digest, record: Record) -> Refused | None:
+    """Tell whether a grant was ended for good: revoked, or replaced by another."""
+    later = record.replacement(leaf)
+    replaced = later and Refused("replaced", "another grant has replaced this one", str(Digest(later.leaf)))
+    return _revoked(record.revocation(leaf)) or replaced
 
 
 def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
@@ -155,9 +184,8 @@ def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
     if logged is None:
         return Refused("not_witnessed", "no such grant in a checkpoint cosigned by two parties", str(leaf))
     entry, grant = logged
-    revoked = record.revocation(leaf)
-    if revoked:
-        return Refused("revoked", f"revoked: {revoked[1].reason}", str(Digest(revoked[0].leaf)))
+    if refused := ended(leaf, record):
+        return refused
     approvals: list[Entry] = []
     for named in grant.approvals:
         act = record.act(named.leaf, Approval)
@@ -168,7 +196,7 @@ def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
                 str(named.leaf),
             )
         approvals.append(act[0])
-    quorum = check_approvals(grant.request, approvals, record, now)
+    quorum = check_approvals(grant.request, approvals, record, now, entry.index)
     if isinstance(quorum, Refused):
         return quorum
     if quorum.approvals != grant.approvals or entry.statement.subjects[0].digest != grant.request.weights:
@@ -181,4 +209,5 @@ def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
         not_before=quorum.not_before,
         not_after=quorum.not_after,
         lease_seconds=quorum.lease_seconds,
+        hub=record.successor(VerifyKey.parse(grant.request.hub.key)),
     )

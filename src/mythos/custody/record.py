@@ -9,8 +9,9 @@ from __future__ import annotations
 import contextlib
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Final, Self, TypeVar
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from typing import Any, Final, Self, TypeVar
 
 from mythos.errors import EvidenceError, InconsistentError, NotTrustedError, QuorumError
 from mythos.evidence.merkle import Frontier, leaf_hash
@@ -20,6 +21,7 @@ from mythos.evidence.policy import Entry, Policy, Trust, admit
 from mythos.evidence.predicates import (
     Approval,
     Grant,
+    GrantRequest,
     Predicate,
     Release,
     Revocation,
@@ -50,8 +52,8 @@ class Record:
         time: the latest cosignature; the present is not earlier.
         fresh: when enough of them had cosigned it: nothing later than that is known to be missing.
         trusts: every trust root with the index where it came into force.
-        early: revocations that were read before any witness cosigned them. They count at once, and go on
-            counting if the log loses them, as when it is restored from a backup.
+        early: revocations that no witness has cosigned yet, or that came without the log. They count at once,
+            and go on counting if the log loses them, as when it is restored from a backup.
     """
 
     policy: Policy
@@ -65,6 +67,9 @@ class Record:
     fresh: Instant = Instant(0)  # noqa: RUF009 (frozen)
     trusts: tuple[tuple[int, Trust], ...] = ()
     early: tuple[Entry, ...] = ()
+    _parsed: dict[bytes, Any] = field(
+        default_factory=dict[bytes, Any], kw_only=True, repr=False, compare=False
+    )
 
     @classmethod
     def empty(cls, policy: Policy) -> Self:
@@ -142,13 +147,25 @@ class Record:
         """
         revocations = {entry.leaf: entry for entry in self.early}
         for index, data in entries:
-            if self.trust is None or act_of(data) != Revocation.NAME:
+            trust = self.trust_at(index)
+            if trust is None or act_of(data) != Revocation.NAME:
                 continue
             with contextlib.suppress(EvidenceError):  # a log can hold anything before it is judged
-                entry, _ = admit(self.policy, self.trust, index, data)
+                entry, _ = admit(self.policy, trust, index, data)
                 Revocation.of(entry.statement)
                 revocations |= {entry.leaf: entry} if entry.trusted else {}
         return replace(self, early=tuple(revocations.values()))
+
+    def recall(self, revocations: Iterable[bytes]) -> Record:
+        """Add revocations that were accepted earlier, each under the newest trust root that has its key."""
+        record, ends = self, [self.size, *(index for index, _ in reversed(self.trusts[1:]))]
+        for data in revocations:
+            leaf = leaf_hash(data)
+            for end in ends if Digest(leaf) not in (self.acts or {}) else ():
+                if any(entry.leaf == leaf for entry in record.early):
+                    break
+                record = record.hear([(end, data)])
+        return record
 
     @property
     def keys(self) -> Mapping[str, TrustedKey]:
@@ -170,18 +187,67 @@ class Record:
         entry = (self.acts or {}).get(leaf)
         if entry is None or entry.act != kind.NAME:
             return None
-        return entry, kind.of(entry.statement)
+        return entry, self._read(entry, kind)
 
     def all(self, kind: type[_P]) -> list[tuple[Entry, _P]]:
         """Every act of a kind, oldest first."""
         entries = [entry for entry in (self.acts or {}).values() if entry.act == kind.NAME]
-        return [(e, kind.of(e.statement)) for e in sorted(entries, key=lambda e: e.index)]
+        return [(e, self._read(e, kind)) for e in sorted(entries, key=lambda e: e.index)]
+
+    def _read(self, entry: Entry, kind: type[_P]) -> _P:
+        """Parse an entry once: every renewal looks at all grants, approvals and revocations."""
+        if entry.data not in self._parsed:
+            self._parsed[entry.data] = kind.of(entry.statement)
+        return self._parsed[entry.data]
+
+    def grant_of(self, request: GrantRequest) -> Entry | None:
+        """Return the first grant of a request."""
+        return next((entry for entry, grant in self.all(Grant) if grant.request == request), None)
+
+    def replacement(self, grant: Digest) -> Entry | None:
+        """Return the grant that took this one's place. The owner could as well revoke, so any will do."""
+        return next((entry for entry, later in self.all(Grant) if later.request.replaces == grant), None)
+
+    def revocations(self, request: GrantRequest) -> list[tuple[Entry, Revocation]]:
+        """List the revocations, witnessed or not, of a request and of its weights at its hub."""
+        listed: list[tuple[Entry, Revocation]] = []
+        for entry, revocation in (
+            *self.all(Revocation),
+            *((e, self._read(e, Revocation)) for e in self.unlogged()),
+        ):
+            if logged := self.act(revocation.grant, Grant):
+                other = logged[1].request
+                bears = (other.weights, hub_name(other)) == (request.weights, hub_name(request))
+            else:
+                other, bears = request, revocation.grant == _digest(request)
+            if bears and self.may_end(entry.signers, other, entry.index):
+                listed.append((entry, revocation))
+        return listed
+
+    def unlogged(self) -> list[Entry]:
+        """List the early revocations, but for those that their organisation has since logged anew."""
+        logged = {(act.grant, act.binds_hub, self.organisation_at(e)) for e, act in self.all(Revocation)}
+        early = ((entry, self._read(entry, Revocation)) for entry in self.early)
+        return [e for e, act in early if (act.grant, act.binds_hub, self.organisation_at(e)) not in logged]
+
+    def unanswered(
+        self, request: GrantRequest, approvals: Collection[Approval]
+    ) -> tuple[Entry, Revocation] | None:
+        """Return a revocation of this very request, or one that binds its hub and was not shown to all."""
+        for entry, revocation in self.revocations(request):
+            logged = self.act(revocation.grant, Grant)
+            shown = all(Digest(entry.leaf) in (approval.revocations or ()) for approval in approvals)
+            if logged is None or logged[1].request == request or (revocation.binds_hub and not shown):
+                return entry, revocation
+        return None
 
     def revocation(self, grant: Digest) -> tuple[Entry, Revocation] | None:
-        """The first revocation of a grant by somebody who may revoke it, witnessed or not."""
-        early = [(entry, Revocation.of(entry.statement)) for entry in self.early]
-        candidates = ((e, r) for e, r in (*self.all(Revocation), *early) if r.grant == grant)
-        return next(((e, r) for e, r in candidates if self.may_revoke(e.signers, grant, e.index)), None)
+        """Return the first revocation that ends a grant, witnessed or not."""
+        logged = self.act(grant, Grant)
+        if logged is None:
+            return None
+        approvals = [act[1] for named in logged[1].approvals if (act := self.act(named.leaf, Approval))]
+        return self.unanswered(logged[1].request, approvals)
 
     def may_revoke(self, signers: Collection[str], grant: Digest, index: int | None = None) -> bool:
         """Whether these keys may revoke a grant: keys that may grant, and its approvers if the grant allows.
@@ -191,14 +257,22 @@ class Record:
             grant: the leaf of its act.
             index: where they say it; by default now.
         """
-        trust, logged = self.trust if index is None else self.trust_at(index), self.act(grant, Grant)
-        if trust is None or logged is None or not trust.may(signers, Revocation.NAME):
+        logged = self.act(grant, Grant)
+        return logged is not None and self.may_end(signers, logged[1].request, index)
+
+    def may_end(self, signers: Collection[str], request: GrantRequest, index: int | None = None) -> bool:
+        """Tell the same of a request. Until it is granted, whoever approved it may withdraw it."""
+        index = self.size if index is None else index
+        trust = self.trust_at(index)
+        if trust is None or not trust.may(signers, Revocation.NAME):
             return False
         if trust.may(signers, Grant.NAME):
             return True
-        organisations = {trust.organisations.get(name, "") for name in signers}
-        approved = {one.organisation for one in logged[1].approvals}
-        return logged[1].request.approvers_revoke and bool(organisations & approved)
+        # Not only the approvals that the grant names: the owner chooses those.
+        digest, granted = _digest(request), self.grant_of(request)
+        approved = {self.organisation_at(entry) for entry, act in self.all(Approval) if act.request == digest}
+        allowed = request.approvers_revoke or granted is None or index <= granted.index
+        return allowed and not approved.isdisjoint(trust.organisations.get(name) for name in signers)
 
     def trust_at(self, index: int) -> Trust | None:
         """The trust root that was in force before the entry at an index."""
@@ -223,6 +297,31 @@ class Record:
             if release.grant == grant and approver in {None, *entry.signers}
         }
 
+    def successor(self, key: VerifyKey) -> VerifyKey | None:
+        """Return the key that stands in this one's place now: itself, its replacement, or None.
+
+        A key is replaced when one trust root drops it and adds one of the same name and organisation.
+        """
+        if self.key(key.id) == key:
+            return key
+        for (_, before), (_, after) in pairwise(self.trusts):
+            if before.keys.get(key.id) == key and key.id not in after.keys:
+                heirs = [
+                    new
+                    for keyid, new in after.keys.items()
+                    if keyid not in before.keys
+                    and (new.name, after.organisations[keyid]) == (key.name, before.organisations[key.id])
+                ]
+                if len(heirs) != 1:
+                    return None
+                key = heirs[0]
+        return key if self.key(key.id) == key else None
+
+    def organisation_at(self, entry: Entry) -> str:
+        """Return the organisation for which an entry's first signer spoke when it signed."""
+        trust = self.trust_at(entry.index)
+        return trust.organisations.get(entry.signers[0], "") if trust else ""
+
     def organisation(self, signer: str) -> str:
         """Return the organisation of a key id; empty for an unknown key."""
         return self.trust.organisations.get(signer, "") if self.trust else ""
@@ -230,6 +329,15 @@ class Record:
     def key(self, signer: str) -> VerifyKey | None:
         """The verifier key of a key id."""
         return self.trust.keys.get(signer) if self.trust else None
+
+
+def hub_name(request: GrantRequest) -> str:
+    """Return the name in the hub's key, which outlasts a rotation. `hub.name` is only the owner's word."""
+    return request.hub.key.partition("+")[0]
+
+
+def _digest(request: GrantRequest) -> Digest:
+    return Digest.of(canonical(request.to_dict()))
 
 
 def root_digest(predicate: Json) -> Digest:

@@ -201,12 +201,18 @@ def next_root(
     if key.id not in keys or root.keys.get(key.id, keys[key.id]) != keys[key.id]:
         raise InputError("the key does not match its record in the trust root", found=key.id)
     new_roles = dict(root.roles)
-    for name in roles:
+    for name in _with_implied(root, roles):
         if name not in new_roles and name not in FURTHER_ROLES:
             raise InputError("no such role", expected=", ".join([*new_roles, *FURTHER_ROLES]), found=name)
         old = new_roles.get(name) or Role(1, (), FURTHER_ROLES[name])
         new_roles[name] = replace(old, keys=tuple(dict.fromkeys((*old.keys, key.id))))
     return replace(root, version=version, issued_at=now, roles=new_roles, keys=keys)
+
+
+def _with_implied(root: TrustRoot, roles: Sequence[str]) -> list[str]:
+    """Give an approver what the first approvers have: a say in the trust root, and the right to revoke."""
+    joins = "approver" in roles and root.notice_seconds is not None
+    return [*roles, *(("root", REVOKER) if joins else ())]
 
 
 def with_witness(

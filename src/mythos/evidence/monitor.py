@@ -47,6 +47,8 @@ MANY: Final = 1_024
 HOUR: Final = 3_600.0
 """The cache is saved after this many entries or seconds, whichever comes first."""
 
+REPLACED: Final = "If the key of the log or of a witness was replaced, run: mythos trust policy"
+
 _HEADER: Final = b"mythos judged-log 2 "
 
 
@@ -112,14 +114,33 @@ class Monitor:
             note = Note.parse(checkpoint)
             signer = self._verify(note)
             if not self._signer:
-                self._signer = signer
                 self._load(signer)
+                self._signer = signer
             if signer != self._signer:
                 raise NotTrustedError(
                     "the checkpoint belongs to another log", expected=self._signer, found=signer
                 )
             self._follow(note, Checkpoint.parse(note.text))
             return Reading(self._note or note, self._frontier.copy(), self._acts[since:])
+
+    def remembered(self, since: int = 0) -> Reading | None:
+        """Return what was read last, by this process or an earlier one, without asking the log."""
+        with self._lock:
+            if self._note is None:
+                self._load(self._signer)
+            if self._note is None or Checkpoint.parse(self._note.text).size != self._frontier.size:
+                return None
+            return Reading(self._note, self._frontier.copy(), self._acts[since:])
+
+    def save(self) -> None:
+        """Write the cache now, if it is behind."""
+        with self._lock:
+            if self._note is not None and self._written[0] != self._frontier.size:
+                self._save(self._note)
+
+    def trust(self, policy: Policy) -> None:
+        """Verify further checkpoints with another policy."""
+        self._policy = policy
 
     def listed(self) -> tuple[Note, Index]:
         """The index of everything that was read, and the head that covers it.
@@ -136,14 +157,16 @@ class Monitor:
             return self._note, Index({**self._index.listed, **self._traffic.listed})
 
     def _verify(self, note: Note) -> str:
-        """Verify the log's signature and the quorum of cosignatures, and return the log's key ID."""
+        """Verify the log's signature and the quorum of cosignatures, and return the log's origin."""
         if self._policy is None:
-            return note.signatures[0].id
+            return note.signatures[0].name
         logs = {key.id for key in self._policy.logs}
-        signed = [line.id for line in note.verified(self._policy.logs) if line.id in logs]
+        signed = [line.name for line in note.verified(self._policy.logs) if line.id in logs]
         if not signed:
             raise NotTrustedError(
-                "the checkpoint is not signed by the trusted log", found=Checkpoint.parse(note.text).origin
+                "the checkpoint is not signed by the trusted log",
+                found=Checkpoint.parse(note.text).origin,
+                advice=REPLACED,
             )
         witnesses = {key.id: key for key in self._policy.witnesses.values()}
         cosigned = [witnesses[line.id] for line in note.verified(witnesses.values()) if line.id in witnesses]
@@ -152,6 +175,7 @@ class Monitor:
                 "too few parties cosigned the log's checkpoint",
                 expected=f"quorum `{self._policy.quorum}`",
                 found=", ".join(key.name for key in cosigned) or "none",
+                advice=REPLACED,
             )
         return signed[0]
 
@@ -221,19 +245,20 @@ class Monitor:
             write_private(self._path, _HEADER + hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
 
     def _load(self, signer: str) -> None:
-        """Load the cache file, if it is intact and belongs to this log."""
+        """Load the cache file, if it is intact and of this log (without `signer`: of a trusted one)."""
         try:
             header, _, body = (self._path.read_bytes() if self._path else b"").partition(b"\n")
             if header != _HEADER + hashlib.sha256(body).hexdigest().encode():
                 return
             cached = json.loads(body)
             note, acts = Note.parse(cached["checkpoint"]), cached["acts"]
-            if self._verify(note) != signer:
+            origin = self._verify(note)
+            if signer not in {"", origin}:
                 return
             frontier = Frontier.unpack(cached["size"], decode64(cached["edge"]))
             self._acts = [(index, decode64(entry)) for index, entry in acts]
             self._traffic = Index({key: Listed(*listed) for key, listed in cached["traffic"].items()})
-            self._note, self._frontier = note, frontier
+            self._signer, self._note, self._frontier = origin, note, frontier
             self._written = (frontier.size, self._written[1])
         except (OSError, MythosError, ValueError, KeyError, TypeError):
             return

@@ -15,6 +15,7 @@ from typing import Final, Self
 from mythos._base.files import private_folder, read_private, write_private
 from mythos.custody.approver import Follower, KeyPair
 from mythos.custody.keys import HpkePrivateKey
+from mythos.custody.record import Record
 from mythos.errors import InputError, NoTrustError
 from mythos.evidence.client import Appended, LogClient
 from mythos.evidence.mirror import Mirror, Mirrored
@@ -26,6 +27,9 @@ from mythos.home.layout import Home, check_party
 
 JUDGED: Final = "judged-log.json"
 """The file in a party's folder that caches the log as read up to a witnessed checkpoint."""
+
+REVOCATIONS: Final = "revocations"
+"""The folder in a home for revocations that no witness vouches for yet."""
 
 READ_DECISIONS: Final = "read-decisions.json"
 READ: Final = "read-log.json"
@@ -56,26 +60,36 @@ class Party:
         """The party's signing key."""
         return signing_key(self.home, self.name)
 
-    def client(self) -> LogClient:
+    def key_in(self, record: Record) -> SigningKey:
+        """Return the key that the trust root lists: after a rotation the old one, until it lists the new."""
+        keys = own_keys(self.home, self.name)
+        return next((key for key in keys if key.id in record.keys), keys[0])
+
+    def client(self, timeout: float = 30.0) -> LogClient:
         """Connect to the log service."""
-        return self._connections.enter_context(LogClient(self.log or self.home.address("log")))
+        return self._connections.enter_context(
+            LogClient(self.log or self.home.address("log"), timeout=timeout)
+        )
 
     def follower(self, client: LogClient | None = None, *, own: bool = True) -> Follower:
         """Follow the log under this home's policy, saving progress per party if `own`, else per home."""
         return follower(self.home, client or self.client(), self.name if own else None)
 
-    def act(self, name: str, statement: Statement | Callable[[], Statement]) -> Appended:
+    def act(
+        self, name: str, statement: Statement | Callable[[], Statement], *, key: SigningKey | None = None
+    ) -> Appended:
         """Sign a statement and append it exactly once, even if the program is killed and run again.
 
         Args:
             name: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
             statement: the statement, or a function that builds it. The function is not called on a retry.
+            key: signs instead of the party's newest key.
         """
-        key = self.key
+        signer = key or self.key
 
         def make() -> bytes:
             unsigned = statement() if callable(statement) else statement
-            return Envelope.sign(unsigned, key).to_bytes()
+            return Envelope.sign(unsigned, signer).to_bytes()
 
         return act_once(self.home, self.name, self.log, name, make)
 
@@ -135,7 +149,10 @@ def follower(
     """Follow the log under this home's policy, saving progress in the party's folder."""
     if mirrors:
         client = Mirrored(client.address, [Mirror(key_path) for key_path in mirrors])
-    return Follower(client, policy_of(home), (home.party(party) if party else home.path) / JUDGED)
+    path = (home.party(party) if party else home.path) / JUDGED
+    return Follower(
+        client, policy_of(home), path, revocations=home.path / REVOCATIONS, reread=lambda: policy_of(home)
+    )
 
 
 def policy_of(home: Home) -> Policy:

@@ -1,4 +1,4 @@
-"""Request, approve, issue, show, take and revoke a hub's permission to open sealed weights."""
+"""Request, approve, issue, show, list and take a hub's permission to open sealed weights."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from mythos._base.files import private_folder, write_atomic
 from mythos._base.http import Peer
@@ -17,7 +17,9 @@ from mythos.custody import Record, Refused, owner, read_manifest, read_request, 
 from mythos.custody.approval import SOFTWARE_ONLY, check_new, check_request, describe, request_bytes
 from mythos.custody.approver import refusal
 from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals
+from mythos.custody.history import check_approvable, describe_history
 from mythos.custody.inside import Kept
+from mythos.custody.record import hub_name
 from mythos.custody.sealed import ANY_HUB
 from mythos.errors import GrantError, HubError, InputError, NetworkError
 from mythos.evidence.predicates import (
@@ -28,10 +30,10 @@ from mythos.evidence.predicates import (
     HubIdentity,
     Recipe,
     Release,
-    Revocation,
     Seal,
 )
 from mythos.evidence.statement import Envelope, Subject
+from mythos.home import names
 from mythos.home.layout import hub_folder
 from mythos.home.party import Party
 from mythos.units import Digest, Instant
@@ -48,7 +50,7 @@ class Terms:
     name: str
     sealed: Path
     hub: str
-    determination: int
+    determination: int | str
     purpose: str = "serve"
     end_use: str | None = None
     tenant_uses: Mapping[str, str] | None = None
@@ -65,6 +67,7 @@ class Terms:
     software_only: bool = False
     older_release: str | None = None
     override: str | None = None
+    replaces: str | None = None
     recipe: Recipe | None = None
 
 
@@ -95,35 +98,54 @@ class Issued:
 
 
 @dataclass(frozen=True, slots=True)
-class Revoked:
-    """A revocation's index in the log, and the latest time at which a lease can still run."""
+class Listed:
+    """A grant in the log, whether it is valid now, and how often it was opened."""
 
-    grant: Digest
-    index: int
-    readable_until: Instant
+    leaf: Digest
+    request: GrantRequest
+    verdict: Granted | Refused
+    opens: int
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document that the command and the directive service answer with."""
-        return {"grant": str(self.grant), "index": self.index, "readableUntil": str(self.readable_until)}
+    def to_dict(self) -> dict[str, object]:
+        """Return its row in `mythos grant list`."""
+        refused = self.verdict if isinstance(self.verdict, Refused) else None
+        return {
+            "grant": str(self.leaf),
+            "model": self.request.model,
+            "weights": str(self.request.weights),
+            "hub": hub_name(self.request),
+            "purpose": self.request.purpose,
+            "state": refused.code if refused else "granted",
+            "reason": refused and refused.reason,
+            "notAfter": str(
+                self.verdict.not_after if isinstance(self.verdict, Granted) else self.request.not_after
+            ),
+            "opens": self.opens,
+        }
 
 
 def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> GrantRequest:
     """Write a request to `out`. Unless `new`, keep one with the same terms that is already there."""
     client = party.client()
-    known = min(terms.determination + 1, client.status()["acknowledged"])  # it may have been logged just now
+    known, cited = client.status()["acknowledged"], str(terms.determination)
+    known = min(known, int(cited) + 1) if cited.isdecimal() else known  # it may have been logged just now
     record = party.follower(client, own=False).update(at_least=known)
     wanted = _draft(terms, record)
     if out.exists() and not new:
         old = read_request(out.read_bytes())
         retimed = replace(wanted, not_before=old.not_before, not_after=old.not_after, nonce=old.nonce)
         if retimed == old and old.not_after.since(wanted.not_before) > _USABLE:
-            wanted = old
-    if refused := check_request(wanted, record) or check_new(wanted, record):
+            wanted = wanted if _refuse(old, record) else old
+    if refused := _refuse(wanted, record):
         raise refusal(refused)
     write_atomic(out, request_bytes(wanted))
     if wanted.software_only:
         _LOG.warning("the host is granted as %s", SOFTWARE_ONLY)
     return wanted
+
+
+def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
+    return check_request(wanted, record) or check_new(wanted, record) or check_approvable(wanted, record)
 
 
 def _draft(terms: Terms, record: Record) -> GrantRequest:
@@ -137,7 +159,14 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
             advice=f"Have it sealed for that one: --hub {seal.hub} --purpose export:{terms.hub}",
         )
     seal_leaf = _seal_leaf(record, seal.digest)
-    law_leaf, law = _determination(record, terms.determination)
+    sealed = [entry.statement.subjects[0] for entry, _ in record.all(Seal)]
+    own = [
+        subject for subject in sealed if (subject.name, subject.digest) == (terms.weights, seal.weights.root)
+    ]
+    weights = names.resolve(
+        terms.weights, "sealed models", lambda: [(s.digest, s.name) for s in own or sealed]
+    )
+    law_leaf, law = _determination(record, str(terms.determination), weights)
     platforms = (record.root.platforms if record.root else None) or {}
     if bool(terms.hardware) == terms.software_only and (terms.hardware or platforms):
         raise InputError(
@@ -148,7 +177,7 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
     return GrantRequest(
         version=3,
         model=terms.name,
-        weights=Digest.parse(terms.weights),
+        weights=weights,
         manifest=seal.digest,
         seal=seal_leaf,
         hub=_hub(record, terms.hub),
@@ -174,6 +203,7 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
         end_use=terms.end_use or ("civil" if terms.tenant_uses else None),
         tenant_uses=dict(terms.tenant_uses) if terms.tenant_uses else None,
         recipe=terms.recipe,
+        replaces=names.grant(terms.replaces, lambda: record) if terms.replaces else None,
     )
 
 
@@ -188,12 +218,19 @@ def _seal_leaf(record: Record, manifest: Digest) -> Digest:
     )
 
 
-def _determination(record: Record, index: int) -> tuple[Digest, Determination]:
-    for entry, law in record.all(Determination):
-        if entry.index == index:
-            return Digest(entry.leaf), law
+def _determination(record: Record, text: str, weights: Digest) -> tuple[Digest, Determination]:
+    """Find a determination by its index or its leaf. A model's name means the newest of each route."""
+    logged = record.all(Determination)
+    found = [Digest(entry.leaf) for entry, _ in logged if str(entry.index) == text]
+    if not found and not (text.isdecimal() and len(text) < names.SHORTEST):
+        about = [(entry, law) for entry, law in logged if entry.statement.subjects[0].digest == weights]
+        newest = {law.legs: entry for entry, law in about}.values()
+        known = [(Digest(e.leaf), e.statement.subjects[0].name if e in newest else "") for e, _ in about]
+        found = [names.resolve(text, "determinations of these weights", lambda: known)]
+    if found and (law := record.act(found[0], Determination)):
+        return found[0], law[1]
     raise InputError(
-        "the log does not contain the determination", expected=f"index {index}", advice="See: mythos log show"
+        "the log does not contain the determination", expected=f"index {text}", advice="See: mythos log show"
     )
 
 
@@ -208,8 +245,22 @@ def review(party: Party, file: Path) -> Review:
     """Describe the request in `file` from the exact bytes that an approval would sign."""
     data, _ = file.read_bytes(), party.key  # without a key, say so before anything is shown
     wanted, record = read_request(data), party.follower().update()
-    refused = check_request(wanted, record) or check_new(wanted, record)
-    return Review(wanted, describe(data, record), refused, record)
+    return Review(wanted, _describe(data, record), _refuse(wanted, record), record)
+
+
+def _describe(data: bytes, record: Record) -> list[tuple[str, str]]:
+    """Describe a request, what happened since, and the grants to its hub that it leaves in force."""
+    wanted = read_request(data)
+    beside = [
+        f"{names.short(leaf)} until {verdict.not_after}"
+        for leaf, other, verdict in _judged(record)
+        if isinstance(verdict, Granted)
+        and (other.weights, hub_name(other)) == (wanted.weights, hub_name(wanted))
+        and other != wanted
+        and leaf != wanted.replaces
+    ]
+    rows = [*describe(data, record), *describe_history(wanted, record)]
+    return [*rows, ("beside", f"these grants stay in force: {', '.join(beside)}")] if beside else rows
 
 
 def role_in(party: Party, reviewed: Review) -> str:
@@ -221,7 +272,7 @@ def role_in(party: Party, reviewed: Review) -> str:
     """
     if reviewed.refused:
         raise refusal(reviewed.refused)
-    keyid, trust = party.key.id, reviewed.record.trust
+    keyid, trust = party.key_in(reviewed.record).id, reviewed.record.trust
     for name, role in trust.roles.items() if trust else ():
         if keyid in role.keys and Approval.NAME in role.acts:
             return name
@@ -232,19 +283,23 @@ def approve(
     party: Party, reviewed: Review, *, until: Instant | None = None, max_lease: int | None = None
 ) -> Logged:
     """Sign and log an approval of a reviewed request, with an earlier end or a shorter lease if given."""
-    wanted = reviewed.request
+    wanted, record, role = reviewed.request, reviewed.record, role_in(party, reviewed)
+    key, client = party.key_in(record), party.client()
+    shown = tuple(sorted(Digest(entry.leaf) for entry, _ in record.revocations(wanted)))
     act = Approval(
         request=request_digest(wanted),
-        role=role_in(party, reviewed),
-        organisation=reviewed.record.organisation(party.key.id),
+        role=role,
+        organisation=record.organisation(key.id),
         not_before=wanted.not_before,
         not_after=until or wanted.not_after,
         max_lease_seconds=max_lease or wanted.lease_seconds,
         override=wanted.override,
         approved_at=Instant.now(),
+        revocations=shown,
     )
-    place = party.act(f"approval:{act.request}", act.statement(_subject(wanted)))
-    client = party.client()
+    # Approving again is a new act only with a new key, or after a further revocation.
+    once = f"approval:{act.request}:{Digest.of(' '.join([key.id, *map(str, shown)]).encode()).hex[:16]}"
+    place = party.act(once, act.statement(_subject(wanted)), key=key)
     client.wait(place.index + 1)
     logged = Approval.of(Envelope.parse(client.entries(place.index, place.index + 1)[0]).statement())
     if (until and logged.not_after > until) or (max_lease and logged.max_lease_seconds > max_lease):
@@ -273,26 +328,48 @@ def issue(
         shares: a folder to write the wrapped shares to, instead of sending them.
         keys: the keys.json of an adapter that was sealed inside a hub.
     """
-    wanted, key, view = read_request(file.read_bytes()), party.key, party.follower()
+    wanted, view = read_request(file.read_bytes()), party.follower()
     record, now = view.update(), Instant.now()
-    quorum = check_approvals(wanted, approvals_of(wanted, record, now), record, max(now, record.time))
-    if isinstance(quorum, Refused):
-        raise refusal(quorum)
+    key, first = party.key_in(record), record.grant_of(wanted)
+    quorum = _quorum(wanted, record, now)
     split = _split(party, wanted, quorum, record, keys)
-    place = party.act(
-        f"grant:{request_digest(wanted)}",
-        lambda: owner.grant_act(wanted, quorum, split, Instant.now()).statement(_subject(wanted)),
-    )
-    granted = check(Digest(place.leaf_hash), view.update(at_least=place.index + 1), now)
+    if first is None:
+        act = owner.grant_act(wanted, quorum, split, now).statement(_subject(wanted))
+        place = party.act(f"grant:{request_digest(wanted)}", act, key=key)
+        logged, record = Logged(Digest(place.leaf_hash), place.index), view.update(at_least=place.index + 1)
+    else:
+        logged = Logged(Digest(first.leaf), first.index)
+    granted = check(logged.leaf, record, now)
     if isinstance(granted, Refused):
         raise refusal(granted)
+    if {share.digest for share in granted.shares} != {Digest.of(wrapped) for *_, wrapped in split.shares}:
+        reason = "this request has made its one grant, and the shares of that are not in this home"
+        raise refusal(Refused("request_spent", reason, str(granted.leaf)))
     for approver, message in owner.deposits(split, granted.leaf, key).items():
         name = approver.partition("+")[0]
         if shares is not None:
             write_atomic(private_folder(shares) / f"{name}.share", message, mode=0o600)
         else:
-            _post((releases or {}).get(name) or party.home.address(f"release-{name}"), "/v1/share", message)
-    return Issued(granted, place.index)
+            post(release_address(party, name, releases or {}), "/v1/share", message)
+    return Issued(granted, logged.index)
+
+
+def _quorum(wanted: GrantRequest, record: Record, now: Instant) -> Quorum:
+    """Return the approvals that the request's grant names, or else those that a grant can name now."""
+    first = record.grant_of(wanted)
+    if first is not None:
+        granted = check(Digest(first.leaf), record, now)
+        if isinstance(granted, Refused):
+            raise refusal(granted)
+        approvals = Grant.of(first.statement).approvals
+        return Quorum(approvals, granted.not_before, granted.not_after, granted.lease_seconds)
+    quorum = check_approvals(wanted, approvals_of(wanted, record, now), record, max(now, record.time))
+    if isinstance(quorum, Refused):
+        error = refusal(check_approvable(wanted, record) or quorum)
+        if error.code != "revoked" and record.revocations(wanted):
+            error.advice = "A grant was revoked. Approvals from before that do not count: ask for them again."
+        raise error
+    return quorum
 
 
 def _split(
@@ -307,9 +384,14 @@ def _split(
     return split
 
 
-def _post(address: str, path: str, message: bytes) -> None:
+def release_address(party: Party, name: str, releases: Mapping[str, str]) -> str:
+    """Return the address of an approver's release service: the given one, or the home's own socket."""
+    return releases.get(name) or party.home.address(f"release-{name}")
+
+
+def post(address: str, path: str, message: bytes, timeout: float = 30.0) -> None:
     """Send a signed message to a release service, and raise its refusal."""
-    with Peer(address) as peer:
+    with Peer(address, timeout=timeout) as peer:
         reply = peer.request("POST", path, message)
     if reply.status == 200:
         return
@@ -328,14 +410,27 @@ def show(party: Party, target: str) -> list[tuple[str, object]]:
     """Describe a request file, or a grant and whether it is valid now, as labelled values."""
     record = party.follower(own=False).update()
     if Path(target).is_file():
-        return [*describe(Path(target).read_bytes(), record)]
-    leaf = Digest.parse(target)
+        return [*_describe(Path(target).read_bytes(), record)]
+    leaf = names.grant(target, lambda: record)
     logged, verdict = record.act(leaf, Grant), check(leaf, record, Instant.now())
-    shown: list[tuple[str, object]] = [*describe(request_bytes(logged[1].request), record)] if logged else []
+    shown: list[tuple[str, object]] = [*_describe(request_bytes(logged[1].request), record)] if logged else []
     if isinstance(verdict, Refused):
         return [*shown, ("state", verdict.code), ("reason", verdict.reason), ("cite", verdict.cite)]
     shown += [("state", "granted"), ("opens", len(record.opens(leaf))), ("until", str(verdict.not_after))]
     return [*shown, ("proved", _last_attestation(leaf, record))] if verdict.request.hardware else shown
+
+
+def listed(party: Party) -> list[Listed]:
+    """List every grant in the log, oldest first, with its state now."""
+    record = party.follower(own=False).update()
+    return [
+        Listed(leaf, wanted, verdict, len(record.opens(leaf))) for leaf, wanted, verdict in _judged(record)
+    ]
+
+
+def _judged(record: Record) -> list[tuple[Digest, GrantRequest, Granted | Refused]]:
+    now, requests = Instant.now(), {Digest(entry.leaf): act.request for entry, act in record.all(Grant)}
+    return [(leaf, wanted, check(leaf, record, now)) for leaf, wanted in requests.items()]
 
 
 def _last_attestation(leaf: Digest, record: Record) -> str:
@@ -349,7 +444,7 @@ def take(party: Party, grant: str, *, hub: str | None = None, wait: float = 60.0
     from mythos.hub import open_store  # only a hub's operator pays for importing the hub
     from mythos.hub.backends.sealed import TAKE, TAKEN
 
-    leaf = Digest.parse(grant)
+    leaf = names.grant(grant, lambda: party.follower().update())
     with open_store(hub_folder(party.home, party.name, hub), exclusive=False) as store:
         store.set_fact(TAKEN, b"")
         store.set_fact(TAKE, str(leaf).encode())
@@ -365,25 +460,6 @@ def take(party: Party, grant: str, *, hub: str | None = None, wait: float = 60.0
     if problem:
         raise GrantError("the hub could not switch and keeps its current grant", found=problem)
     return leaf
-
-
-def revoke(party: Party, grant: str, reason: str) -> Revoked:
-    """Sign and log a revocation."""
-    leaf, key, record = Digest.parse(grant), party.key, party.follower().update()
-    logged = record.act(leaf, Grant)
-    if logged is None:
-        raise InputError("the log contains no such grant", found=grant, advice="See: mythos log show")
-    wanted = logged[1].request
-    if not record.may_revoke([key.id], leaf):
-        others = ", or an organisation that approved it" * wanted.approvers_revoke
-        raise GrantError(
-            f"{key.id} may not revoke this grant", expected=f"the owner{others}", code="other_role"
-        )
-    # Not waited for: whoever can read it obeys it, witnessed or not.
-    place = party.act(
-        f"revocation:{leaf}", Revocation(leaf, reason, Instant.now()).statement(_subject(wanted))
-    )
-    return Revoked(leaf, place.index, min(Instant.now().plus(wanted.lease_seconds), wanted.not_after))
 
 
 def _subject(wanted: GrantRequest) -> Subject:

@@ -3,6 +3,7 @@
 POST /v1/share      a signed `share-deposit` from the owner
 POST /v1/release    a hub's signed `release-request`; answers with the approver's signed `release-answer`
 POST /v1/renew      a hub's signed `renewal-request`; answers with the approver's signed `renewal`
+POST /v1/revoke     a signed `revocation`, obeyed at once and logged when the log answers
 GET  /v1/nonce      {"nonce"}: the challenge for a host's attestation, valid for five minutes
 POST /v1/present    a hub's signed `present`; held open while the hub stays connected, for up to 50 s
 GET  /v1/index      {"checkpoint","index"}: the log's checkpoint, and the approver's signature over its index
@@ -15,7 +16,9 @@ separate line. A refusal is a 403 with a code, a message and a citation.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+import contextlib
+import threading
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from typing import Final
 
 from starlette.applications import Starlette
@@ -36,6 +39,7 @@ from mythos.services.refusals import Statuses, error_handler
 
 _HOLD_SECONDS: Final = 50.0
 _GRACE_SECONDS: Final = 2.0
+_CATCH_UP_SECONDS: Final = 5.0
 _STATUS: Final[Statuses] = {
     CustodyError: 403,
     QuotaError: 413,
@@ -88,6 +92,7 @@ def release_app(approver: Approver) -> Starlette:
             Route("/v1/share", share, methods=["POST"]),
             Route("/v1/release", endpoint_for(approver.release), methods=["POST"]),
             Route("/v1/renew", endpoint_for(approver.renew), methods=["POST"]),
+            Route("/v1/revoke", endpoint_for(approver.revoke), methods=["POST"]),
             Route("/v1/present", present, methods=["POST"]),
             Route("/v1/nonce", nonce),
             Route("/v1/index", index),
@@ -95,7 +100,25 @@ def release_app(approver: Approver) -> Starlette:
             Route("/healthz", health),
         ],
         exception_handlers={MythosError: error_handler(_STATUS)},
+        lifespan=lambda _app: _catching_up(approver),
     )
+
+
+@contextlib.asynccontextmanager
+async def _catching_up(approver: Approver) -> AsyncGenerator[None]:
+    # A daemon thread: a log that never answers must not hold up the service's end.
+    stop = threading.Event()
+
+    def run() -> None:
+        while not stop.wait(_CATCH_UP_SECONDS):
+            with contextlib.suppress(MythosError, OSError):  # the log is away, or the disk full: next time
+                approver.catch_up()
+
+    threading.Thread(target=run, name="catch up", daemon=True).start()
+    try:
+        yield
+    finally:
+        stop.set()
 
 
 async def _disconnected(request: Request) -> bool:

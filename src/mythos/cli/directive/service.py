@@ -12,7 +12,7 @@ from mythos.cli._options import as_option, home_option, log_option
 from mythos.cli._output import say
 from mythos.home.layout import Home
 from mythos.home.party import READ, Party, policy_of, signing_key
-from mythos.operations import directives, grants
+from mythos.operations import directives, revocation
 from mythos.operations.access import kept_directive
 
 
@@ -81,7 +81,7 @@ def command(
 
     def revoke(grant: str, reason: str) -> dict[str, Any]:
         with Party(home, party, log) as revoker:
-            return grants.revoke(revoker, grant, reason).to_dict()
+            return revocation.revoke(revoker, grant, reason).to_dict()
 
     say(f"directive service of {key.id}: {listen_address}")
     serve(directives_app(make_board, issue, revoke) if sign else directives_app(make_board), listen_address)

@@ -8,11 +8,11 @@ from typing import Any
 
 import click
 
-from mythos.cli._options import FILE, home_option, json_option
+from mythos.cli._options import FILE, home_option, json_option, named
 from mythos.cli._output import emit
 from mythos.cli._session import Session, acting, reading
 from mythos.cli.trust import changes, platforms
-from mythos.cli.trust.changes import OUT, cards_option, describe, named
+from mythos.cli.trust.changes import OUT, cards_option, describe
 from mythos.home.layout import Home
 from mythos.operations import trust
 

@@ -13,10 +13,9 @@ from typing import Any, Final, TypeVar
 import click
 
 from mythos._base.files import write_atomic
-from mythos.cli._options import FILE, json_option
+from mythos.cli._options import FILE, json_option, named
 from mythos.cli._output import emit
 from mythos.cli._session import Session, reading
-from mythos.errors import InputError
 from mythos.evidence.estate import NOTICE
 from mythos.operations import trust, trust_changes
 from mythos.units import Digest
@@ -34,14 +33,6 @@ def cards_option(function: _F) -> _F:
         type=FILE,
         help="Another party's public keys, written by `mythos keys card`. Repeatable.",
     )(function)
-
-
-def named(items: Sequence[str]) -> dict[str, str]:
-    """Parse `NAME=TEXT` options into a dictionary."""
-    pairs = dict(item.split("=", 1) for item in items if "=" in item)
-    if wrong := [item for item in items if "=" not in item]:
-        raise InputError("the option value has no '='", expected="NAME=TEXT", found=wrong[0][:80])
-    return pairs
 
 
 def notice_option(function: _F) -> _F:

@@ -36,7 +36,11 @@ class Seal(Predicate):
 
 @dataclass(frozen=True, slots=True)
 class Approval(Predicate):
-    """One approver agrees to exactly one request. `override` is the reason for going against a finding."""
+    """One approver agrees to exactly one request. `override` is the reason for going against a finding.
+
+    `revocations` are the leaves of those about this hub and these weights that the approver was shown. An
+    approval that lists them, even as none, makes one grant at most. Those of 0.2.0 and before have no list.
+    """
 
     NAME: ClassVar[str] = "approval"
 
@@ -48,6 +52,7 @@ class Approval(Predicate):
     max_lease_seconds: int
     override: str | None
     approved_at: Instant
+    revocations: tuple[Digest, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +108,7 @@ class GrantRequest(Record):
     tenant's pseudonym. Auditors compare requests with them; the hub refuses nothing on their account.
 
     With a `recipe`, the weights open only for that server in a cell; without, only in Mythos's own engine.
+    `replaces` is a grant to the same hub that ends when this request is granted.
     """
 
     version: int
@@ -133,6 +139,7 @@ class GrantRequest(Record):
     end_use: str | None = None
     tenant_uses: dict[str, str] | None = None
     recipe: Recipe | None = None
+    replaces: Digest | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,13 +175,19 @@ class Grant(Predicate):
 
 @dataclass(frozen=True, slots=True)
 class Revocation(Predicate):
-    """A grant ends now. `grant` is the leaf hash of its act, here and in every act below."""
+    """A grant ends now. `grant` is the leaf hash of its act, here and in every act below.
+
+    A revocation may name the digest of a request instead, to withdraw it before it is granted. Either way the
+    request makes no further grant. With `binds_hub` it also ends every other grant of these weights to that
+    hub, except those whose approvers were shown it. Revocations of 0.2.0 and before lack that.
+    """
 
     NAME: ClassVar[str] = "revocation"
 
     grant: Digest
     reason: str
     revoked_at: Instant
+    binds_hub: bool = False
 
 
 @dataclass(frozen=True, slots=True)

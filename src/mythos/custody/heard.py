@@ -1,0 +1,35 @@
+"""Keep the revocations that a home knows of before witnesses vouch for them, or without any log.
+
+    revocations/LEAF.dsse     a signed revocation, as it stands or will stand in the log
+
+A file here binds every service of the home from its next decision on. It is never removed.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from mythos._base.files import private_folder, write_private
+from mythos.evidence.merkle import leaf_hash
+
+
+class Heard:
+    """Signed revocations in a folder, or in memory only if there is none. Thread-safe."""
+
+    def __init__(self, folder: Path | None = None) -> None:
+        self._folder = folder
+        self._known: dict[str, bytes] = {}
+
+    def keep(self, data: bytes) -> None:
+        """Store a revocation durably."""
+        name = f"{leaf_hash(data).hex()}.dsse"
+        self._known[name] = data
+        if self._folder is not None and not (self._folder / name).exists():
+            write_private(private_folder(self._folder) / name, data)
+
+    def all(self) -> list[bytes]:
+        """Return every revocation, also those that another process has stored meanwhile."""
+        for path in self._folder.glob("*.dsse") if self._folder else ():
+            if path.name not in self._known:
+                self._known[path.name] = path.read_bytes()
+        return [data for _, data in sorted(self._known.copy().items())]

@@ -1,0 +1,81 @@
+"""Judge and describe a request in the light of what else the log holds about its weights and its hub."""
+
+from __future__ import annotations
+
+from mythos.custody.approval import Refused, against, is_named_override, request_digest
+from mythos.custody.record import Record, hub_name
+from mythos.evidence.policy import Entry
+from mythos.evidence.predicates import Determination, Grant, GrantRequest
+from mythos.units import Digest
+
+
+def check_history(request: GrantRequest, record: Record, *, before: int | None = None) -> Refused | None:
+    """Refuse a request that was granted already, that a later finding contradicts, or that replaces wrongly.
+
+    Args:
+        request: what is to be granted.
+        record: what the log says.
+        before: judge by what stood in the log before this index. Default: all of it.
+    """
+    first = record.grant_of(request)
+    if first and (before is None or first.index < before):
+        return Refused("request_spent", "this request has made its one grant", str(Digest(first.leaf)))
+    return check_terms(request, record, before=before)
+
+
+def check_terms(request: GrantRequest, record: Record, *, before: int | None = None) -> Refused | None:
+    """Refuse as `check_history` does, whether or not the request was granted."""
+    if request.replaces:
+        old = record.act(request.replaces, Grant)
+        if old is None or hub_name(old[1].request) != hub_name(request):
+            return Refused("other_hub", "the request replaces no grant of this hub", str(request.replaces))
+    for entry, law in later_determinations(request, record):
+        finding, lifted = against(law), is_named_override(request.override) and not law.embargoes
+        if finding and not lifted and (before is None or entry.index < before):
+            reason = f"a later determination, as of {law.on}, says that {finding[1]}"
+            return Refused("later_determination", reason, f"log index {entry.index}")
+    return None
+
+
+def check_approvable(request: GrantRequest, record: Record) -> Refused | None:
+    """Refuse to approve a request that has ended for good, or whose terms no longer hold."""
+    first = record.grant_of(request)
+    names = {request_digest(request), Digest(first.leaf) if first else None}
+    for entry, revocation in record.revocations(request):
+        if revocation.grant in names:
+            reason = f"revoked: {revocation.reason}; it takes a new request"
+            return Refused("revoked", reason, str(Digest(entry.leaf)))
+    return check_terms(request, record, before=first.index if first else None)
+
+
+def later_determinations(request: GrantRequest, record: Record) -> list[tuple[Entry, Determination]]:
+    """List the determinations of the request's route, or of a part of it, that are later than its own.
+
+    Later is further on in the log, or for a later day. One for a day after the request ends is left out.
+    """
+    cited = record.act(request.determination, Determination)
+    if cited is None:
+        return []
+    return [
+        (entry, law)
+        for entry, law in record.all(Determination)
+        if (entry.index > cited[0].index or law.on > cited[1].on)
+        and law.on <= str(request.not_after)
+        and entry.statement.subjects[0].digest == request.weights
+        and set(law.legs) <= set(request.legs)
+    ]
+
+
+def describe_history(request: GrantRequest, record: Record) -> list[tuple[str, str]]:
+    """Describe, with their dates, the later determinations and the revocations that bear on a request."""
+    later = [
+        f"as of {law.on} (log index {entry.index}): {(against(law) or ('', 'no bar was found'))[1]}"
+        for entry, law in later_determinations(request, record)
+    ]
+    revoked = [
+        f"at {revocation.revoked_at} by {record.organisation_at(entry)}: {revocation.reason!r}"
+        for entry, revocation in record.revocations(request)
+    ]
+    replaces = [f"{request.replaces}, which ends when this is issued"] if request.replaces else []
+    rows = (("LATER LAW", later), ("REVOKED", revoked), ("replaces", replaces))
+    return [(label, "; ".join(texts)) for label, texts in rows if texts]

@@ -1,0 +1,164 @@
+"""Revoke a grant or withdraw a request, with the log or without it."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from mythos.custody import Follower, Record, Refused, read_request, request_digest
+from mythos.custody.grant import check
+from mythos.custody.record import hub_name
+from mythos.errors import GrantError, InputError, MythosError
+from mythos.evidence.note import SigningKey
+from mythos.evidence.predicates import Grant, GrantRequest, Revocation
+from mythos.evidence.statement import Envelope, Subject
+from mythos.home import names
+from mythos.home.party import Party
+from mythos.operations.grants import post, release_address
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+_PATIENCE: Final = 5.0  # seconds for each answer: a log that hangs must not hold a revocation up
+
+
+@dataclass(frozen=True, slots=True)
+class Revoked:
+    """A revocation, and how far it got.
+
+    Attributes:
+        index: its place in the log; None while the log does not take it.
+        readable_until: the latest time at which a lease can still run.
+        told: the approvers whose release services obey it already, whatever the log does.
+        ended: the grants that were valid until now.
+    """
+
+    grant: Digest
+    index: int | None
+    readable_until: Instant
+    told: tuple[str, ...]
+    ended: tuple[Digest, ...]
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the document that the command and the directive service answer with."""
+        return {
+            "grant": str(self.grant),
+            "index": self.index,
+            "readableUntil": str(self.readable_until),
+            "told": list(self.told),
+            "ended": [str(leaf) for leaf in self.ended],
+        }
+
+
+def revoke(party: Party, target: str, reason: str, *, releases: Mapping[str, str] | None = None) -> Revoked:
+    """End a grant, and every other of its weights to its hub. Safe to repeat.
+
+    The revocation binds this home first, then goes to the log, then to the other release services.
+
+    Args:
+        party: the owner, or an approver of the grant.
+        target: the grant, or the file of a request, which need not be granted yet.
+        reason: goes into the log.
+        releases: the addresses of release services by key name. Default: the home's own sockets.
+
+    Raises:
+        MythosError: neither the log nor any release service has it.
+    """
+    client = party.client(_PATIENCE)
+    view = party.follower(client)
+    before, failure = _read(view)
+    leaf, request = _target(target, before, failure)
+    data = _signed(party.key_in(before), leaf, request, reason, before)
+    after, index, now = view.keep(data), None, Instant.now()
+    try:
+        index = client.append([data])[0].index  # not waited for: whoever can read it obeys it
+    except MythosError as error:
+        failure = error
+    grants = {
+        Digest(entry.leaf): grant
+        for entry, grant in after.all(Grant)
+        if (grant.request.weights, hub_name(grant.request)) == (request.weights, hub_name(request))
+    }
+    holders = {share.approver.partition("+")[0] for grant in grants.values() for share in grant.shares}
+    told = _tell(party, data, holders, releases or {}, logged=index is not None)
+    if index is None:
+        if not told and failure:
+            failure.advice = "Nobody obeys it yet. Name the release services with --release, or repeat this."
+            raise failure
+        _LOG.warning("NOT IN THE LOG yet (%s); a release service that has it logs it when it can", failure)
+    for other in grants:
+        if not isinstance(check(other, after, now), Refused):
+            _LOG.warning("grant %s of these weights to this hub stays in force", names.short(other))
+    ended = [other for other in grants if after.revocation(other)]
+    ends = [_last_lease(grants[other], told, index is not None, now) for other in ended]
+    valid = tuple(other for other in ended if not isinstance(check(other, before, now), Refused))
+    return Revoked(leaf, index, max(ends, default=now), told, valid)
+
+
+def _read(view: Follower) -> tuple[Record, MythosError | None]:
+    """Read the log, or else recall what was read last, and say why."""
+    try:
+        return view.update(), None
+    except MythosError as error:
+        if view.remembered().trust is None:
+            raise
+        return view.remembered(), error
+
+
+def _target(text: str, record: Record, failure: MythosError | None) -> tuple[Digest, GrantRequest]:
+    if Path(text).is_file():
+        request = read_request(Path(text).read_bytes())
+        granted = record.grant_of(request)
+        return (Digest(granted.leaf) if granted else request_digest(request)), request
+    leaf = names.grant(text, lambda: record)
+    if logged := record.act(leaf, Grant):
+        return leaf, logged[1].request
+    if failure:
+        raise InputError(
+            "the log is away, and this party has not read that grant",
+            found=str(failure),
+            advice="Name the file of its request instead.",
+        )
+    raise InputError("the log contains no such grant", found=text, advice="See: mythos grant list")
+
+
+def _signed(key: SigningKey, leaf: Digest, request: GrantRequest, reason: str, record: Record) -> bytes:
+    """Sign the revocation, or find the one that this key has signed before."""
+    if not record.may_end([key.id], request):
+        others = ", or an organisation that approved it" * request.approvers_revoke
+        raise GrantError(
+            f"{key.id} may not revoke this grant", expected=f"the owner{others}", code="other_role"
+        )
+    for entry, earlier in record.revocations(request):
+        if earlier.grant == leaf and earlier.binds_hub and entry.signers == (key.id,):
+            return entry.data
+    act = Revocation(leaf, reason, Instant.now(), binds_hub=True)
+    return Envelope.sign(act.statement(Subject(request.model, request.weights)), key).to_bytes()
+
+
+def _tell(
+    party: Party, data: bytes, holders: set[str], releases: Mapping[str, str], *, logged: bool
+) -> tuple[str, ...]:
+    """Bring a revocation to release services. Those that were not named are tried only without the log."""
+    # A service of this home reads the home's revocations before every decision, running or not.
+    told = {name for name in holders if (party.home.path / name / "keys" / f"{name}.hpke").exists()}
+    for name in sorted(releases.keys() | (set[str]() if logged else holders - told)):
+        try:
+            post(release_address(party, name, releases), "/v1/revoke", data, _PATIENCE)
+            told.add(name)
+        except MythosError as error:
+            problem = str(error) if name in releases else f"give its address with --release {name}=ADDRESS"
+            _LOG.warning("%s was not told: %s", name, problem)
+    return tuple(sorted(told))
+
+
+def _last_lease(grant: Grant, told: tuple[str, ...], logged: bool, now: Instant) -> Instant:
+    """Return when a revoked grant's last lease ends. Approvers who never hear of it go on to its end."""
+    request = grant.request
+    unaware = {share.organisation for share in grant.shares if share.approver.partition("+")[0] not in told}
+    renew = len(unaware) >= request.organisations_required and unaware >= set(request.required_organisations)
+    return (
+        request.not_after if renew and not logged else min(request.not_after, now.plus(request.lease_seconds))
+    )
