@@ -9,7 +9,7 @@ import pytest
 
 from mythos.console.case import DATA, Case, impacts, judge
 from mythos.console.case_page import case_page
-from mythos.console.page import WORDS, Visitor
+from mythos.console.page import Visitor
 from mythos.operations.up.case import show_case
 from mythos.units import Instant
 
@@ -91,14 +91,6 @@ def test_what_a_visitor_sends_is_never_markup_and_never_breaks_it() -> None:
     names = ("operations", "site", "owners", "on", "order", "other")
     assert page(**dict.fromkeys(names, hostile)) == page()
     assert "alert(1)" not in page(**{hostile: hostile})
-
-
-def test_every_sentence_has_both_languages() -> None:
-    for section, sentences in WORDS.items():
-        for key, said in sentences.items():
-            assert set(said) == {"en", "ja"}, (section, key)
-            places = [sorted(re.findall(r"\{[a-z]+\}", said[language])) for language in ("en", "ja")]
-            assert places[0] == places[1], (section, key)
 
 
 def test_a_restart_leaves_a_signed_order_in_force(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,12 +19,10 @@ from mythos.access.directives import Directives
 from mythos.access.follow import DirectiveSet
 from mythos.access.lineage import Lineage
 from mythos.console import console
+from mythos.console.directive_pages import file_name, overview, person_page, preview_page, reach_page
 from mythos.console.directive_routes import visible_to
-from mythos.console.directives_page import overview, person_page, reach_page
-from mythos.console.draft_page import file_name, preview_page
 from mythos.console.orders import Orders, Snapshot, compose
 from mythos.console.page import Visitor
-from mythos.dossier.markup import Html
 from mythos.services.directives import directives_app
 from mythos.units import Instant
 
@@ -45,7 +43,7 @@ def words(page: bytes) -> str:
 
 
 def test_the_overview_names_whom_this_hub_refuses_and_every_hub() -> None:
-    told = words(overview(seen(ORDER), GREEN, Html(), OPERATOR))
+    told = words(overview(seen(ORDER), GREEN, None, OPERATOR))
     assert "Every hub obeys." in told
     assert "This hub knows 5 people; refused now: 3." in told
     assert "foreign ✕ refused order : cite of order" in told
@@ -55,8 +53,8 @@ def test_the_overview_names_whom_this_hub_refuses_and_every_hub() -> None:
         "complete": False,
         "hubs": [{**GREEN["hubs"][0], "state": "red", "acknowledged_at": None}],
     }
-    assert "Waiting for host to sign" in words(overview(seen(ORDER), late, Html(), OPERATOR))
-    assert "Everybody with a key is served." in words(overview(seen(), None, Html(), OPERATOR))
+    assert "Waiting for host to sign" in words(overview(seen(ORDER), late, None, OPERATOR))
+    assert "Everybody with a key is served." in words(overview(seen(), None, None, OPERATOR))
 
 
 def test_one_person_gets_the_decision_and_an_operator_its_reasons() -> None:
@@ -126,7 +124,7 @@ def test_a_draft_with_a_mistake_offers_no_signature() -> None:
     wrong = directive("order", who={"entity_in": "named"}, lists={"named": ["ghost"]}, effective=str(NOW))
     made = seen().preview(wrong, Counter())
     told = words(preview_page(wrong.document.decode(), seen(), made, "", OPERATOR, signs=True))
-    assert "unknown entities in the list &#x27;named&#x27;: ghost" in told
+    assert "unknown entities in the list &#39;named&#39;: ghost" in told
     assert "Fix the mistakes first" in told
     assert "Sign and send" not in told
 
@@ -134,8 +132,8 @@ def test_a_draft_with_a_mistake_offers_no_signature() -> None:
 def test_what_others_wrote_stays_text_and_names_no_file_elsewhere() -> None:
     hostile = directive("<script>alert(1)</script>", cite="<img src=x>\u202e", effective=str(NOW))
     pages = (
-        overview(seen(hostile), GREEN, Html(), OPERATOR),
-        reach_page(hostile.id, seen(hostile), GREEN, Html(), OPERATOR),
+        overview(seen(hostile), GREEN, None, OPERATOR),
+        reach_page(hostile.id, seen(hostile), GREEN, None, OPERATOR),
         person_page("citizen", seen(hostile), OPERATOR),
         preview_page(hostile.document.decode(), seen(), None, "<script>", OPERATOR, signs=False),
     )
@@ -299,7 +297,7 @@ def test_a_refusal_is_shown_as_lifted_only_by_an_allow_that_applies(
     change: dict[str, Any], lifts: bool
 ) -> None:
     relief = directive("relief", "allow", **{"effective": str(NOW)} | change)
-    text = words(overview(seen(ORDER, relief), GREEN, Html(), OPERATOR))
+    text = words(overview(seen(ORDER, relief), GREEN, None, OPERATOR))
     assert ("refused now: 0" in text) == lifts
     assert ("lifted by relief" in text) == lifts
 

@@ -15,7 +15,6 @@ from tests.dossier.conftest import LATER, WEIGHTS, Story, make_policy, take
 from mythos.dossier.acts import KINDS
 from mythos.dossier.build import Dossier, build
 from mythos.dossier.forms import AUDIENCES, forms
-from mythos.dossier.markup import Html, join, tag, text
 from mythos.dossier.page import render
 from mythos.dossier.standards import cyclonedx
 from mythos.dossier.terminal import document
@@ -248,14 +247,6 @@ def test_a_thousand_hubs_and_acts_stay_readable(story: Story, dossier: Make) -> 
     assert read.tags["rect"] <= 24 + 9
     assert "300 acts, 2026-11-23" in read.text
     assert "Σ Tokens" in read.text
-
-
-def test_markup_escapes_whatever_is_not_markup() -> None:
-    assert tag("p", "<b>", Html("<i></i>"), cls='"x"') == '<p class="&quot;x&quot;">&lt;b&gt;<i></i></p>'
-    assert join(["<", Html("<")]) == "&lt;<"
-    assert Html("<br>") + "<" == "<br>&lt;"
-    assert isinstance(Html("a") + "b", Html)
-    assert text("<") == "<bdi>&lt;</bdi>"
 
 
 browser = pytest.mark.skipif(CHROMIUM is None, reason="browser missing: no chromium to look at the page with")

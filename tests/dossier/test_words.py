@@ -8,8 +8,9 @@ from hypothesis import strategies as st
 from mythos.dossier.page import _MARKS
 from mythos.dossier.passport import WANTED, Level
 from mythos.dossier.reach import State
-from mythos.dossier.words import WORDS, clean, phrase
+from mythos.texts import TEXTS, clean, phrase
 
+WORDS = TEXTS["dossier"]
 OUTCOMES = "applies applies_not_enforced compliance_pending transition voluntary below_threshold excluded out_of_scope not_in_force needs_review needs_fact"
 ENTRIES = [(section, key) for section, keys in WORDS.items() for key in keys if section != "audience-codes"]
 
@@ -46,7 +47,8 @@ def test_there_are_words_for_every_code() -> None:
 
 def test_every_sentence_is_used() -> None:
     room = files("mythos.dossier")
-    code = "".join(f.read_text("utf-8") for f in room.iterdir() if f.name.endswith(".py"))
+    sources = [*room.iterdir(), *(room / "templates").iterdir()]
+    code = "".join(f.read_text("utf-8") for f in sources if f.name.endswith((".py", ".html", ".svg")))
     computed = {
         "outcomes",
         "levels",
@@ -75,7 +77,7 @@ def test_every_sentence_is_used() -> None:
 )
 def test_what_text_would_hide_is_shown(text: str, shown: str) -> None:
     assert clean(text) == shown
-    assert phrase("page", "log", origin=text, size="1", acts="1").text("en").startswith(shown)
+    assert phrase("dossier.page", "log", origin=text, size="1", acts="1").text("en").startswith(shown)
 
 
 @given(st.text())
@@ -86,9 +88,9 @@ def test_clean_text_is_printable_and_stays_so(text: str) -> None:
 
 def test_phrases_nest_in_their_own_language() -> None:
     inner = (
-        phrase("verdicts", "reach-hub", hub="A", until="noon"),
-        phrase("verdicts", "reach-hub", hub="B", until="one"),
+        phrase("dossier.verdicts", "reach-hub", hub="A", until="noon"),
+        phrase("dossier.verdicts", "reach-hub", hub="B", until="one"),
     )
-    outer = phrase("verdicts", "reach-open", hubs=inner)
+    outer = phrase("dossier.verdicts", "reach-open", hubs=inner)
     assert outer.text("en") == "Readable at A until noon, B until one."
     assert outer.text("ja") == "A(noonまで)、B(oneまで)で読める。"

@@ -11,10 +11,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mythos.cli._options import END_USES
-from mythos.console.page import WORDS
 from mythos.errors import FormatError, InputError, NetworkError
 from mythos.hub.protocol.openai_requests import read_request
 from mythos.operations.serve.embeddings import embedding_model
+from mythos.texts import TEXTS
 from mythos.units import Digest
 from mythos.watch.drift.check import State
 from mythos.watch.drift.classifier import ELEVATED, SHIPPED, Classifier
@@ -98,7 +98,7 @@ def test_evidence_merges_small_clusters_and_names_no_tenant():
     description = Alarm("t-1", "civil", "change", 40, suspects).description
     assert clusters_in(description) == {"cyber": 3, "other": 2}
     assert "t-1" not in description
-    assert all(f"topic-{topic}" in WORDS["audits"] for topic in (*TOPICS, OTHER))
+    assert all(f"topic-{topic}" in TEXTS["audits"] for topic in (*TOPICS, OTHER))
 
 
 def test_a_restart_changes_nothing_and_the_state_stays_small(tmp_path):

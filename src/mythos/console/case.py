@@ -6,16 +6,19 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from importlib.resources import files
 from typing import Any, Final, Literal, cast
 
+from mythos._base import strict_yaml
 from mythos.access import Decision, Directive, Directives, Entities, Model, Person, Plan
 from mythos.access.people import read_entities, read_persons
-from mythos.console.page import load
 from mythos.regimes import Determination, Finding, Leg, bars, determine_route, shipped
 from mythos.regimes.determine import BINDING
 from mythos.units import Instant
 
-DATA: Final = load("case.yaml")
+DATA: Final[dict[str, Any]] = strict_yaml.loads(
+    files("mythos.console").joinpath("case.yaml").read_bytes(), where="case.yaml"
+)
 UNKNOWN: Final = "unknown"
 VERIFIED: Final = 30 * 86_400.0
 """Seconds for which the facts about the example's people count as verified."""

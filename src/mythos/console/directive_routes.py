@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import Any, Final
+from typing import Any
 from urllib.parse import urlencode
 
 from starlette.concurrency import run_in_threadpool
@@ -12,15 +12,14 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from mythos.access.directive import Directive
+from mythos.console import directive_pages as pages
 from mythos.console.answers import HEADERS, page, read_form, see_other, sign_in_for
 from mythos.console.orders import Orders, Snapshot, compose, sessions
-from mythos.console.page import Visitor
-from mythos.dossier.markup import Html
+from mythos.console.page import DIRECTIVES as HERE
+from mythos.console.page import Visitor, render
 from mythos.errors import AccessError, FormatError, InputError, NetworkError
 from mythos.hub import Parts, Serving
 from mythos.units import Instant
-
-HERE: Final = "/console/directives"
 
 
 class DirectiveRoutes:
@@ -56,16 +55,14 @@ class DirectiveRoutes:
         return orders.snapshot(self._weights, Instant.now())
 
     async def _overview(self, request: Request) -> Response:
-        from mythos.console import directives_page as pages
-
         visitor, orders = await self._visitor(request), self._orders
         if not visitor.name:
             return sign_in_for(HERE)
         if orders is None:
-            return page(request, visitor, pages.unenforced(visitor))
+            return page(request, visitor, render("directives/absent", visitor, opening=False))
         snapshot = self._snapshot(orders)
         if not snapshot.model:
-            return page(request, visitor, pages.opening(visitor))
+            return page(request, visitor, render("directives/absent", visitor, opening=True))
         if not visitor.operates:
             visible = visible_to(visitor, snapshot)
             if len(visible) == 1:
@@ -74,20 +71,21 @@ class DirectiveRoutes:
                     visitor,
                     await run_in_threadpool(pages.person_page, visible[0], snapshot, visitor),
                 )
-            return page(request, visitor, await run_in_threadpool(pages.yours, snapshot, visible, visitor))
-        trouble = pages.in_trouble(orders.trouble, visitor) if orders.trouble else Html()
+            body = await run_in_threadpool(
+                render, "directives/yours", visitor, snapshot=snapshot, visible=visible
+            )
+            return page(request, visitor, body)
+        trouble = pages.Trouble(orders.trouble) if orders.trouble else None
         newest = snapshot.held.law.known.get(max(snapshot.held.law.known, default=-1))
         reach: dict[str, Any] | None = None
         try:
             reach = await run_in_threadpool(orders.reach, newest.id if newest else "")
         except NetworkError:
-            trouble = pages.silent(visitor)
+            trouble = pages.Trouble()
         body = await run_in_threadpool(pages.overview, snapshot, reach, trouble, visitor)
         return page(request, visitor, body)
 
     async def _person(self, request: Request) -> Response:
-        from mythos.console.directives_page import person_page
-
         visitor, name = await self._visitor(request), request.query_params.get("id", "").strip()
         if not visitor.name or self._orders is None or not name:
             return sign_in_for(HERE)
@@ -96,32 +94,28 @@ class DirectiveRoutes:
             return see_other(HERE)
         if not visitor.operates and name not in visible_to(visitor, snapshot):
             return see_other(HERE)
-        return page(request, visitor, await run_in_threadpool(person_page, name, snapshot, visitor))
+        return page(request, visitor, await run_in_threadpool(pages.person_page, name, snapshot, visitor))
 
     async def _reach(self, request: Request) -> Response:
-        from mythos.console import directives_page as pages
-
         visitor, name = await self._visitor(request), request.query_params.get("id", "")
         if not visitor.operates or self._orders is None or not name:
             return sign_in_for(HERE)
         try:
-            reach, trouble = await run_in_threadpool(self._orders.reach, name), Html()
+            reach, trouble = await run_in_threadpool(self._orders.reach, name), None
         except NetworkError:
-            reach, trouble = None, pages.silent(visitor)
+            reach, trouble = None, pages.Trouble()
         return page(
             request, visitor, pages.reach_page(name, self._snapshot(self._orders), reach, trouble, visitor)
         )
 
     async def _draft(self, request: Request) -> Response:
-        from mythos.console.draft_page import draft_page, preview_page
-
         visitor, orders = await self._visitor(request), self._orders
         if not visitor.operates or orders is None:
             return sign_in_for(f"{HERE}/draft")
         snapshot, serving = self._snapshot(orders), self._parts.keeper.state
         if request.method == "GET":
             models = [serving.model] if isinstance(serving, Serving) else []
-            return page(request, visitor, draft_page(snapshot, models, visitor))
+            return page(request, visitor, pages.draft_page(snapshot, models, visitor))
         form = await read_form(request)
         text = _text(form) or compose(form, snapshot.held, snapshot.now)
         result, problem = None, ""
@@ -132,7 +126,9 @@ class DirectiveRoutes:
             problem = str(error)
         source = text.decode(errors="replace")
         return page(
-            request, visitor, preview_page(source, snapshot, result, problem, visitor, signs=orders.signs)
+            request,
+            visitor,
+            pages.preview_page(source, snapshot, result, problem, visitor, signs=orders.signs),
         )
 
     async def _file(self, request: Request) -> Response:
@@ -140,10 +136,8 @@ class DirectiveRoutes:
         visitor, text = await self._visitor(request), _text(await read_form(request))
         if not visitor.operates:
             return sign_in_for(f"{HERE}/draft")
-        from mythos.console.draft_page import file_name
-
         try:
-            name = file_name(Directive.parse(text).id)
+            name = pages.file_name(Directive.parse(text).id)
         except (AccessError, FormatError, InputError):
             return see_other(f"{HERE}/draft")
         disposition = {"content-disposition": f'attachment; filename="{name}"'}
@@ -151,8 +145,6 @@ class DirectiveRoutes:
 
     async def _issue(self, request: Request) -> Response:
         """Have the local directive service sign a draft. Available only in a rehearsal."""
-        from mythos.console.draft_page import preview_page
-
         visitor, orders = await self._visitor(request), self._orders
         if not visitor.operates or orders is None or not orders.signs:
             return sign_in_for(f"{HERE}/draft")
@@ -164,7 +156,7 @@ class DirectiveRoutes:
             return page(
                 request,
                 visitor,
-                preview_page(source, self._snapshot(orders), None, str(error), visitor, signs=True),
+                pages.preview_page(source, self._snapshot(orders), None, str(error), visitor, signs=True),
             )
         return see_other(f"{HERE}/reach?{urlencode({'id': issued['id']})}")
 

@@ -12,11 +12,11 @@ from datetime import date
 from pathlib import Path
 from typing import Final
 
-from mythos.console.page import Language, Words
 from mythos.synthesis.tables.catalog import read_catalog
 from mythos.synthesis.tables.columns import adds_up, bare
 from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Column, Table
+from mythos.texts import Language, phrase
 
 _MAX_EXAMPLES: Final = 5
 
@@ -38,7 +38,6 @@ def examples(folder: Path, person: str, language: Language, today: date) -> list
 
 
 def _questions_about(table: Table, language: Language) -> Iterator[str]:
-    say = Words("examples", language)
     keys = {*table.primary_key, *(key.column for key in table.foreign_keys), table.tenant_column}
     free = [column for column in table.columns if column.name not in keys]
     measure = next((c for c in free if c.type in {"integer", "decimal"} and adds_up(c) == "yes"), None)
@@ -48,14 +47,14 @@ def _questions_about(table: Table, language: Language) -> Iterator[str]:
         return
     number = _label(measure, language)
     if groups:
-        yield str(say("by", number=number, column=_label(groups[-1], language)))
+        yield phrase("examples", "by", number=number, column=_label(groups[-1], language)).text(language)
     if days:
-        yield str(say("months", number=number))
+        yield phrase("examples", "months", number=number).text(language)
     if groups:
-        yield str(say("most", number=number, column=_label(groups[0], language)))
+        yield phrase("examples", "most", number=number, column=_label(groups[0], language)).text(language)
 
 
 def _label(column: Column, language: Language) -> str:
     """What people call a column: the first clause of its description, else its name."""
-    text = column.description.ja if language == "ja" else column.description.en
+    text = getattr(column.description, language)
     return re.split(r"[,;:(。、（]", text)[0].strip() or bare(column.name)

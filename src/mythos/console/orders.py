@@ -76,6 +76,11 @@ class Snapshot:
         findings = examine(draft, law, entities, self.names, self.now)
         return report | {"findings": [finding.to_dict() for finding in findings]}
 
+    def company(self, entity: str | None) -> str | None:
+        """Name an organisation as people know it, else by its id."""
+        line = self.people.entities.lines.get(entity or "")
+        return (line.name if line else None) or entity
+
     def decision(self, name: str) -> list[dict[str, Any]]:
         """The decision for each principal behind a key, nearest first. The first refusal decides."""
         plan = self._plan()

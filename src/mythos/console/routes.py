@@ -12,7 +12,6 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from mythos.console import visit
 from mythos.console.answers import (
     DOSSIER,
     HEADERS,
@@ -24,13 +23,13 @@ from mythos.console.answers import (
     see_other,
     sign_in_for,
 )
+from mythos.console.directive_pages import Trouble
 from mythos.console.directive_routes import DirectiveRoutes
 from mythos.console.live import Live
 from mythos.console.orders import Orders
-from mythos.console.page import Visitor, language_of
+from mythos.console.page import Visitor, language_of, render
 from mythos.console.record import Record
 from mythos.console.served_page import Report, served_page
-from mythos.dossier.markup import Html
 from mythos.errors import MythosError, NetworkError
 from mythos.hub import Parts, Serving
 from mythos.hub.http.auth import Callers
@@ -49,10 +48,8 @@ def pages() -> list[Route]:
     """The page for asking data of a hub without a console: whoever opens it types an API key."""
 
     async def lone(request: Request) -> Response:
-        from mythos.console.ask_page import lone_page
-
         visitor = Visitor(language_of(request), pages=(), door=False)
-        return page(request, visitor, lone_page(visitor))
+        return page(request, visitor, render("ask", visitor, data=None))
 
     static = (
         _FOLDER / "static" / name for name in ("ask.css", "ask.js", "console.css", "console.js", "receipt.js")
@@ -181,11 +178,11 @@ class _Console:
         visitor = await self._visitor(request)
         next_url = request.query_params.get("next", "/")
         if request.method == "GET":
-            return page(request, visitor, visit.sign_in(visitor, next_url, wrong=False))
+            return page(request, visitor, render("sign-in", visitor, {"next": next_url}, wrong=False))
         key = (await read_form(request)).get("key", "").strip()
         caller = await self._callers.of_key(key)
         if caller is None or caller.scope == "metrics":
-            return page(request, visitor, visit.sign_in(visitor, next_url, wrong=True), 403)
+            return page(request, visitor, render("sign-in", visitor, {"next": next_url}, wrong=True), 403)
         response = see_other(next_url)
         response.set_cookie(
             SESSION,
@@ -208,19 +205,17 @@ class _Console:
             return sign_in_for("/console/chat")
         serving = self._parts.keeper.state
         model = serving.model if isinstance(serving, Serving) else "MODEL"
-        return page(request, visitor, visit.chat(visitor, str(request.base_url), model))
+        return page(request, visitor, render("chat", visitor, address=request.base_url, model=model))
 
     async def _ask(self, request: Request) -> Response:
         visitor = await self._visitor(request)
         if not visitor.name:
             return sign_in_for("/console/ask")
-        from mythos.console.ask_page import ask_page
-
         data: Mapping[str, Any] = {} if self._parts.desk is None else self._parts.desk.data
         examples = {
-            name: await run_in_threadpool(_examples, one.folder, visitor) for name, one in data.items()
+            name: await run_in_threadpool(_examples, folder.folder, visitor) for name, folder in data.items()
         }
-        return page(request, visitor, ask_page(visitor, examples))
+        return page(request, visitor, render("ask", visitor, data=examples))
 
     async def _chart(self, request: Request) -> Response:
         """Draw the chart for an answer that a console page posts."""
@@ -311,7 +306,7 @@ class _Console:
             log,
             parts.metrics.recent(),
         )
-        return page(request, visitor, operation_page(operation, visitor, await self._trouble(visitor)))
+        return page(request, visitor, operation_page(operation, visitor, await self._trouble()))
 
     async def _served(self, request: Request) -> Response:
         """For operators only: the page names tenants."""
@@ -325,15 +320,13 @@ class _Console:
             request, visitor, *await run_in_threadpool(served_page, self._report, period, today, visitor)
         )
 
-    async def _trouble(self, visitor: Visitor) -> Html | None:
+    async def _trouble(self) -> Trouble | None:
         """Why directives keep this hub from serving anybody, if they do."""
-        from mythos.console.directives_page import in_trouble, silent
-
         if self._orders is None:
             return None
         if self._orders.trouble:
-            return in_trouble(self._orders.trouble, visitor)
-        return None if await run_in_threadpool(self._orders.answers) else silent(visitor)
+            return Trouble(self._orders.trouble)
+        return None if await run_in_threadpool(self._orders.answers) else Trouble()
 
     async def _trust(self, _request: Request) -> Response:
         return Response(self._policy, media_type="text/plain; charset=utf-8", headers=HEADERS)

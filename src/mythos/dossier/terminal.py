@@ -14,8 +14,8 @@ from mythos.dossier.build import Dossier
 from mythos.dossier.passport import Passport, when
 from mythos.dossier.values import show
 from mythos.dossier.verdicts import verdicts
-from mythos.dossier.words import LANGUAGES, WORDS, Phrase, clean, phrase
 from mythos.evidence.statement import Json
+from mythos.texts import LANGUAGES, TEXTS, Phrase, clean, phrase
 from mythos.units import Digest, Instant
 
 _STYLES: Final = {"good": "green", "open": "yellow", "bad": "red", "plain": ""}
@@ -27,11 +27,12 @@ def picture(dossier: Dossier) -> RenderableType:
     title = clean(f"{passport.name} {passport.version}".strip() or "unnamed")
     answers = Table(box=None, show_header=False, padding=(0, 2, 0, 0))
     for verdict in verdicts(passport):
-        question = phrase("verdicts", verdict.question).text("en")
+        question = phrase("dossier.verdicts", verdict.question).text("en")
         answers.add_row(question, Text(verdict.answer.text("en"), style=_STYLES[verdict.tone]))
-    notes = [phrase("missing", code).text("en") for code in passport.missing]
+    notes = [phrase("dossier.missing", code).text("en") for code in passport.missing]
     notes += [
-        f"#{a.index} {clean(a.kind)}: {WORDS['distrust'][a.distrust]['en']}" for a in passport.distrusted
+        f"#{a.index} {clean(a.kind)}: {TEXTS['dossier.distrust'][a.distrust]['en']}"
+        for a in passport.distrusted
     ]
     problems = (Text(f"✕ {p.where}: {clean(p.message)} [{p.code}]", style="red") for p in dossier.problems)
     return Group(

@@ -10,7 +10,7 @@ from mythos.dossier.acts import Act
 from mythos.dossier.passport import Passport, level
 from mythos.dossier.reach import Reach, State
 from mythos.dossier.values import show
-from mythos.dossier.words import Phrase, phrase
+from mythos.texts import Phrase, phrase
 
 Tone = Literal["good", "open", "bad", "plain"]
 
@@ -43,7 +43,7 @@ def determinations(passport: Passport) -> list[Act]:
 
 
 def _answer(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
-    return phrase("verdicts", key, **values)
+    return phrase("dossier.verdicts", key, **values)
 
 
 def _identity(passport: Passport) -> Verdict:
@@ -118,7 +118,7 @@ def _compute(passport: Passport) -> Verdict:
     answer = _answer(
         "compute-known" if body["complete"] else "compute-part",
         flop=show(body["modelFlop"], "FLOP").partition(" (")[0],
-        level=phrase("levels", level(best, "modelFlop")),
+        level=phrase("dossier.levels", level(best, "modelFlop")),
         method=body["method"],
         convention=body["convention"],
     )

@@ -11,10 +11,10 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from mythos.dossier.words import clean
 from mythos.errors import InputError
 from mythos.place.problem import Position, Problem
 from mythos.place.report import Document, headline
+from mythos.texts import clean
 
 _Point = tuple[float, float]
 _Box = tuple[float, float, float, float]

@@ -9,9 +9,9 @@ from mythos._base.files import private_folder, write_atomic, write_private
 from mythos._base.http import Peer
 from mythos.console.case import DATA, Case, entity_lines, impacts, judge, person_lines
 from mythos.console.live import KEYS, Live
-from mythos.console.page import WORDS
 from mythos.errors import NetworkError
 from mythos.operations.up.journal import Life
+from mythos.texts import TEXTS
 from mythos.units import Instant
 
 VISITORS: Final = ("first",)
@@ -35,7 +35,7 @@ def prepare_case(life: Life) -> dict[str, Any]:
 
 def show_case(life: Life, port: int) -> None:
     """Play the example: the verdicts by date, then whom the hub serves before and after a directive."""
-    say, words = life.say, WORDS["case"]
+    say, words = life.say, TEXTS["case"]
     today = Instant.now().datetime.date()
     case = Case.read({}, today)
     sentence = words["sentence"]["en"].format(

@@ -1,0 +1,69 @@
+title: {en: "May this model go abroad?", ja: "このモデルを国外に置けるか"}
+kicker: {en: "A case, judged by the rules as they stood", ja: "その日の法令による判定"}
+sentence:
+  en: "A developer in the United States wants a hub in {site} to run a closed model trained with {operations} operations, for companies owned in {owners}."
+  ja: "米国の開発者が、{operations}回の演算で学習した非公開モデルを{site}のハブで動かし、{owners}の資本の企業に提供したい。"
+site: {en: "City of the hub", ja: "ハブの都市"}
+operations: {en: "Operations of training", ja: "学習の演算数"}
+owners: {en: "Where the customers' companies are owned", ja: "顧客企業の親会社の国"}
+day: {en: "Day", ja: "日付"}
+other: {en: "Another day", ja: "別の日"}
+show: {en: "Show", ja: "表示"}
+today: {en: "Today", ja: "本日"}
+clear: {en: "Nothing in the rules stands in the way.", ja: "法令上の妨げはありません。"}
+clear-short: {en: "May go", ja: "可"}
+barred: {en: "Not without a licence.", ja: "許可なしにはできません。"}
+barred-short: {en: "Licence", ja: "要許可"}
+paper: {en: "A licence is written into the rules, and nobody enforces it.", ja: "許可の規定はありますが、執行されていません。"}
+paper-short: {en: "On paper", ja: "規定のみ"}
+open: {en: "The rules do not settle it: a person must decide.", ja: "条文だけでは決まりません。人の判断が必要です。"}
+open-short: {en: "A person decides", ja: "要判断"}
+duties: {en: "Rules that ask something of the parties: {n}.", ja: "当事者に義務などを課す法令は{n}件です。"}
+no-duties: {en: "No rule asks anything of the parties.", ja: "当事者に義務を課す法令はありません。"}
+weights: {en: "The weights go to {site}", ja: "重みを{site}へ移す"}
+hardware: {en: "Chips go into the data centre", ja: "データセンターに半導体を入れる"}
+api: {en: "Answers go to the customers", ja: "顧客に回答を提供する"}
+owed: {en: "What the rules ask all the same", ja: "それでも求められること"}
+nothing: {en: "No rule reaches this step.", ja: "この段階に及ぶ法令はありません。"}
+why: {en: "Why", ja: "理由"}
+in-force: {en: "The rule is in force", ja: "効力があること"}
+clause: {en: "The rule asks", ja: "条件"}
+saw: {en: "The case has", ja: "本件"}
+held: {en: "Holds", ja: "充足"}
+yes: {en: "yes", ja: "はい"}
+no: {en: "no", ja: "いいえ"}
+unknown: {en: "not known", ja: "不明"}
+needs: {en: "Not known: {facts}", ja: "不明な事実: {facts}"}
+others: {en: "{n} other rules were checked and do not apply to this case", ja: "ほかに{n}件の法令を確認し、いずれも本件に及びません"}
+assumed: {en: "What the case assumes", ja: "前提とした事実"}
+small: {en: "The facts of a large closed model are judged; what answers on this hub is a small model, which stands in for it. Not legal advice.", ja: "判定の対象は大規模な非公開モデルです。このハブで応答するのは、その代わりの小さなモデルです。法的助言ではありません。"}
+sign: {en: "Who must sign", ja: "誰が署名するか"}
+sign-clear: {en: "Approvers of at least two organisations read the exact request and sign it; the hub's own consent never counts.", ja: "二以上の組織の承認者が申請の原文を読んで署名します。ハブ自身の同意は数えません。"}
+sign-barred: {en: "No grant can be issued under this determination, unless somebody names themselves and the licence as the reason.", ja: "この判定のままでは許諾を発行できません。責任者の名と許可を理由として記した場合に限り可能です。"}
+granted: {en: "On this hub: {organisations} approved {model}, until {until}.", ja: "このハブでは、{organisations}が{model}を{until}まで承認しています。"}
+order: {en: "An order about people", ja: "人に関する命令"}
+order-says: {en: "An authority may name people. The order then holds at every hub within two seconds, for exactly those it names.", ja: "当局は人を指定できます。命令は2秒以内に全ハブで、指定された人だけに効きます。"}
+refuse: {en: "Refuse {model} to", ja: "{model}の利用を拒否する相手"}
+this-model: {en: "this model", ja: "このモデル"}
+person: {en: "Person", ja: "人"}
+works: {en: "Works for", ja: "所属"}
+citizen: {en: "Citizen of", ja: "国籍"}
+before: {en: "Without the order", ja: "命令なし"}
+after: {en: "With the order", ja: "命令あり"}
+served: {en: "served", ja: "利用可"}
+refused: {en: "refused", ja: "拒否"}
+needs-fact: {en: "refused until it is known: {facts}", ja: "判明するまで拒否: {facts}"}
+resident: {en: "{country}, resident of {residence}", ja: "{country}（{residence}永住）"}
+not-verified: {en: "not verified", ja: "未確認"}
+rehearse: {en: "This table is computed by the rules that hubs obey. To watch a running hub obey such an order: {command}", ja: "この表はハブが従う規則で計算しています。稼働中のハブで試すには: {command}"}
+operators: {en: "Sign in as the operator to give the order and watch this hub obey it.", ja: "運用者としてログインすると、命令を出してこのハブが従う様子を見られます。"}
+idle: {en: "has not asked yet", ja: "未質問"}
+now: {en: "At the hub, now", ja: "いまのハブ"}
+let-ask: {en: "Let them ask the model", ja: "全員がモデルに質問する"}
+give: {en: "Sign and send the order", ja: "命令に署名して送る"}
+lift: {en: "Lift it again", ja: "命令を解除する"}
+asks: {en: "waits for a turn", ja: "順番待ち"}
+given: {en: "Signed and logged as entry {index}.", ja: "署名し、ログの{index}番に記録しました。"}
+lifted: {en: "Lifted by entry {index}.", ja: "ログの{index}番で解除しました。"}
+refused-after: {en: "refused {seconds} s after the order", ja: "命令の{seconds}秒後に拒否"}
+served-again: {en: "refused", ja: "拒否"}
