@@ -20,6 +20,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.x509 import ocsp
 
 from mythos.custody.hardware import Makers
 from mythos.custody.hardware.evidence import Evidence, Gpu, encoded, gpu_nonce, report_data
@@ -175,6 +176,8 @@ class Amd:
         struct.pack_into("<IIQ", out, 0, version, 0, policy)
         struct.pack_into("<I", out, 0x34, 1)
         struct.pack_into("<I", out, 0x48, self.loaded << 2)
+        for name, at in {"platform": 0x40, "launch_mitigations": 0x1F8, "mitigations": 0x200}.items():
+            struct.pack_into("<Q", out, at, fields.get(name, 1 if name == "platform" else 0))
         out[0x50:0x90] = data
         for name, at in {"measurement": 0x90, "host_data": 0xC0, "id_key": 0xE0}.items():
             value = fields.get(name, bytes.fromhex(IMAGE["measurement"]) if name == "measurement" else b"")
@@ -291,7 +294,7 @@ class Intel:
 
 
 class Nvidia:
-    """A graphics processor of NVIDIA's."""
+    """A GPU or a switch of NVIDIA's; `facts` are further fields of its report, by their number."""
 
     root = issue(
         "NVIDIA Device Identity CA",
@@ -301,7 +304,8 @@ class Nvidia:
         extensions=None,
     )
 
-    def __init__(self, name: str = "GH100 1") -> None:
+    def __init__(self, name: str = "GH100 1", facts: dict[int, bytes] | None = None) -> None:
+        self.facts = facts or {}
         key = lambda: ec.generate_private_key(ec.SECP384R1())  # noqa: E731
         self.device = self.root.issue(name, key(), authority=True)
         self.signer = self.device.issue(
@@ -309,18 +313,46 @@ class Nvidia:
         )
 
     def report(self, nonce: bytes, firmware: bytes = FWID) -> bytes:
-        facts = b"".join(
-            struct.pack("<HH", kind, len(value)) + value
-            for kind, value in ((3, b"580.95.05\0"), (6, bytes.fromhex("007400961a000000")), (20, firmware))
-        )
+        usual = {3: b"580.95.05\0", 6: bytes.fromhex("007400961a000000"), 20: firmware}
+        fields = ({} if 26 in self.facts else usual) | self.facts
+        facts = b"".join(struct.pack("<HH", kind, len(value)) + value for kind, value in fields.items())
         measured = bytes(64)
         said = b"\x11\xe0\x01\xff" + nonce + b"\0" + b"\x11\x60\0\0\x40" + len(measured).to_bytes(3, "little")
         said += measured + bytes(32) + struct.pack("<H", len(facts)) + facts
         return said + b"".join(numbers(self.signer.key, said))
 
+    @property
+    def serial(self) -> str:
+        return f"{self.device.certificate.serial_number:x}"
+
+    def status(self, reason=None, *, by=None, since=NOW, days=1, said=None) -> bytes:
+        """An OCSP response about this chip: good, or revoked for a reason."""
+        by = by or self.root
+        said = said or (ocsp.OCSPCertStatus.REVOKED if reason else ocsp.OCSPCertStatus.GOOD)
+        made = ocsp.OCSPResponseBuilder().add_response(
+            self.device.certificate, self.root.certificate, hashes.SHA384(), said, since,
+            since + timedelta(days=days), since if reason else None, reason,
+        )  # fmt: skip
+        made = made.responder_id(ocsp.OCSPResponderEncoding.HASH, by.certificate).certificates(
+            [by.certificate]
+        )
+        return made.sign(by.key, hashes.SHA384()).public_bytes(Encoding.DER)
+
     def shown(self, nonce: bytes, mode: str = "on", **changes: Any) -> Gpu:
         certificates = [self.signer.der, self.device.der, self.root.der]
         return Gpu(encode64(self.report(nonce, **changes)), encoded(certificates), mode)
+
+
+@cache
+def board(name: str = "a") -> tuple[Nvidia, ...]:
+    """Eight Hoppers in Protected PCIe mode, then their four switches."""
+    switches = [f"switch{name}{n}".encode() for n in range(4)]
+    links = b"".join(switch[::-1] * 4 for switch in switches) + bytes(16)
+    wired = b"".join(f"hopper{name}{n}".encode() for n in range(8)) + bytes(16)
+    return (
+        *(Nvidia(f"GH100 {name}{n}", {22: links, 36: b"\2\0"}) for n in range(8)),
+        *(Nvidia(f"LS_10 {switch}", {6: b"96.10.55.00.01", 22: switch, 26: wired}) for switch in switches),
+    )
 
 
 @dataclass

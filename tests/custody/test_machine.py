@@ -4,23 +4,30 @@ from __future__ import annotations
 
 import ctypes
 import json
+import runpy
 import shutil
 import struct
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 from click.testing import CliRunner
+from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.x509 import ocsp
 
+from mythos._base.http import Peer, Reply
 from mythos.cli import cli
-from mythos.custody.hardware import Makers, evidence, examined, machine, snp
+from mythos.custody.hardware import Makers, evidence, examined, machine, nscq, snp
 from mythos.custody.hardware.certificates import blocks
 from mythos.custody.hardware.machine import COLLATERAL, Machine
+from mythos.engines import machine as doctor
 from mythos.errors import MachineError, MythosError
+from mythos.operations import platforms
 from mythos.units import Digest, Instant
 
-from .makers import NOW, Amd, Guest, Intel, Nvidia
+from .makers import NOW, Amd, Guest, Intel, Nvidia, board
 
 AT = Instant.of(NOW)
 ABOUT = {"act": "show"}
@@ -154,7 +161,7 @@ def test_missing_certificates_are_named_with_their_address(
     assert expected in caught.value.advice
 
 
-def library(patch: pytest.MonkeyPatch, devices: list[Nvidia], feature: int = 1, tools: int = 0) -> None:
+def library(patch: pytest.MonkeyPatch, devices: list[Nvidia], feature=1, tools=0, multi=0) -> None:
     """NVML as its binding shows it, with the binding's own structures."""
     import pynvml
 
@@ -178,6 +185,7 @@ def library(patch: pytest.MonkeyPatch, devices: list[Nvidia], feature: int = 1, 
     state = nv.c_nvmlConfComputeSystemState_t(environment=2, ccFeature=feature, devToolsMode=tools)
     for name, made in {
         "nvmlInit": lambda: None, "nvmlShutdown": lambda: None, "nvmlSystemGetConfComputeState": lambda: state,
+        "nvmlSystemGetConfComputeSettings": lambda settings: setattr(settings._obj, "multiGpuMode", multi),
         "nvmlDeviceGetCount": lambda: len(devices), "nvmlDeviceGetHandleByIndex": devices.__getitem__,
         "nvmlDeviceGetConfComputeGpuAttestationReport": report, "nvmlDeviceGetConfComputeGpuCertificate": certificate,
     }.items():  # fmt: skip
@@ -199,6 +207,137 @@ def test_graphics_processors_are_asked_through_their_library(
         assert caught.value.code == code
     else:
         assert [gpu.measurements for gpu in examined(data, AT, here.makers).gpus] == ["not evaluated"] * 2
+
+
+NSCQ = r"""
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+typedef struct { int8_t rc; void *session; } result;
+typedef struct { uint32_t size; uint8_t data[0x2000]; } report;
+typedef struct { uint8_t data[0x1400]; uint32_t size; } chain;
+static uint8_t nonce[32];
+static uint32_t load(char which, const char *end, uint8_t *into, int most) {
+  char name[999]; sprintf(name, "%s/%c.%s", FOLDER, which, end);
+  FILE *file = fopen(name, "rb"); uint32_t size = fread(into, 1, most, file); fclose(file); return size;
+}
+result nscq_session_create(uint32_t flags) { return (result){flags != 1, nonce}; }
+void nscq_session_destroy(void *session) {}
+int8_t nscq_uuid_to_label(const uint8_t *uuid, char *label, uint32_t flags) { *label = *uuid; return 0; }
+int8_t nscq_session_set_input(void *s, uint32_t flags, void *in, uint32_t size) { memcpy(s, in, size); return 0; }
+int8_t nscq_session_path_observe(void *session, const char *path, void (*call)(), void *user, uint32_t flags) {
+  report r; chain c; uint8_t mode;
+  if (strstr(path, "uuid")) for (uint8_t id[16] = {'0'}; *id < '4'; ++*id) call(id, 0, id, user);
+  else if (strstr(path, "pcie_mode")) { load(path[1], "mode", &mode, 1); call(0, 0, mode, user); }
+  else if (strstr(path, "certificate")) { c.size = load(path[1], "pem", c.data, 0x1400); call(0, 0, c, user); }
+  else { r.size = load(path[1], "report", r.data, 0x2000); call(0, memcmp(r.data + 4, nonce, 32) != 0, r, user); }
+  return 0;
+}
+"""
+
+
+def test_eight_hoppers_bring_their_switches(tmp_path, monkeypatch) -> None:
+    """The library is one in C with the declarations of NVIDIA's SDK, which pass reports by value."""
+    amd, nonce = Amd(), evidence.gpu_nonce(ABOUT, [])
+    here = Machine(files(tmp_path / "files", amd), tmp_path / "report", makers=Guest(amd).makers)
+    Kernel(monkeypatch, here.reports, amd.report, "sev_guest")
+    library(monkeypatch, list(board()[:8]), feature=0, multi=1)
+    monkeypatch.setattr(nscq, "LIBRARY", str(tmp_path / "nscq.so"))
+    with pytest.raises(MachineError) as caught:
+        here.prove(ABOUT, [], gpus=True, now=AT)
+    assert caught.value.code == "switch_missing"
+    if not shutil.which("cc"):
+        pytest.skip("program missing: cc")
+    build = ["cc", "-std=c11", "-shared", "-fPIC", f'-DFOLDER="{tmp_path}"', "-xc", "-", "-o", nscq.LIBRARY]
+    subprocess.run(build, input=NSCQ.encode(), check=True)
+    for n, switch in enumerate(board()[8:]):
+        (tmp_path / f"{n}.report").write_bytes(switch.report(nonce))
+        (tmp_path / f"{n}.pem").write_text(switch.signer.pem + switch.device.pem + switch.root.pem)
+        (tmp_path / f"{n}.mode").write_bytes(b"\3")
+    found = examined(here.prove(ABOUT, [], gpus=True, now=AT), AT, here.makers)
+    assert [device.serial for device in (*found.gpus, *found.switches)] == [d.serial for d in board()]
+    (tmp_path / "2.mode").write_bytes(b"\1")
+    with pytest.raises(MythosError, match="unlocked"):
+        examined(here.prove(ABOUT, [], gpus=True, now=AT), AT, here.makers)
+    with pytest.raises(MachineError, match="attestation_report"):
+        here.prove(ABOUT, ["another nonce"], gpus=True, now=AT)
+
+
+def test_nvidias_answers_are_kept_and_sent_and_no_error_replaces_them(tmp_path, monkeypatch) -> None:
+    amd, gpu = Amd(), Nvidia()
+    here = Machine(files(tmp_path / "files", amd), tmp_path / "report", makers=Guest(amd).makers)
+    Kernel(monkeypatch, here.reports, amd.report, "sev_guest")
+    library(monkeypatch, [gpu])
+    later = ocsp.OCSPResponseBuilder.build_unsuccessful(ocsp.OCSPResponseStatus.TRY_LATER)
+    answers = [gpu.status(), later.public_bytes(Encoding.DER), b"<html>"]
+
+    def respond(_peer, _method, _path, question, **_):
+        assert f"{ocsp.load_der_ocsp_request(question).serial_number:x}" == gpu.serial
+        return Reply(200, "application/ocsp-response", answers.pop(0))
+
+    monkeypatch.setattr(Peer, "request", respond)
+    monkeypatch.setattr(Instant, "now", lambda: AT)
+    assert not examined(platforms.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
+    assert examined(platforms.attest(here, gpus=False, responder="http://127.0.0.1:1"), AT, here.makers).gpus
+    while answers:
+        with pytest.raises(MythosError, match="gave no status"):
+            platforms.attest(here, gpus=True, responder="http://127.0.0.1:1")
+    assert examined(platforms.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
+
+
+def test_a_user_who_is_not_root_attests_through_the_entry_that_root_handed_over(
+    tmp_path, monkeypatch
+) -> None:
+    here = Machine(tmp_path, tmp_path / "report", tmp_path / "none")
+    Kernel(monkeypatch, here.reports, Intel().quote, "tdx_guest")
+    monkeypatch.setattr(doctor, "Machine", lambda _: here)
+    write = Path.write_bytes
+
+    def only_handed_over(path, data):
+        if path.parent.name != machine.ENTRY:
+            raise PermissionError(13, "Permission denied")
+        return write(path, data)
+
+    monkeypatch.setattr(Path, "write_bytes", only_handed_over)
+    found = doctor._confidential()
+    assert (found.verdict, f"mkdir {here.reports}/mythos && chown" in found.advice) == ("weaker", True)
+    (here.reports / machine.ENTRY).mkdir()
+    assert (here.probe(), doctor._confidential().verdict) == ("tdx", "ok")
+    assert [entry.name for entry in here.reports.iterdir()] == [machine.ENTRY]
+
+
+def test_the_kernels_folder_alone_is_no_hardware_and_the_device_is_tried_next(tmp_path, monkeypatch) -> None:
+    here = Machine(tmp_path, tmp_path / "report", tmp_path / "sev-guest")
+    Kernel(monkeypatch, here.reports, lambda _: b"", "")
+    monkeypatch.setattr(doctor, "Machine", lambda _: here)
+    assert doctor._confidential().verdict == "weaker"
+    here.device.touch()
+    assert doctor._confidential().verdict == "weaker", "a file that is no device"
+    monkeypatch.setattr(Machine, "_device_report", lambda *_: (b"report", b""))
+    assert here.probe() == "sev-snp"
+
+
+def test_the_first_day_tries_what_it_can_and_keeps_vectors(tmp_path, monkeypatch) -> None:
+    amd, gpu, out = Amd(), Nvidia(), tmp_path / "vectors"
+    here = Machine(files(tmp_path / "files", amd), tmp_path / "report", makers=Guest(amd).makers)
+    (here.files / "gpu.ocsp").write_bytes(gpu.status())
+    Kernel(monkeypatch, here.reports, amd.report, "sev_guest")
+    library(monkeypatch, [gpu])
+    monkeypatch.setattr(Instant, "now", lambda: AT)
+    monkeypatch.setattr(
+        subprocess, "run", lambda *_, **__: subprocess.CompletedProcess([], 1, "", "No module named")
+    )
+    main = runpy.run_path(str(Path(__file__).parents[2] / "bench" / "hardware.py"))["main"]
+    for measurement, verdict in (("ab", "held"), ("cd", "FAILED")):
+        main(
+            [str(here.files), "--gpus", "--out", str(out), "--expect", f"measurement={measurement * 48}"],
+            lambda _: here,
+        )
+        verdicts = [trial[0] for trial in json.loads((out / "trials.json").read_text())["trials"].values()]
+        assert [verdicts[0], *verdicts[2:5]] == ["held", verdict, "held", "held"]
+        assert set(verdicts[6:]) == {"not tried"}
+    assert examined((out / "show.evidence").read_bytes(), AT, here.makers).gpus[0].serial == gpu.serial
+    assert (out / "device-0.1.der").read_bytes() == gpu.device.der
 
 
 def test_a_machine_without_such_hardware_says_so(tmp_path: Path) -> None:

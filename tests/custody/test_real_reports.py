@@ -4,18 +4,22 @@ The files are public test data beside the checkout. Files of Intel's collateral 
 them a real quote is judged whole.
 """
 
+import base64
 import json
 import random
+import struct
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import pytest
 from tests.conftest import ALL
 
-from mythos.custody.hardware import nvidia, snp, tdx
+from mythos.custody.hardware import nvidia, platforms, snp, tdx
 from mythos.custody.hardware.certificates import blocks, chain
 from mythos.errors import AttestationError
+from mythos.evidence.predicates import InspectedMachine, Inspection, Platform
 from mythos.units import Digest, Instant
 
 NOW = Instant.parse("2026-06-12T12:00:00Z")
@@ -139,3 +143,113 @@ def test_real_quotes_with_intels_collateral_and_every_change_of_them(shared: Pat
             assert refused(partial(tdx.verify, other, told, now)), at
         later = refused(partial(tdx.verify, report, told, now.plus(60 * 86_400)))
         assert later in {"collateral_expired", "revocations_expired"}
+
+
+def genoa(shared: Path):
+    """Trustee's sample holds the report as parsed fields; its signature shows that these are the bytes."""
+    sample = json.loads((shared / FOLDER / "trustee/attestation-service/tests/e2e/evidence.json").read_text())
+    said = sample["attestation_report"]
+
+    def raw(*names):
+        return b"".join(bytes(said[name]) for name in names)
+
+    def tcb(name):
+        return struct.pack(
+            "<BB4xBB", *(said[name][part] for part in ("bootloader", "tee", "snp", "microcode"))
+        )
+
+    def version(name):
+        return struct.pack("<BBBx", *(said[name][part] for part in ("build", "minor", "major")))
+
+    report = struct.pack("<IIQ", said["version"], said["guest_svn"], said["policy"]) + raw(
+        "family_id", "image_id"
+    )
+    report += struct.pack(
+        "<II8sQI4x", said["vmpl"], 1, tcb("current_tcb"), said["plat_info"], said["key_info"]
+    )
+    report += raw("report_data", "measurement", "host_data", "id_key_digest", "author_key_digest")
+    report += raw("report_id", "report_id_ma") + tcb("reported_tcb")
+    report += struct.pack("<BBB21x", said["cpuid_fam_id"], said["cpuid_mod_id"], said["cpuid_step"])
+    report += (
+        raw("chip_id") + tcb("committed_tcb") + version("current") + version("committed") + tcb("launch_tcb")
+    )
+    report = report.ljust(0x2A0, b"\0") + bytes(said["signature"]["r"] + said["signature"]["s"])
+    above = blocks((shared / FOLDER / "go-sev-guest/verify/trust/ask_ark_genoa.pem").read_bytes())
+    return snp.verify(report.ljust(0x4A0, b"\0"), [bytes(sample["cert_chain"][0]["data"]), *above], [], NOW)
+
+
+def intel(shared: Path):
+    pytest.importorskip("dcap_qvl", reason="extra missing: pip install 'mythos-hub[attestation]'")
+    quote = shared / FOLDER / "dcap-qvl/sample/tdx_quote"
+    collateral = quote.with_name("tdx_quote_collateral.json").read_text()
+    return tdx.verify(quote.read_bytes(), collateral, Instant.parse("2025-06-22T12:00:00Z"))
+
+
+def admitting(quote, *devices, **changes) -> Platform:
+    serials = tuple(device.serial for device in devices)
+    machine = InspectedMachine(quote.chip, serials, (), Inspection("Hall 1", "JP", "Ministry", "2026-06-01"))
+    rules = {"machines": (machine,), "required": quote.features} | changes
+    return Platform(quote.kind, (dict(quote.registers),), dict(quote.firmware), len(devices), **rules)
+
+
+def verdict(quote, platform, *devices, country="JP") -> str:
+    try:
+        return platforms.match(quote, devices, {"yes": platform}, {country})
+    except AttestationError as error:
+        return error.code
+
+
+@pytest.mark.parametrize(
+    ("real", "chip", "features"),
+    [(genoa, 128, ("ecc", "alias-check")), (intel, 32, ())],
+    ids=["genoa", "tdx"],
+)
+def test_a_real_chip_passes_only_where_it_is_listed(shared, monkeypatch, real, chip, features) -> None:
+    monkeypatch.setattr(snp, "refuse_revoked", lambda *_: None)  # there is no list of AMD's here
+    quote = real(shared)
+    assert (len(quote.chip), quote.features) == (chip, features)
+    assert verdict(quote, admitting(quote)) == "yes"
+    assert verdict(quote, admitting(replace(quote, chip="1" * chip))) == "chip_unlisted"
+    assert verdict(quote, admitting(quote), country="SG") == "other_country"
+    assert verdict(quote, admitting(quote, required=("ciphertext-hiding",))) == "protection_missing"
+
+
+def nvidias(shared: Path, name: str) -> list[nvidia.Graphics]:
+    folder = shared / FOLDER / "nvidia-attestation-sdk"
+    if name == "blackwell":
+        report = bytes.fromhex((folder / "blackwellAttestationReport.txt").read_text())
+        pairs = [(report, (folder / "blackwellCertChain.txt").read_bytes())]
+    else:
+        entries = json.loads((folder / f"{name}.json").read_text())
+        pairs = [(base64.b64decode(e["evidence"]), base64.b64decode(e["certificate"])) for e in entries]
+    for report, text in pairs[:1]:
+        for at, other in changed(report, 10):
+            assert (
+                refused(partial(nvidia.verify, other, blocks(text), report[4:36], NOW)) == "gpu_signature"
+            ), at
+    return [nvidia.verify(report, blocks(text), report[4:36], NOW) for report, text in pairs]
+
+
+def test_nvidias_samples_get_their_verdicts(shared, monkeypatch) -> None:
+    monkeypatch.setattr(snp, "refuse_revoked", lambda *_: None)
+    quote, gpu_rules = genoa(shared), ("gpu-measurements-not-evaluated", "gpu-revocation-not-asked")
+
+    def judged(devices, **changes):
+        return verdict(quote, admitting(quote, *devices, **({"allowed": gpu_rules} | changes)), *devices)
+
+    [blackwell] = nvidias(shared, "blackwell")
+    assert (blackwell.serial, blackwell.driver, blackwell.hopper) == ("41e6de55c3bdc14277", "575.32", False)
+    assert judged([blackwell]) == "yes"
+    assert judged([blackwell], allowed=()) == "gpu_unevaluated"
+    [switch] = nvidias(shared, "switch_evidence_ls10")
+    assert (switch.is_switch, switch.bios) == (True, "96.10.55.00.01")
+    assert verdict(quote, replace(admitting(quote, machines=None), gpus=1), switch) == "gpu_missing"
+    for name in ("hopper_evidence", "multi_gpu_hopper"):  # they sign that they are of a board of eight
+        hoppers = nvidias(shared, name)
+        assert {len(gpu.switches) for gpu in hoppers} == {4}
+        assert judged(hoppers) == "switch_missing"
+    # NVIDIA's own test says what is on hold here: the certificate of this driver's reference values.
+    held = nvidias(shared, "hopper_evidence_cert_hold")
+    assert judged(held, allowed=()) == "gpu_unevaluated"
+    assert judged(held, allowed=gpu_rules[:1]) == "gpu_status_unknown"
+    assert judged(held, least_gpu={"driver": "570.124.06"}) == "old_firmware"

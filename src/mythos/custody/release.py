@@ -19,7 +19,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import ClassVar, Final
 
-from mythos.custody.approval import Refused, head_seconds, request_digest
+from mythos.custody.approval import Refused, head_seconds, hub_places, request_digest
 from mythos.custody.grant import Granted, check
 from mythos.custody.hardware import Examiner, Proven, release_about, renewal_about
 from mythos.custody.keys import HpkePrivateKey, HpkePublicKey, Keyring, combine
@@ -281,7 +281,9 @@ def _verify_evidence(
         return None
     known = (record.root.platforms if record.root else None) or {}
     platforms = {name: known[name] for name in granted.request.hardware if name in known}
-    return (examiner or Examiner()).examine(evidence, about, platforms, now)
+    request = granted.request
+    countries = {request.hub.country} if request.hub.country else hub_places(request)
+    return (examiner or Examiner()).examine(evidence, about, platforms, now, countries=countries)
 
 
 def from_hub(data: bytes, granted: Granted, requested_at: Instant, now: Instant) -> Refused | None:

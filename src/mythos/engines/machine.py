@@ -18,6 +18,8 @@ from pathlib import Path
 from typing import Final, Literal
 
 from mythos._base.linux import memory_file
+from mythos.custody.hardware.machine import Machine
+from mythos.errors import MachineError
 from mythos.units import Bytes
 
 Verdict = Literal["ok", "weaker", "lacking"]
@@ -28,7 +30,6 @@ _KEPT_DISK: Final = Bytes(50_000_000)
 """For a home that is there: databases and logs."""
 _NEEDED_MEMORY: Final = Bytes(1_500_000_000)
 _PR_GET_SECCOMP: Final = 21
-_PROOFS: Final = (Path("/sys/kernel/config/tsm/report"), Path("/dev/sev-guest"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,10 +176,16 @@ def _swap() -> Finding:
 
 def _confidential() -> Finding:
     """Whether a processor keeps this machine's memory from its host, and can prove what runs here."""
-    if any(path.exists() for path in _PROOFS):
-        return Finding("hardware", "ok", "can prove what runs here: mythos custody attest")
     advice = "Root of this machine or of its host can read the weights; a grant says SOFTWARE ONLY."
-    return Finding("hardware", "weaker", "proves nothing", advice)
+    try:
+        kind = Machine(Path()).probe()  # the kernel's folder for reports is there on any machine with `tsm`
+    except MachineError as error:
+        if error.code == "no_hardware":
+            return Finding("hardware", "weaker", "proves nothing", advice)
+        return Finding(
+            "hardware", "weaker", f"gives this user no report: {error.found}", error.advice or advice
+        )
+    return Finding("hardware", "ok", f"a {kind} processor made a report; verify it: mythos custody attest")
 
 
 def _port(port: int) -> Finding:

@@ -58,6 +58,12 @@ _VERDICTS: Final = (
     "OutOfDateConfigurationNeeded",
 )  # fmt: skip
 """The Intel TCB statuses that a trust root may tolerate. Revoked is never one of them."""
+_LISTED: Final = ("machines", "required", "leastGpu", "allowed")
+_CHIP: Final = "[0-9a-f]{128}|[0-9a-f]{32}|[0-9a-f]{16}|vlek:.*"
+"""AMD's before Turin, Intel's, Turin's, a cloud provider's."""
+_INSPECTION: Final = {
+    "site": ".{1,200}", "country": "[A-Z]{2}", "inspector": ".{1,200}", "date": "[0-9]{4}-[0-9]{2}-[0-9]{2}",
+}  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -330,15 +336,19 @@ def _later(root: Json, witnesses: Collection[VerifyKey], organisations: dict[str
         )
     without = tuple(text(name, what="without") for name in items(root.get("without", []), what="without"))
     notice = integer(root["noticeSeconds"], what="noticeSeconds")
+    countries: dict[str, str] = {}
     for name, value in mapping(root.get("platforms", {}), what="platforms").items():
         _platform(check_name(name), value)
+        if "machines" in value:
+            _machines(f"the platform {name}", value, countries)
     return {"witnessing": witnessing, "notice": notice, "without": without}
 
 
 def _platform(name: str, value: Any) -> None:
     """Refuse a platform that no machine could match, or that every machine would."""
     what = f"the platform {name}"
-    optional = [field for field in ("gpus", "tolerated") if field in mapping(value, what=what)]
+    listed = _LISTED if "machines" in mapping(value, what=what) else ()
+    optional = [field for field in ("gpus", "tolerated", *listed) if field in value]
     platform = fields(value, "images", "kind", "least", *optional, what=what)
     images = [
         mapping(image, what=f"an image of {what}") for image in items(platform["images"], what="images")
@@ -364,6 +374,47 @@ def _platform(name: str, value: Any) -> None:
             expected=f"a kind ({', '.join(_KINDS)}), registers in hex, least versions of the firmware",
             found=repr(platform)[:200],
         )
+
+
+def _machines(what: str, platform: Json, countries: dict[str, str]) -> None:
+    """Refuse a list that is empty, misspelt or ambiguous. `countries` gathers where each chip stands."""
+    for word in (
+        *items(platform.get("required", []), what=what),
+        *items(platform.get("allowed", []), what=what),
+    ):
+        _spelled(word, "[a-z0-9-]+", f"a rule of {what}")
+    for part, version in mapping(platform.get("leastGpu", {}), what=what).items():
+        _spelled(
+            f"{part} {version}", r"(driver|bios|switchBios) [0-9a-f]+(\.[0-9a-f]+)*", f"a version of {what}"
+        )
+    seen: set[str] = set()
+    for value in items(platform["machines"], what="machines"):
+        optional = [name for name in ("gpus", "switches", "inspection") if name in mapping(value, what=what)]
+        machine = fields(value, "chip", *optional, what=f"a machine of {what}")
+        devices = [*items(machine.get("gpus", []), what=what), *items(machine.get("switches", []), what=what)]
+        chips = [_spelled(machine["chip"], _CHIP, f"a chip of {what}")]
+        chips += [_spelled(serial, "[1-9a-f][0-9a-f]*", f"a serial number of {what}") for serial in devices]
+        country = None
+        if "inspection" in machine:
+            inspection = fields(machine["inspection"], *_INSPECTION, what=f"an inspection of {what}")
+            for name, pattern in _INSPECTION.items():
+                _spelled(inspection[name], pattern, f"the {name} of an inspection of {what}")
+            country = inspection["country"]
+        for chip in chips:
+            if chip in seen:
+                raise MalformedError(f"{what} lists a chip twice", found=chip, code="chip_twice")
+            if country and countries.setdefault(chip, country) != country:
+                raise MalformedError("a chip is listed in two countries", found=chip, code="chip_twice")
+            seen.add(chip)
+    if not seen:
+        raise MalformedError(f"{what} lists no machine")
+
+
+def _spelled(value: Any, pattern: str, what: str) -> str:
+    # Signers read this text on a terminal, where a control character could hide the rest.
+    if not re.fullmatch(pattern, text(value, what=what)) or not value.isprintable():
+        raise MalformedError(f"{what} is misspelt", expected=pattern, found=repr(value)[:200])
+    return value
 
 
 def read_key(value: Any, *, cosigner: bool = False) -> VerifyKey:

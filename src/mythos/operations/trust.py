@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from mythos._base.files import private_folder, read_private, write_atomic
+from mythos.custody.hardware import platforms
 from mythos.errors import EvidenceError, InputError, MythosError, NoTrustError, NotTrustedError
 from mythos.evidence import verifier
 from mythos.evidence.estate import (
@@ -339,11 +340,12 @@ def lines(root: TrustRoot) -> list[str]:
     for keyid, organisation in (root.witness_organisations or {}).items():
         output.append(f"  {organisation} witnesses with {keyid}")
     for name, platform in (root.platforms or {}).items():
-        minimum = ", ".join(f"{part} {version}" for part, version in platform.least.items())
-        gpus = f", {platform.gpus} graphics processors" if platform.gpus else ""
-        output.append(
-            f"  {name} may open what is granted to it: {platform.kind}, firmware from {minimum}{gpus}"
-        )
+        output.append(f"  {name} may open what is granted to it: {platforms.summary(platform)}")
+        output += [f"    WEAKER: {weakness}" for weakness in platforms.weaknesses(platform)]
+        for machine in platform.machines or ():
+            output.append(f"    machine {platforms.whereabouts(machine)}: chip {machine.chip}")
+            output += [f"      GPU {serial}" for serial in machine.gpus]
+            output += [f"      switch {serial}" for serial in machine.switches]
         for image in platform.images:
             output.append(
                 "    image " + ", ".join(f"{register} {value}" for register, value in image.items())

@@ -3,30 +3,35 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
 import click
 
-from mythos.cli._options import as_option, home_option, json_option
+from mythos._base.files import write_atomic
+from mythos.cli._options import FILE, as_option, home_option, json_option
 from mythos.cli._output import emit
+from mythos.custody.hardware import Examined, examined
+from mythos.custody.hardware.machine import Machine
+from mythos.custody.hardware.nvidia import Graphics
 from mythos.home.layout import Home, hardware_folder
-
-if TYPE_CHECKING:
-    from mythos.custody.hardware import Examined
-    from mythos.units import Instant
-
-_FILE: Final = click.Path(path_type=Path, exists=True, dir_okay=False)
+from mythos.operations import platforms
+from mythos.units import Instant
 
 
 @click.command()
 @click.option(
     "--out", type=click.Path(path_type=Path, dir_okay=False), help="Write the evidence to this file."
 )
-@click.option("--gpus", is_flag=True, help="Include attestation reports of the GPUs.")
+@click.option("--gpus", is_flag=True, help="Include attestation reports of the GPUs and their switches.")
+@click.option(
+    "--ocsp",
+    metavar="URL",
+    help="Ask NVIDIA's responder about the GPUs' certificates, and keep its answers for the hub to send.",
+)
 @home_option
 @as_option("host")
 @json_option
-def attest(out: Path | None, gpus: bool, home: Home, party: str, as_json: bool) -> None:
+def attest(out: Path | None, gpus: bool, ocsp: str | None, home: Home, party: str, as_json: bool) -> None:
     r"""Create attestation evidence for this machine and show its measurements.
 
     Its maker's certificates, revocation lists and collateral are taken from the folder `hardware` of PARTY.
@@ -34,20 +39,14 @@ def attest(out: Path | None, gpus: bool, home: Home, party: str, as_json: bool) 
     \b
     mythos custody attest --out hub.evidence       # then at the owner: mythos trust platform
     """
-    from mythos._base.files import write_atomic
-    from mythos.custody.hardware import SHOW, examined
-    from mythos.custody.hardware.machine import Machine
-    from mythos.units import Instant
-
-    now = Instant.now()
-    data = Machine(hardware_folder(home, party)).prove(SHOW, [], gpus=gpus, now=now)
+    data = platforms.attest(Machine(hardware_folder(home, party)), gpus=gpus, responder=ocsp)
     if out is not None:
         write_atomic(out, data)
-    _show(examined(data, now), as_json)
+    _show(examined(data, Instant.now()), as_json)
 
 
 @click.command()
-@click.argument("evidence", type=_FILE)
+@click.argument("evidence", type=FILE)
 @click.option("--at", "time", metavar="TIME", help="Verify as of this time. Default: now.")
 @json_option
 def examine(evidence: Path, time: str | None, as_json: bool) -> None:
@@ -58,37 +57,42 @@ def examine(evidence: Path, time: str | None, as_json: bool) -> None:
     \b
     mythos custody examine hub.evidence --at 2026-06-12T12:00:00Z
     """
-    from mythos.custody.hardware import examined
-
-    _show(examined(evidence.read_bytes(), _time(time)), as_json)
+    _show(platforms.examine(evidence, Instant.parse(time) if time else None), as_json)
 
 
 def _show(report: Examined, as_json: bool) -> None:
     quote = report.quote
-    gpus = [{"driver": gpu.driver, "bios": gpu.bios, "measurements": gpu.measurements} for gpu in report.gpus]
     document: dict[str, Any] = {
         "kind": quote.kind,
+        "chip": quote.chip,
         "registers": dict(quote.registers),
         "firmware": dict(quote.firmware),
+        "protections": list(quote.features),
         "verdict": quote.verdict or None,
         "advisories": list(quote.advisories),
-        "gpus": gpus,
+        "gpus": [_device(gpu) for gpu in report.gpus],
+        "switches": [_device(switch) for switch in report.switches],
         "evidence": str(report.evidence),
     }
-    lines = [f"genuine {quote.kind}"]
-    lines += [f"  {name:16} {value}" for name, value in quote.registers.items()]
-    lines += [f"  {'firmware':16} " + ", ".join(f"{part} {at}" for part, at in quote.firmware.items())]
+    rows = [("chip", quote.chip), *quote.registers.items()]
+    rows.append(("firmware", ", ".join(f"{part} {at}" for part, at in quote.firmware.items())))
+    rows.append(("protections", ", ".join(quote.features) or "none"))
     if quote.verdict:
-        lines.append(f"  {'verdict':16} {quote.verdict} {', '.join(quote.advisories)}".rstrip())
-    for gpu in gpus:
-        lines.append(
-            f"  {'GPU':16} genuine, driver {gpu['driver']}, BIOS {gpu['bios']}; what it measured: "
-            f"{gpu['measurements'].upper()}"
-        )
+        rows.append(("verdict", f"{quote.verdict} {', '.join(quote.advisories)}".rstrip()))
+    for device in (*report.gpus, *report.switches):
+        driver = "" if device.is_switch else f"driver {device.driver}, "
+        status = "good" if device.vouched else "NOT ASKED"
+        said = f"{driver}BIOS {device.bios}; certificates: {status}; what it measured: NOT EVALUATED"
+        rows.append(("switch" if device.is_switch else "GPU", f"{device.serial}, {said}"))
+    lines = [f"genuine {quote.kind}", *(f"  {name:16} {value}" for name, value in rows)]
     emit(document, as_json=as_json, line="\n".join(lines))
 
 
-def _time(text: str | None) -> Instant:
-    from mythos.units import Instant
-
-    return Instant.parse(text) if text else Instant.now()
+def _device(device: Graphics) -> dict[str, str]:
+    return {
+        "serial": device.serial,
+        "driver": device.driver,
+        "bios": device.bios,
+        "certificates": "good" if device.vouched else "not asked",
+        "measurements": device.measurements,
+    }

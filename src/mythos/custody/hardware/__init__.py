@@ -2,12 +2,13 @@
 
     certificates    chains up to the makers' roots, revocation lists
     snp, tdx        reports of AMD SEV-SNP and quotes of Intel TDX
-    nvidia          reports of graphics processors
+    nvidia, ocsp    reports of GPUs and their switches; NVIDIA's word on their certificates
+    platforms       whether verified reports are of a machine that the trust root lists
     evidence        all that a machine shows, bound to a grant, an engine and the approvers' nonces
     examiner        an approver asks, and judges the answer by the trust root
-    machine         a host reads the evidence from its own hardware
+    machine, nscq   a host reads the evidence from its own hardware
 
-Nothing is parsed before its signature holds, time is an argument, and nothing is ever fetched.
+Nothing is parsed before its signature holds, time is an argument, and a verifier fetches nothing.
 """
 
 from mythos.custody.hardware.evidence import (

@@ -117,12 +117,12 @@ def chain(certificates: Sequence[bytes], roots: Collection[Digest], now: Instant
             code="unknown_root",
             advice="Give the vendor's own chain, with its root last.",
         )
-    issuer = _read(certificates[-1], now)
+    issuer = read(certificates[-1], now)
     validated = [issuer]
     for data in reversed(certificates[:-1]):
         if not signed_by(issuer.key, data) or not issuer.authority:
             raise _wrong("a certificate signed by its issuer", "another signature")
-        above, issuer = issuer, _read(data, now)
+        above, issuer = issuer, read(data, now)
         if issuer.issuer != above.subject:
             raise _wrong("a certificate that names its issuer", "another issuer")
         validated.insert(0, issuer)
@@ -217,7 +217,7 @@ def refuse_revoked(
         )
 
 
-def _read(data: bytes, now: Instant) -> Certificate:
+def read(data: bytes, now: Instant) -> Certificate:
     """Read a certificate that is known to be genuine."""
     try:
         outer = asn1.decode_der(_Signed, data)

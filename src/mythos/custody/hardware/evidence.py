@@ -14,12 +14,13 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, Protocol
 
-from mythos.custody.hardware import nvidia, snp, tdx
+from mythos.custody.hardware import nvidia, ocsp, snp, tdx
+from mythos.custody.hardware.platforms import match
 from mythos.custody.hardware.quote import Quote
-from mythos.errors import AttestationError
+from mythos.errors import AttestationError, MalformedError
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import Platform
 from mythos.evidence.predicates.codec import Record
@@ -30,13 +31,13 @@ LIMIT: Final = 1 << 20
 """The size limit for evidence, large enough for eight GPUs and Intel's collateral."""
 
 ON: Final = "on"
-UP_TO_DATE: Final = "UpToDate"
+PROTECTED_PCIE: Final = "protected-pcie"
 _TDX: Final = "tdx"
 
 
 @dataclass(frozen=True, slots=True)
 class Gpu(Record):
-    """A GPU's report and its certificates, in base64.
+    """A GPU's or a switch's report and its certificates, in base64.
 
     `mode` is what the machine reads from it: whether it keeps its memory from the host. The processor's own
     report does not say that; the measured machine answers for it.
@@ -57,6 +58,8 @@ class Evidence(Record):
         certificates: those that lead from it to its maker, DER, where the report does not hold them.
         revocations: the maker's lists, DER.
         collateral: Intel's statements about the platform; empty for others.
+        gpus: the GPUs, then their switches.
+        statuses: NVIDIA's OCSP responses about their certificates, DER.
     """
 
     version: int
@@ -67,6 +70,7 @@ class Evidence(Record):
     revocations: tuple[str, ...]
     collateral: str
     gpus: tuple[Gpu, ...]
+    statuses: tuple[str, ...] = ()
 
     def to_bytes(self) -> bytes:
         """Canonical JSON."""
@@ -97,6 +101,7 @@ class Examined:
     evidence: Digest
     quote: Quote
     gpus: tuple[nvidia.Graphics, ...]
+    switches: tuple[nvidia.Graphics, ...] = field(default=(), kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +174,8 @@ def examined(data: bytes, now: Instant, makers: Makers | None = None) -> Examine
     """
     makers, shown = makers or Makers(), read(data)
     quote = quote_of(shown, now, makers)
-    return Examined(Digest.of(data), quote, _check_binding(shown, quote, SHOW, now, makers))
+    gpus, switches = _apart(_devices(shown, quote, SHOW, now, makers))
+    return Examined(Digest.of(data), quote, gpus, switches=switches)
 
 
 def judge(
@@ -181,6 +187,8 @@ def judge(
     asked: Callable[[str], bool],
     makers: Makers | None = None,
     lists: Sequence[bytes] = (),
+    statuses: Sequence[bytes] = (),
+    countries: Collection[str] = (),
 ) -> Proven:
     """Verify that evidence is fresh, is bound to `about`, and matches one of the platforms.
 
@@ -192,6 +200,8 @@ def judge(
         asked: whether a nonce is one that the judge gave out just now.
         makers: whose hardware counts.
         lists: revocation lists that the judge holds itself, DER.
+        statuses: OCSP responses that the judge holds itself, DER.
+        countries: where an inspected machine may stand.
 
     Raises:
         AttestationError: with a code for every reason.
@@ -205,89 +215,56 @@ def judge(
             advice="Ask the approver for a new nonce, and attest again.",
         )
     quote = quote_of(shown, now, makers, lists)
-    gpus = _check_binding(shown, quote, about, now, makers)
-    name = _platform(quote, platforms)
-    if (gpu_count := len({gpu.processor for gpu in gpus})) < platforms[name].gpus:
-        raise AttestationError(
-            "too few GPUs are attested",
-            expected=f"{platforms[name].gpus}",
-            found=f"{gpu_count}",
-            code="gpu_missing",
-        )
-    return Proven(Digest.of(data), quote, gpus, name)
+    devices = _devices(shown, quote, about, now, makers, statuses)
+    gpus, switches = _apart(devices)
+    return Proven(
+        Digest.of(data), quote, gpus, match(quote, devices, platforms, countries), switches=switches
+    )
 
 
-def _check_binding(
-    shown: Evidence, quote: Quote, about: Json, now: Instant, makers: Makers
-) -> tuple[nvidia.Graphics, ...]:
-    """Check that the report is bound to this request and to the GPU reports, and return the GPUs."""
+def _devices(
+    shown: Evidence, quote: Quote, about: Json, now: Instant, makers: Makers, held: Sequence[bytes] = ()
+) -> list[nvidia.Graphics]:
+    """Check that the report is bound to this request and to the GPUs' and switches', and verify those."""
     if quote.data != report_data(about, shown.nonces, shown.gpus):
         raise AttestationError(
             "the report is not bound to this engine, this grant and these nonces",
             found=quote.data.hex()[:32],
             code="report_data",
         )
+    if len(shown.statuses) > ocsp.MOST:
+        raise MalformedError(
+            "the evidence has too many OCSP responses",
+            expected=f"at most {ocsp.MOST}",
+            advice="Delete the hub's *.ocsp files of GPUs that it no longer has.",
+        )
     nonce = gpu_nonce(about, shown.nonces)
-    return tuple(_graphics(gpu, nonce, now, makers) for gpu in shown.gpus)
+    statuses = [*(decode64(text, what="an OCSP response") for text in shown.statuses), *held]
+    return [_device(gpu, nonce, now, makers, statuses) for gpu in shown.gpus]
 
 
-def _graphics(gpu: Gpu, nonce: bytes, now: Instant, makers: Makers) -> nvidia.Graphics:
-    if gpu.mode != ON:
+def _device(
+    gpu: Gpu, nonce: bytes, now: Instant, makers: Makers, statuses: Sequence[bytes]
+) -> nvidia.Graphics:
+    if gpu.mode not in {ON, PROTECTED_PCIE}:
         raise AttestationError(
-            "a GPU does not protect its memory from the host",
+            "a GPU or a switch does not protect its memory from the host",
             expected="confidential computing on",
             found=gpu.mode[:40],
             code="gpu_open",
         )
-    certificates = [decode64(one, what="a certificate") for one in gpu.certificates]
-    return nvidia.verify(decode64(gpu.report, what="a report"), certificates, nonce, now, roots=makers.nvidia)
+    certificates = [decode64(text, what="a certificate") for text in gpu.certificates]
+    report = decode64(gpu.report, what="a report")
+    device = nvidia.verify(report, certificates, nonce, now, makers.nvidia, statuses)
+    # Older drivers do not sign the mode; then the measured machine's word for it counts.
+    return replace(device, protected_pcie=device.protected_pcie or gpu.mode == PROTECTED_PCIE)
 
 
-def _platform(quote: Quote, platforms: Mapping[str, Platform]) -> str:
-    """Return the first platform that a quote matches; if none does, report the last mismatch."""
-    problem = AttestationError(
-        "no platform of this kind may open these weights",
-        expected=" or ".join(sorted({one.kind for one in platforms.values()}))
-        or "a platform in the trust root",
-        found=quote.kind,
-        code="other_hardware",
-    )
-    for name, platform in platforms.items():
-        if platform.kind != quote.kind:
-            continue
-        refused = _mismatch(quote, name, platform)
-        if refused is None:
-            return name
-        problem = refused
-    raise problem
-
-
-def _mismatch(quote: Quote, name: str, platform: Platform) -> AttestationError | None:
-    if dict(quote.registers) not in [dict(image) for image in platform.images]:
-        return AttestationError(
-            f"the measured image is not one that the trust root allows for {name!r}",
-            expected=f"one of {len(platform.images)} images",
-            found=", ".join(f"{register} {value[:16]}…" for register, value in quote.registers.items()),
-            code="other_measurement",
-            advice="Compare: mythos custody examine",
-        )
-    old = {part: quote.firmware.get(part, -1) for part in platform.least}
-    if late := [part for part, least in platform.least.items() if old[part] < least]:
-        return AttestationError(
-            f"the firmware is older than the trust root allows for {name!r}",
-            expected=", ".join(f"{part} {platform.least[part]}" for part in late),
-            found=", ".join(f"{part} {old[part]}" for part in late),
-            code="old_firmware",
-            advice="Update the machine's firmware, and restart the virtual machine.",
-        )
-    if quote.verdict not in {"", UP_TO_DATE, *platform.tolerated}:
-        return AttestationError(
-            "the vendor rates this firmware as unsafe",
-            expected=" or ".join((UP_TO_DATE, *platform.tolerated)),
-            found=f"{quote.verdict} ({', '.join(quote.advisories) or 'no advisory'})",
-            code="old_firmware",
-        )
-    return None
+def _apart(
+    devices: Sequence[nvidia.Graphics],
+) -> tuple[tuple[nvidia.Graphics, ...], tuple[nvidia.Graphics, ...]]:
+    """Return the GPUs and the switches."""
+    return tuple(d for d in devices if not d.is_switch), tuple(d for d in devices if d.is_switch)
 
 
 def encoded(parts: Sequence[bytes]) -> tuple[str, ...]:

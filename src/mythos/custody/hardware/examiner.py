@@ -12,7 +12,7 @@ import hashlib
 import hmac
 import os
 import secrets
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -33,7 +33,8 @@ class Examiner:
     """Verifies evidence for one approver.
 
     Attributes:
-        lists: a folder with revocation lists (`*.crl`, DER) that count besides those a host sends.
+        lists: a folder with revocation lists (`*.crl`) and OCSP responses (`*.ocsp`), both DER, that count
+            besides those a host sends.
         makers: whose hardware counts.
     """
 
@@ -56,13 +57,20 @@ class Examiner:
         since = now.since(Instant(int.from_bytes(payload[:_TIME], "big") * 1_000_000))
         return hmac.compare_digest(code, self._mac(payload)) and -1 <= since <= FRESH
 
-    def examine(self, data: bytes, about: Json, platforms: Mapping[str, Platform], now: Instant) -> Proven:
+    def examine(
+        self,
+        data: bytes,
+        about: Json,
+        platforms: Mapping[str, Platform],
+        now: Instant,
+        *,
+        countries: Collection[str] = (),
+    ) -> Proven:
         """Judge evidence as `evidence.judge` does.
 
         Raises:
             AttestationError: with a code for every reason.
         """
-        crl_paths = sorted(self.lists.glob("*.crl")) if self.lists else []
         return judge(
             data,
             about,
@@ -70,8 +78,13 @@ class Examiner:
             now,
             asked=lambda nonce: self.asked(nonce, now),
             makers=self.makers,
-            lists=[path.read_bytes() for path in crl_paths],
+            lists=self._held("*.crl"),
+            statuses=self._held("*.ocsp"),
+            countries=countries,
         )
+
+    def _held(self, pattern: str) -> list[bytes]:
+        return [path.read_bytes() for path in sorted(self.lists.glob(pattern))] if self.lists else []
 
     def _mac(self, payload: bytes) -> bytes:
         return hmac.digest(self._key, payload, hashlib.sha256)

@@ -2,11 +2,11 @@
 
     configfs-tsm        /sys/kernel/config/tsm/report, of Linux 6.7 or newer: AMD SEV-SNP and Intel TDX
     /dev/sev-guest      AMD SEV-SNP, of Linux 5.19 or newer
-    NVML                NVIDIA's own library, by its Python binding
+    NVML, NSCQ          NVIDIA's own libraries, for GPUs and for their switches
 
 What the makers publish beside lies in a folder as files, in whatever names: certificates and revocation lists
-(PEM or DER), and Intel's `collateral.json`. Certificates that the host's firmware hands out with the report
-count too.
+(PEM or DER), Intel's `collateral.json` and NVIDIA's responses `*.ocsp`. Certificates that the host's firmware
+hands out with the report count too.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ import itertools
 import os
 import secrets
 import struct
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
@@ -25,15 +26,27 @@ from typing import Any, Final
 from cryptography import x509
 
 from mythos._base.extras import install_command
-from mythos.custody.hardware import snp
+from mythos._base.files import locked_folder
+from mythos.custody.hardware import nscq, snp
 from mythos.custody.hardware.certificates import blocks, chain
-from mythos.custody.hardware.evidence import ON, Evidence, Gpu, Makers, encoded, gpu_nonce, report_data
+from mythos.custody.hardware.evidence import (
+    ON,
+    PROTECTED_PCIE,
+    Evidence,
+    Gpu,
+    Makers,
+    encoded,
+    gpu_nonce,
+    report_data,
+)
 from mythos.errors import AttestationError, MachineError
 from mythos.evidence.note import encode64
 from mythos.evidence.statement import Json
 from mythos.units import Digest, Instant
 
 COLLATERAL: Final = "collateral.json"
+ENTRY: Final = "mythos"
+"""A new configfs entry's files belong to root, whoever makes it. So root makes this one and hands it over."""
 _PROVIDERS: Final = {"sev_guest": "sev-snp", "tdx_guest": "tdx"}
 _TABLE: Final = struct.Struct("<16sII")
 
@@ -75,7 +88,11 @@ class Machine:
         Raises:
             MachineError: there is no such hardware, it gives no report, or a file is missing.
         """
-        graphics = _graphics(gpu_nonce(about, nonces)) if gpus else []
+        nonce = gpu_nonce(about, nonces)
+        graphics = _graphics(nonce) if gpus else []
+        if any(gpu.mode == PROTECTED_PCIE for gpu in graphics):
+            graphics += nscq.switches(nonce)
+        statuses = [path.read_bytes() for path in sorted(self.files.glob("*.ocsp"))] if graphics else []
         kind, report, table = self._report(report_data(about, nonces, graphics))
         certificates, lists = pile([*_files(self.files), *_table(table)])
         collateral = self.files / COLLATERAL
@@ -94,31 +111,48 @@ class Machine:
             revocations=encoded(lists) if kind == "sev-snp" else (),
             collateral=collateral.read_text(encoding="utf-8") if kind == "tdx" else "",
             gpus=tuple(graphics),
+            statuses=encoded(statuses),
         ).to_bytes()
+
+    def probe(self) -> str:
+        """Have the processor make a report, and return its kind.
+
+        Raises:
+            MachineError: there is no such processor, or it gives this user no report.
+        """
+        return self._report(bytes(64))[0]
 
     def _report(self, data: bytes) -> tuple[str, bytes, bytes]:
         """Return the processor's kind, its report over these 64 bytes, and the host's certificate table."""
-        try:
-            if self.reports.is_dir():
+        failures: list[Exception] = []
+        if self.reports.is_dir():
+            try:
                 return self._configfs_report(data)
-            if self.device.exists():
+            except OSError as error:
+                failures.append(error)
+        if self.device.exists():
+            try:
                 return "sev-snp", *self._device_report(data)
-        except (OSError, struct.error) as error:
+            except (OSError, struct.error) as error:
+                failures.append(error)
+        if not failures:
             raise MachineError(
-                "could not get an attestation report from the processor", found=str(error)
-            ) from error
+                "this machine has no attestation hardware",
+                expected=f"{self.reports} or {self.device}",
+                code="no_hardware",
+                advice="Run the hub in a confidential machine, or have it granted as --software-only.",
+            )
+        entry = self.reports / ENTRY
+        rights = f"As root: mkdir {entry} && chown -R USER {entry}; or give USER {self.device}."
         raise MachineError(
-            "this machine has no attestation hardware",
-            expected=f"{self.reports} or {self.device}",
-            code="no_hardware",
-            advice="Run the hub in a confidential virtual machine, or have it granted as --software-only.",
-        )
+            "could not get an attestation report from the processor",
+            found="; ".join(map(str, failures)),
+            advice=rights if any(isinstance(error, PermissionError) for error in failures) else "",
+        ) from failures[0]
 
     def _configfs_report(self, data: bytes) -> tuple[str, bytes, bytes]:
         """Have the kernel make a report (Documentation/ABI/testing/configfs-tsm-report)."""
-        entry = self.reports / f"mythos-{secrets.token_hex(8)}"
-        entry.mkdir()
-        try:
+        with self._entry() as entry:
             begun = int((entry / "generation").read_text())
             (entry / "inblob").write_bytes(data)
             report = (entry / "outblob").read_bytes()
@@ -127,11 +161,23 @@ class Machine:
             table = extra.read_bytes() if extra.exists() else b""
             if int((entry / "generation").read_text()) != begun + 1:
                 raise OSError("another process requested a report at the same time")
-        finally:
-            entry.rmdir()
         if provider not in _PROVIDERS:
             raise OSError(f"a report by {provider!r}")
         return _PROVIDERS[provider], report, table
+
+    @contextmanager
+    def _entry(self) -> Generator[Path]:
+        """Take turns at the entry that root has handed over; without one, make and remove a new one."""
+        if (entry := self.reports / ENTRY).is_dir():
+            with locked_folder(entry):
+                yield entry
+            return
+        entry = self.reports / f"{ENTRY}-{secrets.token_hex(8)}"
+        entry.mkdir()
+        try:
+            yield entry
+        finally:
+            entry.rmdir()
 
     def _device_report(self, data: bytes) -> tuple[bytes, bytes]:
         """Ask the firmware through /dev/sev-guest."""
@@ -172,7 +218,7 @@ class Machine:
 
 def _files(folder: Path) -> Iterator[bytes]:
     paths = sorted(folder.iterdir()) if folder.is_dir() else []
-    return (path.read_bytes() for path in paths if path.is_file())
+    return (path.read_bytes() for path in paths if path.is_file() and path.suffix != ".ocsp")
 
 
 def pile(files: Iterable[bytes]) -> tuple[list[bytes], list[bytes]]:
@@ -213,19 +259,35 @@ def _graphics(nonce: bytes) -> list[Gpu]:
     try:
         library.nvmlInit()
         try:
-            state = library.nvmlSystemGetConfComputeState()
-            mode = "off" if state.ccFeature != library.NVML_CC_SYSTEM_FEATURE_ENABLED else ON
-            if state.devToolsMode != library.NVML_CC_SYSTEM_DEVTOOLS_MODE_OFF:
-                mode = "devtools"
+            mode = _mode(library)
             every = map(library.nvmlDeviceGetHandleByIndex, range(library.nvmlDeviceGetCount()))
-            return [_gpu(library, one, nonce, mode) if mode == ON else Gpu("", (), mode) for one in every]
+            return [_gpu(library, device, nonce, mode) for device in every]
         finally:
             library.nvmlShutdown()
     except library.NVMLError as error:
         raise MachineError("could not get an attestation report from a GPU", found=str(error)) from error
 
 
+def _mode(library: Any) -> str:
+    state = library.nvmlSystemGetConfComputeState()
+    if state.devToolsMode != library.NVML_CC_SYSTEM_DEVTOOLS_MODE_OFF:
+        return "devtools"
+    if state.ccFeature == library.NVML_CC_SYSTEM_FEATURE_ENABLED:
+        return ON
+    # Eight Hoppers that are protected together say that the feature is off.
+    settings = library.c_nvmlSystemConfComputeSettings_v1_t()
+    try:
+        library.nvmlSystemGetConfComputeSettings(ctypes.byref(settings))
+    except library.NVMLError:  # a driver from before that mode
+        return "off"
+    return (
+        PROTECTED_PCIE if settings.multiGpuMode == library.NVML_CC_SYSTEM_MULTIGPU_PROTECTED_PCIE else "off"
+    )
+
+
 def _gpu(library: Any, device: Any, nonce: bytes, mode: str) -> Gpu:
+    if mode not in {ON, PROTECTED_PCIE}:
+        return Gpu("", (), mode)
     attestation = library.nvmlDeviceGetConfComputeGpuAttestationReport(device, nonce)
     certificate_info = library.nvmlDeviceGetConfComputeGpuCertificate(device)
     report = bytes(attestation.attestationReport[: attestation.attestationReportSize])

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass
+from typing import Final
 
 from mythos.errors import AttestationError
+
+ANONYMOUS: Final = "vlek:"
+"""Begins the name of a chip that signs with its cloud provider's key; the provider's name follows."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +23,8 @@ class Quote:
         data: the 64 bytes that the machine had put into the report.
         verdict: the maker's own on this firmware; empty where it gives none.
         advisories: the maker's notices that apply to it.
+        chip: which processor it is, in hex: AMD's CHIP_ID or Intel's PPID. See also `ANONYMOUS`.
+        features: the protections that are in force, by the names of `snp.FEATURES`.
     """
 
     kind: str
@@ -27,6 +33,9 @@ class Quote:
     data: bytes
     verdict: str = ""
     advisories: tuple[str, ...] = ()
+    _: KW_ONLY
+    chip: str = ""
+    features: tuple[str, ...] = ()
 
 
 def open_to_its_host(what: str, code: str, found: str) -> AttestationError:

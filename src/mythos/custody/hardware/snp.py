@@ -13,7 +13,7 @@ from typing import Final
 from cryptography.hazmat import asn1
 
 from mythos.custody.hardware.certificates import Certificate, chain, p384, refuse_revoked
-from mythos.custody.hardware.quote import Quote, named, open_to_its_host
+from mythos.custody.hardware.quote import ANONYMOUS, Quote, named, open_to_its_host
 from mythos.errors import AttestationError
 from mythos.units import Digest, Instant
 
@@ -39,6 +39,7 @@ _FAMILIES: Final = 3
 
 _OID: Final = "1.3.6.1.4.1.3704.1."
 _CHIP: Final = f"{_OID}4"
+_PROVIDER: Final = f"{_OID}5"
 _PARTS: Final = {"bootloader": 1, "tee": 2, "snp": 3, "microcode": 8, "fmc": 9}
 """Firmware components, by the certificate extension that states their version."""
 
@@ -50,6 +51,27 @@ _KNOWN_POLICY: Final = (1 << 26) - 1
 _MIGRATION: Final = 1 << 18
 _DEBUG: Final = 1 << 19
 _KEYS: Final = ("VCEK", "VLEK")
+
+_POLICY: Final = 0x08
+_PLATFORM: Final = 0x40
+_BITS: Final = {
+    "smt-off": (_PLATFORM, 0, False),
+    "tsme": (_PLATFORM, 1, True),
+    "ecc": (_PLATFORM, 2, True),
+    "rapl-off": (_PLATFORM, 3, True),
+    "ciphertext-hiding": (_PLATFORM, 4, True),
+    "alias-check": (_PLATFORM, 5, True),
+    "policy-smt-off": (_POLICY, 16, False),
+    "policy-single-socket": (_POLICY, 20, True),
+    "policy-aes-256": (_POLICY, 22, True),
+    "policy-rapl-off": (_POLICY, 23, True),
+    "policy-ciphertext-hiding": (_POLICY, 24, True),
+    "policy-no-page-swap": (_POLICY, 25, True),
+}
+"""Protections: the field of the report, the bit, and the value that means the protection is in force."""
+_MITIGATIONS: Final = (0x1F8, 0x200)
+"""The mitigations verified at the guest's launch and now, from version 5. AMD's bulletins name the bits."""
+FEATURES: Final = (*_BITS, *(f"mitigation-{bit}" for bit in range(64)))
 
 
 def verify(
@@ -87,7 +109,7 @@ def verify(
         )
     places = _TURIN if kind.endswith("turin") else _USUAL
     _check_chip(report, validated[0], places)
-    _check_policy(_number(report, 8, 8))
+    _check_policy(_number(report, _POLICY, 8))
     versions = [report[at : at + 8] for at in _VERSIONS.values()]
     return Quote(
         kind=kind,
@@ -105,7 +127,22 @@ def verify(
         # A machine that began under older firmware, or that can be led back to it, is as safe as that.
         firmware={part: min(one[at] for one in versions) for part, at in places.items()},
         data=report[0x50:0x90],
+        chip=_chip(validated[0]),
+        features=_features(report, version),
     )
+
+
+def _chip(signer: Certificate) -> str:
+    if (chip := signer.extensions.get(_CHIP)) is not None:
+        return chip.hex()
+    # The value is an IA5String, and too short for a length of more than one byte.
+    return ANONYMOUS + signer.extensions.get(_PROVIDER, b"")[2:].decode("ascii", "replace")
+
+
+def _features(report: bytes, version: int) -> tuple[str, ...]:
+    held = [name for name, (at, bit, on) in _BITS.items() if bool(_number(report, at, 8) >> bit & 1) == on]
+    launch, current = (_number(report, at, 8) if version >= 5 else 0 for at in _MITIGATIONS)
+    return (*held, *(f"mitigation-{bit}" for bit in range(64) if (launch & current) >> bit & 1))
 
 
 def signed(report: bytes, signer: Certificate) -> bool:
@@ -120,7 +157,9 @@ def signed(report: bytes, signer: Certificate) -> bool:
 
 
 def address(report: bytes) -> str:
-    """Where AMD publishes the certificate of the chip that made a report."""
+    """Say where to get the certificate of the key that signed a report."""
+    if _key(report):
+        return "the cloud provider, whose key (VLEK) signs here"
     family = _family(report) if _number(report, 0, 4) >= _FAMILIES else "sev-snp-milan"
     turin = family.endswith("turin")
     names = {
@@ -132,7 +171,12 @@ def address(report: bytes) -> str:
     }
     parts = [f"{names[part]}={report[0x180 + at]:02d}" for part, at in (_TURIN if turin else _USUAL).items()]
     chip = report[0x1A0 : 0x1A8 if turin else 0x1E0].hex()
-    return f"https://kdsintf.amd.com/vcek/v1/{family[8:].title()}/{chip}?{'&'.join(parts)}"
+    url = f"https://kdsintf.amd.com/vcek/v1/{family[8:].title()}/{chip}?{'&'.join(parts)}"
+    return url if _number(report, 0, 4) >= _FAMILIES else f"(on Genoa, with that name for Milan) {url}"
+
+
+def _key(report: bytes) -> int:
+    return _number(report, 0x48, 4) >> 2 & 0b111
 
 
 def _signature(report: bytes, signer: Certificate) -> None:
@@ -147,7 +191,7 @@ def _signature(report: bytes, signer: Certificate) -> None:
 
 def _check_chip(report: bytes, signer: Certificate, places: Mapping[str, int]) -> None:
     """Check that the certificate matches this chip (or its cloud provider) and the reported firmware."""
-    key = _number(report, 0x48, 4) >> 2 & 0b111
+    key = _key(report)
     chip = signer.extensions.get(_CHIP)
     if key >= len(_KEYS) or (_KEYS[key] == "VCEK") != (chip is not None):
         raise AttestationError(

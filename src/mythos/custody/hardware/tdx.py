@@ -129,6 +129,7 @@ def _to_quote(claims: Mapping[str, Any]) -> Quote:
     versions = map(min, begun, present)
     firmware = dict(zip(_PARTS, versions, strict=False)) | {"evaluation": claims["tcb"]["eval_data_number"]}
     registers = {name: bytes.fromhex(report[field]) for field, name in _REGISTERS.items() if field in report}
+    certificate = claims["platform"]["pck"]
     return Quote(
         kind="tdx",
         registers=named(registers),
@@ -136,6 +137,8 @@ def _to_quote(claims: Mapping[str, Any]) -> Quote:
         data=bytes.fromhex(report["report_data"]),
         verdict=claims["tcb"]["status"],
         advisories=tuple(claims["tcb"]["advisory_ids"]),
+        chip=bytes(certificate["ppid"]).hex(),
+        features=("smt-off",) if certificate["smt_enabled"] == "False" else (),
     )
 
 

@@ -43,6 +43,8 @@ from mythos.evidence.predicates.regimes import Determination, Finding, Leg
 from mythos.evidence.predicates.training import Reading, TrainingCompute, TrainingRun
 from mythos.evidence.predicates.trust import (
     HpkeKey,
+    InspectedMachine,
+    Inspection,
     LogIdentity,
     Notice,
     Platform,
@@ -131,6 +133,8 @@ __all__ = [
     "HpkeKey",
     "HubIdentity",
     "Incident",
+    "InspectedMachine",
+    "Inspection",
     "Lease",
     "Leg",
     "LogIdentity",

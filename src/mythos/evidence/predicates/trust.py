@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass
 from typing import ClassVar
 
 from mythos.evidence.predicates.codec import Predicate, Record
@@ -71,8 +71,32 @@ class Notice(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Inspection(Record):
+    """Where a machine stands (`country`: ISO 3166-1 alpha-2), and which organisation saw it there, when."""
+
+    site: str
+    country: str
+    inspector: str
+    date: str
+
+
+@dataclass(frozen=True, slots=True)
+class InspectedMachine(Record):
+    """A machine of a platform: its processor, and the serial numbers of its GPUs and switches, in hex.
+
+    `chip` is AMD's CHIP_ID or Intel's PPID, or `vlek:` and the name of the cloud provider whose key signs.
+    Without an `inspection` the chip is known, and its whereabouts are not.
+    """
+
+    chip: str
+    gpus: tuple[str, ...] = ()
+    switches: tuple[str, ...] = ()
+    inspection: Inspection | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Platform(Record):
-    """A type of machine that may open weights after attestation. Grants refer to it by name.
+    """The machines that may open weights after attestation. Grants refer to it by name.
 
     Attributes:
         kind: `sev-snp-milan`, `sev-snp-genoa`, `sev-snp-turin` or `tdx`.
@@ -80,6 +104,10 @@ class Platform(Record):
         least: the minimum version of each firmware component.
         gpus: the number of NVIDIA GPUs that must also be attested.
         tolerated: Intel firmware statuses that are accepted in addition to `UpToDate`.
+        machines: those that count. None: any, and the fields below do not apply.
+        required: the protections that must be in force.
+        least_gpu: the minimum `driver`, `bios` and `switchBios`.
+        allowed: what may weaken the proof, by name.
     """
 
     kind: str
@@ -87,6 +115,11 @@ class Platform(Record):
     least: dict[str, int]
     gpus: int = 0
     tolerated: tuple[str, ...] = ()
+    _: KW_ONLY
+    machines: tuple[InspectedMachine, ...] | None = None
+    required: tuple[str, ...] = ()
+    least_gpu: dict[str, str] | None = None
+    allowed: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

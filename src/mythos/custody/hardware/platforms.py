@@ -1,0 +1,232 @@
+"""Hold verified reports against a platform of the trust root, and say in plain words what a platform allows.
+
+A platform without `machines` was defined before chips were listed. It keeps its rules: image, firmware and
+the number of GPUs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+
+from mythos.custody.hardware import nvidia
+from mythos.custody.hardware.nvidia import Graphics
+from mythos.custody.hardware.quote import ANONYMOUS, Quote
+from mythos.errors import AttestationError
+from mythos.evidence.predicates import InspectedMachine, Platform
+
+UP_TO_DATE: Final = "UpToDate"
+WEAKNESSES: Final = {
+    "anonymous-chip": "a cloud provider's key signs, not the chip's own, so nothing proves which machine it "
+    "is or where it stands",
+    "broken-generation": "a published attack lets the host forge reports of this generation of processors",
+    "gpu-measurements-not-evaluated": "nobody compares the GPUs' firmware and driver with NVIDIA's reference "
+    "values, or notices when NVIDIA withdraws those",
+    "gpu-revocation-not-asked": "a GPU passes even if NVIDIA has revoked its certificate or put it on hold",
+}
+"""What weakens the proof, by the name under which a platform allows it."""
+
+_BROKEN: Final = frozenset({"sev-snp-milan"})
+"""Software alone extracts the seed of Milan's signing keys (arXiv:2605.12990)."""
+_UNREQUIRED: Final = {
+    "ciphertext-hiding": "the host may watch the ciphertext of memory, which can give keys away",
+    "alias-check": "the machine need not have checked for tampered memory modules",
+}
+"""What follows if a platform of AMD's does not require these."""
+
+
+def match(
+    quote: Quote, devices: Sequence[Graphics], platforms: Mapping[str, Platform], countries: Collection[str]
+) -> str:
+    """Return the name of the first platform that the reports satisfy, in one of `countries`.
+
+    Raises:
+        AttestationError: why the closest one does not: one that lists this chip, or else the last.
+    """
+    problem = AttestationError(
+        "no platform of this kind may open these weights",
+        expected=" or ".join(sorted({platform.kind for platform in platforms.values()}))
+        or "a platform in the trust root",
+        found=quote.kind,
+        code="other_hardware",
+    )
+    for name in sorted(platforms, key=lambda name: listed(platforms[name], quote.chip) is not None):
+        platform = platforms[name]
+        if platform.kind != quote.kind:
+            continue
+        try:
+            _check_software(quote, name, platform)
+            if platform.machines is not None:
+                check_strength(quote, devices, name, platform)
+                _check_machine(quote, devices, name, platform, countries)
+            _check_gpus(devices, name, platform)
+        except AttestationError as error:
+            problem = error
+        else:
+            return name
+    raise problem
+
+
+def listed(platform: Platform, chip: str) -> InspectedMachine | None:
+    """Return the platform's entry for a chip."""
+    return next((machine for machine in platform.machines or () if machine.chip == chip), None)
+
+
+def check_strength(quote: Quote, devices: Sequence[Graphics], name: str, platform: Platform) -> None:
+    """Refuse a weakness that the platform does not allow by name, and a missing protection.
+
+    Raises:
+        AttestationError: `anonymous_chip`, `broken_generation`, `gpu_unevaluated`, `gpu_status_unknown`,
+            `protection_missing`.
+    """
+
+    def refuse(weakness: str, code: str) -> None:
+        if weakness not in platform.allowed:
+            raise AttestationError(
+                f"the platform {name!r} does not allow {weakness}: {WEAKNESSES[weakness]}",
+                code=code,
+                advice=f"If the organisations accept that: mythos trust platform {name} --allow {weakness}",
+            )
+
+    if quote.chip.startswith(ANONYMOUS):
+        refuse("anonymous-chip", "anonymous_chip")
+    if quote.kind in _BROKEN:
+        refuse("broken-generation", "broken_generation")
+    if devices:
+        refuse("gpu-measurements-not-evaluated", "gpu_unevaluated")
+    if not all(device.vouched for device in devices):
+        refuse("gpu-revocation-not-asked", "gpu_status_unknown")
+    if missing := [feature for feature in platform.required if feature not in quote.features]:
+        raise AttestationError(
+            f"the machine lacks a protection that the trust root requires for {name!r}",
+            expected=", ".join(missing),
+            found=", ".join(quote.features) or "none",
+            code="protection_missing",
+            advice="Turn it on in the machine's firmware, or in the policy with which the guest is started.",
+        )
+
+
+def gpu_versions(devices: Sequence[Graphics]) -> dict[str, str]:
+    """Return the oldest `driver`, `bios` and `switchBios` among these devices."""
+    gpus = [device for device in devices if not device.is_switch]
+    parts = {
+        "driver": [gpu.driver for gpu in gpus],
+        "bios": [gpu.bios for gpu in gpus],
+        "switchBios": [device.bios for device in devices if device.is_switch],
+    }
+    return {part: min(versions, key=_version) for part, versions in parts.items() if versions}
+
+
+def _version(text: str) -> tuple[int, ...]:
+    """Order versions. A BIOS counts in hex; read so, a driver's decimal parts keep their order too."""
+    try:
+        return tuple(int(part, 16) for part in text.split("."))
+    except ValueError:
+        return ()
+
+
+def _check_software(quote: Quote, name: str, platform: Platform) -> None:
+    if dict(quote.registers) not in [dict(image) for image in platform.images]:
+        raise AttestationError(
+            f"the measured image is not one that the trust root allows for {name!r}",
+            expected=f"one of {len(platform.images)} images",
+            found=", ".join(f"{register} {value[:16]}…" for register, value in quote.registers.items()),
+            code="other_measurement",
+            advice="Compare: mythos custody examine",
+        )
+    old = {part: quote.firmware.get(part, -1) for part in platform.least}
+    if late := [part for part, least in platform.least.items() if old[part] < least]:
+        raise AttestationError(
+            f"the firmware is older than the trust root allows for {name!r}",
+            expected=", ".join(f"{part} {platform.least[part]}" for part in late),
+            found=", ".join(f"{part} {old[part]}" for part in late),
+            code="old_firmware",
+            advice="Update the machine's firmware, and restart the virtual machine.",
+        )
+    if quote.verdict not in {"", UP_TO_DATE, *platform.tolerated}:
+        raise AttestationError(
+            "the vendor rates this firmware as unsafe",
+            expected=" or ".join((UP_TO_DATE, *platform.tolerated)),
+            found=f"{quote.verdict} ({', '.join(quote.advisories) or 'no advisory'})",
+            code="old_firmware",
+        )
+
+
+def _check_machine(
+    quote: Quote, devices: Sequence[Graphics], name: str, platform: Platform, countries: Collection[str]
+) -> None:
+    machine = listed(platform, quote.chip)
+    if machine is None:
+        raise AttestationError(
+            f"this processor is not among the machines that the trust root lists for {name!r}",
+            found=quote.chip,
+            code="chip_unlisted",
+            advice=f"Have it inspected, then: mythos trust platform {name} --machines FILE",
+        )
+    if machine.inspection and machine.inspection.country not in countries:
+        raise AttestationError(
+            "this machine is listed in another country than the grant's",
+            expected=" or ".join(sorted(countries)) or "a grant that names a country",
+            found=f"{machine.inspection.country}, {machine.inspection.site}",
+            code="other_country",
+        )
+    for device in devices:
+        if device.serial not in (machine.switches if device.is_switch else machine.gpus):
+            raise AttestationError(
+                f"a {'switch' if device.is_switch else 'GPU'} is not among those listed for this machine",
+                found=device.serial,
+                code="gpu_unlisted",
+            )
+
+
+def _check_gpus(devices: Sequence[Graphics], name: str, platform: Platform) -> None:
+    gpus = list({device.processor: device for device in devices if not device.is_switch}.values())
+    if len(gpus) < platform.gpus:
+        raise AttestationError(
+            "too few GPUs are attested", expected=f"{platform.gpus}", found=f"{len(gpus)}", code="gpu_missing"
+        )
+    several = platform.machines is not None and sum(gpu.hopper for gpu in gpus) > 1
+    if several or any(device.protected_pcie for device in devices):
+        nvidia.check_board(gpus, [device for device in devices if device.is_switch])
+    for part, version in gpu_versions(devices).items():
+        least = (platform.least_gpu or {}).get(part)
+        if least and _version(version) < _version(least):
+            raise AttestationError(
+                f"a GPU's software is older than the trust root allows for {name!r}",
+                expected=f"{part} {least}",
+                found=f"{part} {version[:40]}",
+                code="old_firmware",
+            )
+
+
+def summary(platform: Platform) -> str:
+    """Say what a platform demands of a machine."""
+    least = {**platform.least, **(platform.least_gpu or {})}
+    versions = ", ".join(f"{part} {version}" for part, version in least.items())
+    gpus = f", {platform.gpus} graphics processors" if platform.gpus else ""
+    required = f", with {', '.join(platform.required)}" if platform.required else ""
+    return f"{platform.kind}, {len(platform.images)} images, firmware from {versions}{gpus}{required}"
+
+
+def whereabouts(machine: InspectedMachine) -> str:
+    """Say where a machine is, and on whose word."""
+    if (seen := machine.inspection) is None:
+        return "NOT INSPECTED, in any country"
+    return f"at {seen.site}, {seen.country}, inspected by {seen.inspector} on {seen.date}"
+
+
+def weaknesses(platform: Platform) -> list[str]:
+    """Say, for those who sign, everything that makes this platform's proof weaker than it could be."""
+    allowed = list(platform.allowed)
+    said: list[str] = []
+    if platform.machines is None:
+        said.append("no chip is listed, so a matching machine in any country passes")
+        applies = (platform.kind != "tdx", platform.kind in _BROKEN, platform.gpus, platform.gpus)
+        allowed = [weakness for weakness, holds in zip(WEAKNESSES, applies, strict=True) if holds]
+    elif any(machine.inspection is None for machine in platform.machines):
+        said.append("nobody has inspected the machine or states where it is")
+    said += [WEAKNESSES.get(weakness, weakness) for weakness in allowed]
+    said += [f"Intel's verdict on the firmware may be {verdict}" for verdict in platform.tolerated]
+    if platform.kind != "tdx":
+        said += [words for feature, words in _UNREQUIRED.items() if feature not in platform.required]
+    return [*said, "whoever can open the machine can read the weights and forge its reports"]

@@ -1,0 +1,252 @@
+"""Make evidence of a machine, and draft the platform of the trust root that admits it."""
+
+from __future__ import annotations
+
+import codecs
+import logging
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base import strict_yaml
+from mythos._base.files import write_atomic
+from mythos._base.http import Peer
+from mythos._base.records import Reader, misread
+from mythos.custody.hardware import LIMIT, SHOW, Examined, examined, ocsp, platforms
+from mythos.custody.hardware.evidence import read
+from mythos.custody.hardware.machine import Machine
+from mythos.custody.hardware.quote import ANONYMOUS
+from mythos.custody.hardware.snp import FEATURES
+from mythos.errors import InputError, NetworkError
+from mythos.evidence.estate import with_platform
+from mythos.evidence.note import decode64
+from mythos.evidence.predicates import InspectedMachine, Inspection, Platform, TrustRoot
+from mythos.evidence.trust import Trust
+from mythos.operations.trust_changes import Draft
+from mythos.units import Instant
+
+NONE: Final = "none"
+"""Stands for an empty list of protections or weaknesses."""
+_GPU_PARTS: Final = ("driver", "bios", "switchBios")
+_LOG: Final = logging.getLogger(__name__)
+
+
+def attest(machine: Machine, *, gpus: bool, responder: str | None = None) -> bytes:
+    """Make evidence for inspection. With `responder`, first renew NVIDIA's word on the GPUs' certificates."""
+    data = machine.prove(SHOW, [], gpus=gpus or bool(responder), now=Instant.now())
+    if responder is None:
+        return data
+    questions: dict[str, bytes] = {}
+    for device in read(data).gpus:
+        questions |= ocsp.questions([decode64(text, what="a certificate") for text in device.certificates])
+    machine.files.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with Peer(responder) as peer:
+        for serial, question in questions.items():
+            reply = peer.request("POST", "/", question, headers={"Content-Type": "application/ocsp-request"})
+            # An error must not replace a response that still counts.
+            if reply.status != 200 or not ocsp.is_answer(reply.body):
+                raise NetworkError(f"{responder} gave no status of {serial}", found=f"HTTP {reply.status}")
+            write_atomic(machine.files / f"{serial}.ocsp", reply.body)
+    return machine.prove(SHOW, [], gpus=True, now=Instant.now())
+
+
+def examine(path: Path, at: Instant | None = None) -> Examined:
+    """Verify the evidence in a file, as of `at` or now."""
+    with path.open("rb") as file:
+        return examined(file.read(LIMIT + 1), at or Instant.now())
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Change:
+    """What is to change in a platform; what is left out stays.
+
+    Attributes:
+        evidence: of a machine whose image is to be allowed. A new platform takes its defaults from it.
+        replace: drop the other images, and take the least firmware from the evidence.
+        machines: the whole list.
+        least: versions by part, of the processor's firmware or of the GPUs.
+        required: all protections, or `NONE`.
+        allowed: all weaknesses, or `NONE`.
+    """
+
+    evidence: Examined | None = None
+    replace: bool = False
+    machines: tuple[InspectedMachine, ...] | None = None
+    least: Mapping[str, str] = field(default_factory=dict[str, str])
+    gpus: int | None = None
+    tolerated: Sequence[str] = ()
+    required: Sequence[str] = ()
+    allowed: Sequence[str] = ()
+
+
+def define(root: TrustRoot, name: str, change: Change) -> Draft:
+    """Draft a trust root in which the platform is new or changed.
+
+    Raises:
+        InputError: the change makes no sense.
+        AttestationError: the evidence shows a weakness that is not allowed, or lacks a required protection.
+    """
+    platform = _with_evidence((root.platforms or {}).get(name), change)
+    platform = _with_versions(_with_rules(platform, change), change.least)
+    drafted = with_platform(root, name, platform, version=root.version, now=root.issued_at)
+    Trust.parse(drafted.to_dict())
+    if (shown := change.evidence) and platform.machines is not None:
+        platforms.check_strength(shown.quote, (*shown.gpus, *shown.switches), name, platform)
+        if platforms.listed(platform, shown.quote.chip) is None:
+            _LOG.warning("the evidence's own chip is not listed, and gets no share: %s", shown.quote.chip)
+    if any(len(machine.gpus) < platform.gpus for machine in platform.machines or ()):
+        _LOG.warning("a machine is listed with fewer than %d GPUs, and gets no share", platform.gpus)
+    if platform.gpus and platform.machines and "gpu-measurements-not-evaluated" not in platform.allowed:
+        _LOG.warning("no machine with GPUs gets a share without --allow gpu-measurements-not-evaluated")
+    for weakness in platforms.weaknesses(platform):
+        _LOG.warning("WEAKER: %s", weakness)
+    machines = "any machine" if platform.machines is None else f"{len(platform.machines)} machines"
+    return Draft(drafted, f"{name}: {len(platform.images)} images, {platform.kind}, {machines}")
+
+
+def remove(root: TrustRoot, name: str) -> Draft:
+    """Draft a trust root without the platform."""
+    drafted = with_platform(root, name, None, version=root.version, now=root.issued_at)
+    return Draft(drafted, f"the platform {name} is removed")
+
+
+def machine_of(shown: Examined) -> InspectedMachine:
+    """Return the entry for the machine that made this evidence, as yet uninspected."""
+    gpus, switches = (tuple(sorted({d.serial for d in devices})) for devices in (shown.gpus, shown.switches))
+    return InspectedMachine(shown.quote.chip, gpus, switches)
+
+
+def _with_evidence(known: Platform | None, change: Change) -> Platform:
+    if (shown := change.evidence) is None:
+        if known is None:
+            raise InputError(
+                "a new platform needs evidence of a reference machine", advice="Add --evidence FILE."
+            )
+        return known
+    quote, image = shown.quote, dict(shown.quote.registers)
+    fresh = Platform(
+        quote.kind,
+        (image,),
+        dict(quote.firmware),
+        len(shown.gpus),
+        machines=(machine_of(shown),),
+        required=quote.features,
+        least_gpu=platforms.gpu_versions((*shown.gpus, *shown.switches)) or None,
+    )
+    if known is None:
+        return fresh
+    if known.kind != quote.kind and not (change.replace and known.machines is None):
+        raise InputError(
+            "the evidence is from a different kind of hardware than this platform",
+            expected=known.kind,
+            found=quote.kind,
+            advice="Add it as a platform with another name.",
+        )
+    if change.replace:
+        # Evidence made without --gpus must not end a listed platform's demand for them.
+        gpus = fresh.gpus if known.machines is None else known.gpus
+        return replace(known, kind=fresh.kind, images=fresh.images, least=fresh.least, gpus=gpus)
+    return known if image in known.images else replace(known, images=(*known.images, image))
+
+
+def _with_rules(platform: Platform, change: Change) -> Platform:
+    if change.machines is not None:
+        fewest = min((len(machine.gpus) for machine in change.machines), default=0)
+        platform = replace(platform, machines=change.machines, gpus=platform.gpus or fewest)
+    if platform.machines is None and (change.required or change.allowed or change.least.keys() & _GPU_PARTS):
+        raise InputError("this platform lists no machines yet", advice="Add --machines FILE.")
+    return replace(
+        platform,
+        gpus=platform.gpus if change.gpus is None else change.gpus,
+        tolerated=tuple(sorted({*platform.tolerated, *change.tolerated})),
+        required=_names(change.required, platform.required, FEATURES, "protection"),
+        allowed=_names(change.allowed, platform.allowed, tuple(platforms.WEAKNESSES), "weakness"),
+    )
+
+
+def _names(given: Sequence[str], before: tuple[str, ...], known: Sequence[str], what: str) -> tuple[str, ...]:
+    if unknown := [name for name in given if name not in {*known, NONE}]:
+        shown = dict.fromkeys(
+            re.sub(r"-\d+$", "-N", name) if "mitigation" in name else name for name in known
+        )
+        raise InputError(f"unknown {what}", expected=", ".join([*shown, NONE]), found=", ".join(unknown)[:80])
+    return tuple(name for name in known if name in given) if given else before
+
+
+def _with_versions(platform: Platform, versions: Mapping[str, str]) -> Platform:
+    least, least_gpu = dict(platform.least), dict(platform.least_gpu or {})
+    for part, version in versions.items():
+        if part not in {*least, *_GPU_PARTS}:
+            raise InputError(
+                "unknown firmware component", expected=", ".join([*least, *_GPU_PARTS]), found=part
+            )
+        if part in least and re.fullmatch("[0-9]{1,9}", version):
+            least[part] = int(version)
+        elif part in _GPU_PARTS and re.fullmatch(r"[0-9a-f]+(\.[0-9a-f]+)*", version.lower()):
+            least_gpu[part] = version.lower()
+        else:
+            expected = "a number, or for GPUs a version such as 580.95.05"
+            raise InputError(f"not a version of {part}", expected=expected, found=version[:80])
+    return replace(platform, least=least, least_gpu=least_gpu or None)
+
+
+@dataclass(frozen=True, slots=True)
+class _Entry:
+    """A machine as its inspector writes it down."""
+
+    chip: str
+    site: str
+    country: str
+    inspector: str
+    date: date
+    gpus: tuple[str, ...] = ()
+    switches: tuple[str, ...] = ()
+
+
+def read_machines(path: Path, today: date) -> tuple[InspectedMachine, ...]:
+    """Read a list of inspected machines (YAML).
+
+    Raises:
+        InputError: an entry is incomplete, or its inspection lies ahead.
+    """
+    data = path.read_bytes()
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):  # as Windows PowerShell writes
+        data = data.decode("utf-16", "replace").encode()
+    document = strict_yaml.loads(data, where=str(path))
+    entries: tuple[_Entry, ...] = _READER.read(tuple[_Entry, ...], document, str(path))
+    # A day of grace: the inspector may be in a time zone that is ahead.
+    if ahead := [entry for entry in entries if (entry.date - today).days > 1]:
+        raise InputError(f"{path} has an inspection that lies in the future", found=f"{ahead[0].date}")
+    return tuple(
+        InspectedMachine(
+            entry.chip if entry.chip.startswith(ANONYMOUS) else _hex(entry.chip),
+            tuple(_hex(serial).lstrip("0") for serial in entry.gpus),
+            tuple(_hex(serial).lstrip("0") for serial in entry.switches),
+            Inspection(entry.site, entry.country.upper(), entry.inspector, entry.date.isoformat()),
+        )
+        for entry in entries
+    )
+
+
+def _hex(text: str) -> str:
+    """Spell an identifier as reports do; other tools print capitals, colons or `0x`."""
+    return re.sub(r"^0x|[:\s]", "", text.lower())
+
+
+def _text(value: Any) -> str:
+    if not isinstance(value, str) or not value.strip():
+        raise misread("text", value)
+    return " ".join(value.split())
+
+
+def _date(value: Any) -> date:
+    try:
+        return date.fromisoformat(_text(value))
+    except ValueError as error:
+        raise misread("a date such as 2026-06-01", value) from error
+
+
+_READER: Final = Reader({str: _text, date: _date}, InputError)

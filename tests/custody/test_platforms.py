@@ -1,0 +1,270 @@
+"""A platform is a list of inspected machines: which chip, where, with which GPUs, and what may weaken that."""
+
+import random
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import cache
+
+import pytest
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.x509 import ReasonFlags
+from cryptography.x509.ocsp import OCSPCertStatus
+
+from mythos.custody.hardware import SHOW, examined, snp
+from mythos.custody.hardware import platforms as rules
+from mythos.custody.hardware.evidence import encoded, judge, read
+from mythos.errors import MythosError
+from mythos.evidence.predicates import InspectedMachine, Inspection
+from mythos.operations import platforms, trust
+from mythos.operations.platforms import Change
+from mythos.units import Instant
+
+from .makers import NOW, Amd, Guest, Nvidia, board, der, oid
+from .test_hardware import Room, made
+from .world import World
+
+AT = Instant.of(NOW)
+TOKYO = Inspection("Hall 1", "JP", "Ministry", "2026-06-01")
+UNEVALUATED, UNASKED = "gpu-measurements-not-evaluated", "gpu-revocation-not-asked"
+GPU = cache(lambda name="GB100 1": Nvidia(name))
+VLEK = "genoa by its cloud provider's key"
+
+
+def seen(guest):
+    return examined(guest.prove(SHOW, []), AT, guest.makers)
+
+
+def listing(guest, **changes):
+    """The platform that lists this guest's machine in Tokyo."""
+    machine = replace(platforms.machine_of(seen(guest)), inspection=TOKYO)
+    return guest.processor.platform(**({"machines": (machine,), "gpus": len(machine.gpus)} | changes))
+
+
+def verdict(guest, platform, statuses=(), countries=("JP",)):
+    data = replace(read(guest.prove(SHOW, ["aa"])), statuses=encoded(statuses)).to_bytes()
+    return code(
+        lambda: judge(data, SHOW, {"yes": platform}, AT, asked=bool, makers=guest.makers, countries=countries)
+    )
+
+
+def code(act):
+    try:
+        act()
+    except MythosError as error:
+        return error.code
+    return "yes"
+
+
+@pytest.mark.parametrize("maker", ["genoa", "turin", "tdx"])
+@pytest.mark.attack("host", "runs the right image on a chip that nobody inspected", "chip_unlisted")
+@pytest.mark.attack("host", "runs the hub on a machine that is listed in another country", "other_country")
+def test_only_a_listed_chip_in_the_grants_country_gets_a_share(tmp_path, maker) -> None:
+    guest = Guest(made(maker))
+    platform = listing(guest)
+    [machine] = platform.machines
+    room = Room(tmp_path, guest, platform)
+    assert (room.release(), room.renew(1)) == ("yes", "yes")
+    for other, refusal in (
+        (replace(machine, chip="1" * len(machine.chip)), "chip_unlisted"),
+        (replace(machine, inspection=replace(TOKYO, country="SG")), "other_country"),
+    ):
+        room.built.world.allow(vault=replace(platform, machines=(other,)))
+        before = room.built.released()
+        assert (room.renew(2), room.release()) == (refusal, refusal)
+        assert room.built.released() == before
+    assert verdict(guest, platform, countries=()) == "other_country", "no country is not every country"
+
+
+@pytest.mark.parametrize(
+    ("maker", "gpus", "weakness", "refusal"),
+    [
+        (VLEK, 0, "anonymous-chip", "anonymous_chip"),
+        ("milan", 0, "broken-generation", "broken_generation"),
+        ("genoa", 1, UNEVALUATED, "gpu_unevaluated"),
+        ("genoa", 1, UNASKED, "gpu_status_unknown"),
+    ],
+)
+def test_a_weakness_counts_only_by_its_own_name_and_older_platforms_keep_their_rules(
+    maker, gpus, weakness, refusal
+) -> None:
+    guest = Guest(made(maker), [GPU()][:gpus])
+    others = tuple(name for name in rules.WEAKNESSES if name != weakness)
+    assert verdict(guest, listing(guest, allowed=others)) == refusal
+    allowing = listing(guest, allowed=(*others, weakness))
+    older = guest.processor.platform(gpus=gpus)
+    for platform in (allowing, older):
+        assert verdict(guest, platform) == "yes"
+        assert rules.WEAKNESSES[weakness] in rules.weaknesses(platform)
+    assert "any country" in rules.weaknesses(older)[0]
+
+
+def test_an_anonymous_chip_is_of_the_listed_provider_at_least() -> None:
+    guest = Guest(made(VLEK))
+    assert seen(guest).quote.chip == "vlek:cloud"
+    other = listing(guest, allowed=("anonymous-chip",), machines=(InspectedMachine("vlek:other"),))
+    assert verdict(guest, other) == "chip_unlisted"
+
+
+@pytest.mark.parametrize(
+    ("feature", "lacks", "has"),
+    [
+        ("smt-off", {"platform": 1}, {"platform": 0}),
+        ("ciphertext-hiding", {"platform": 0x2F}, {"platform": 0x11}),
+        ("alias-check", {"platform": 0x1F}, {"platform": 0x21}),
+        ("policy-ciphertext-hiding", {"platform": 0x11}, {"policy": 0x30000 | 1 << 24}),
+        ("policy-no-page-swap", {"policy": 0x30000 | 1 << 24}, {"policy": 0x30000 | 1 << 25}),
+        ("mitigation-1", {"version": 5, "mitigations": 2}, {"version": 5, "mitigations": 2, "launch_mitigations": 2}),
+    ],
+)  # fmt: skip
+def test_a_required_bit_has_to_be_there(feature, lacks, has) -> None:
+    platform = listing(Guest(made("genoa")), required=(feature,))
+    assert feature in snp.FEATURES
+    assert verdict(Guest(made("genoa"), says=lacks), platform) == "protection_missing"
+    assert verdict(Guest(made("genoa"), says=has), platform) == "yes"
+
+
+@pytest.mark.attack("host", "borrows the reports of another machine's GPU", "gpu_unlisted")
+def test_gpus_are_listed_and_recent_enough() -> None:
+    amd, allowed = made("genoa"), (UNEVALUATED, UNASKED)
+    guest = Guest(amd, [GPU(), GPU("GB100 2")])
+    platform = listing(guest, allowed=allowed)
+    assert verdict(guest, platform) == "yes", "Blackwells encrypt their links"
+    assert verdict(Guest(amd, [GPU(), GPU("GB100 3")]), platform) == "gpu_unlisted"
+    assert verdict(Guest(amd, [GPU(), GPU()]), platform) == "gpu_missing"
+    for part, least, found in (
+        ("driver", "580.95.05", "yes"),
+        ("driver", "580.105.08", "old_firmware"),
+        ("bios", "96.00.74.00.0f", "yes"),
+        ("bios", "96.00.9f.00.01", "old_firmware"),
+    ):
+        assert verdict(guest, replace(platform, least_gpu={part: least})) == found
+
+
+@pytest.mark.attack("host", "wires eight Hoppers to a switch that is not attested", "switch_missing")
+def test_eight_hoppers_pass_only_with_their_own_four_switches() -> None:
+    amd, whole, allowed = made("genoa"), board(), (UNEVALUATED, UNASKED)
+    plain = [Nvidia(f"GH100 {n}") for n in range(8)]
+    everything = listing(Guest(amd, [*whole, *board("b")[7:], *plain]), allowed=allowed, gpus=1)
+    for devices, found in (
+        (whole, "yes"),
+        (whole[:8], "switch_missing"),
+        ([*whole[:11], whole[10]], "switch_missing"),
+        (plain, "switch_missing"),
+        (whole[1:], "gpu_missing"),
+        ([*whole[:8], *board("b")[8:]], "gpu_wiring"),
+        ([board("b")[7], *whole[1:]], "gpu_wiring"),
+    ):
+        assert verdict(Guest(amd, devices), everything) == found
+    assert verdict(Guest(amd, whole[:8]), amd.platform(gpus=8)) == "switch_missing"
+    assert (
+        verdict(Guest(amd, whole), replace(everything, least_gpu={"switchBios": "96.10.69"}))
+        == "old_firmware"
+    )
+
+
+@pytest.mark.attack("host", "uses a GPU whose certificate NVIDIA has put on hold", "certificate_on_hold")
+def test_only_a_current_answer_of_nvidias_vouches_for_a_gpu() -> None:
+    gpu, key = GPU(), ec.generate_private_key(ec.SECP384R1())
+    guest, signing = Guest(made("genoa"), [gpu]), {"2.5.29.37": der(48, oid("1.3.6.1.5.5.7.3.9"))}
+    platform, old = listing(guest, allowed=(UNEVALUATED,)), NOW - timedelta(days=8)
+    hold, stolen, unknown = ReasonFlags.certificate_hold, ReasonFlags.key_compromise, "gpu_status_unknown"
+    for statuses, found in (
+        ([gpu.status()], "yes"),
+        ([gpu.status(by=gpu.root.issue("responder", key, extensions=signing))], "yes"),
+        ([gpu.status(hold, since=old), gpu.status()], "yes"),
+        ([gpu.status(), gpu.status(hold)], "certificate_on_hold"),
+        ([gpu.status(), gpu.status(stolen, since=old)], "revoked_certificate"),
+        ([gpu.status(since=old)], unknown),
+        ([gpu.status(since=old, days=365)], unknown),
+        ([gpu.status(since=NOW + timedelta(hours=1))], unknown),
+        ([gpu.status(said=OCSPCertStatus.UNKNOWN)], unknown),
+        ([GPU("GB100 2").status()], unknown),
+        ([gpu.status(by=gpu.device)], unknown),
+        ([gpu.status(by=gpu.device.issue("responder", key, extensions=signing))], unknown),
+        ([gpu.status()] * 65, "malformed"),
+    ):
+        assert verdict(guest, platform, statuses) == found
+    assert verdict(guest, replace(platform, allowed=(UNEVALUATED, UNASKED)), [gpu.status(hold)]) != "yes"
+    chance, revoked = random.Random(1), gpu.status(stolen)
+    for _ in range(60):  # no damage turns a revocation into a pass, or into an error without a name
+        at = chance.randrange(len(revoked))
+        damaged = revoked[:at] + chance.randbytes(1) + revoked[at + chance.choice([1, 1, 999]) :]
+        assert verdict(guest, platform, [damaged]) in {unknown, "revoked_certificate"}
+
+
+def test_a_hold_that_the_approver_knows_of_counts(tmp_path) -> None:
+    guest = Guest(made("genoa"), [GPU()])
+    room = Room(tmp_path, guest, listing(guest, allowed=(UNEVALUATED, UNASKED)))
+    (tmp_path / "gpu.ocsp").write_bytes(GPU().status(ReasonFlags.certificate_hold))
+    room.serve(lists=tmp_path)
+    assert room.release() == "certificate_on_hold"
+
+
+def test_evidence_that_is_cut_or_in_another_encoding_is_refused_by_name(tmp_path) -> None:
+    data, path = Guest(Amd()).prove(SHOW, []), tmp_path / "hub.evidence"
+    for other in (data[: len(data) // 2], data.decode().encode("utf-16"), data.hex().encode(), data * 999):
+        path.write_bytes(other)
+        assert code(lambda: platforms.examine(path, AT)) in {"malformed", "too_large"}
+
+
+ROOT = cache(lambda: World().record().root)
+ENTRY = "- chip: {}\n  site: 東京 Hall 1\n  country: {}\n  inspector: Ministry\n  date: 2026-06-01\n"
+
+
+def defined(root=None, name="tokyo", **change):
+    return platforms.define(root or ROOT(), name, Change(**change)).root
+
+
+def test_a_new_platform_demands_what_its_evidence_shows_and_signers_read_the_rest() -> None:
+    shown = seen(Guest(made("genoa"), [GPU()], says={"platform": 0x25}))
+    assert code(lambda: defined(evidence=shown)) == "gpu_unevaluated"
+    root = defined(evidence=shown, allowed=[UNEVALUATED, UNASKED])
+    platform = root.platforms["tokyo"]
+    assert platform.machines == (InspectedMachine(shown.quote.chip, (GPU().serial,)),)
+    assert (platform.required, platform.least_gpu["driver"]) == (("ecc", "alias-check"), "580.95.05")
+    words = "\n".join(trust.lines(root))
+    assert all(
+        part in words for part in ("NOT INSPECTED", "revoked its certificate", "ciphertext", GPU().serial)
+    )
+    changed = defined(root, required=["none"], allowed=[UNEVALUATED], least={"driver": "590.12"})
+    assert changed.platforms["tokyo"] == replace(
+        platform, required=(), allowed=(UNEVALUATED,), least_gpu=platform.least_gpu | {"driver": "590.12"}
+    )
+    without_gpus = seen(Guest(made("genoa"), says={"platform": 0x25, "measurement": b"\1" * 48}))
+    assert defined(root, evidence=without_gpus, replace=True).platforms["tokyo"].gpus == 1
+    assert (
+        code(lambda: defined(root, required=["ecx"]))
+        == code(lambda: defined(root, least={"tee": "1.x"}))
+        == "input"
+    )
+
+
+def test_a_list_is_read_as_people_save_it_and_never_misread(tmp_path) -> None:
+    shown, path = seen(Guest(made("turin"))), tmp_path / "machines.yaml"
+    chip = shown.quote.chip
+
+    def drafted(text, encoding="utf-8", **more):
+        path.write_bytes(text.encode(encoding))
+        return defined(evidence=shown, machines=platforms.read_machines(path, date(2026, 6, 12)), **more)
+
+    entry = ENTRY.format(chip, "JP")
+    root = drafted(entry)
+    assert root.platforms["tokyo"].machines[0].inspection == replace(TOKYO, site="東京 Hall 1")
+    typed = ENTRY.format(bytes.fromhex(chip).hex(":").upper(), "jp").replace("\n", "\r\n")
+    assert drafted(typed, "utf-8-sig") == drafted(typed, "utf-16") == root
+    gpu = "  gpus: [41ab]\n"
+    for text, refusal in (
+        (entry + typed, "chip_twice"),
+        (entry + gpu + ENTRY.format("1" * 16, "JP") + gpu, "chip_twice"),
+        ("[]", "malformed"),
+        ("", "input"),
+        (ENTRY.format(chip[:-1], "JP"), "malformed"),
+        (ENTRY.format(chip, "Japan"), "malformed"),
+        (entry.replace("Ministry", '"\\e[8m"'), "malformed"),
+        (entry.replace("2026-06-01", "6/1/2026"), "input"),
+        (entry.replace("2026", "2062"), "input"),
+        (entry.replace("  inspector: Ministry\n", ""), "input"),
+    ):
+        assert code(lambda text=text: drafted(text)) == refusal, text
+    assert code(lambda: drafted(entry, "shift-jis")) == "format"
+    assert code(lambda: drafted(ENTRY.format(chip, "SG"), root=root, name="singapore")) == "chip_twice"
