@@ -293,8 +293,10 @@ def test_what_a_host_has_to_prove_is_said_in_words(
     amd = Amd()
     monkeypatch.setattr(snp, "ROOTS", {Digest.of(amd.root.der): amd.kind})
     request = requested(world, run, tmp_path)
-    words = run("grant", "approve", str(request), "--as", "approver-a", "--yes")["shown"]["host"]
-    assert words.startswith("SOFTWARE ONLY: nothing proves what runs there")
+    shown = run("grant", "approve", str(request), "--as", "approver-a", "--yes")["shown"]
+    assert shown["machines"] == "1 NOT INSPECTED, in any country"
+    assert "whoever can open the machine can read the weights" in shown["weaknesses"]
+    assert shown["host"].startswith("SOFTWARE ONLY: nothing proves what runs there")
     with pytest.raises(GrantError, match="names no platform tokyo"):
         requested(world, run, tmp_path, "--hardware", "tokyo")
     drafted = tmp_path / "next.json"
@@ -318,8 +320,10 @@ def test_what_a_host_has_to_prove_is_said_in_words(
         requested(world, run, tmp_path, "--new")
     requested(world, run, tmp_path, "--new", "--software-only")
     request = requested(world, run, tmp_path, "--new", "--hardware", "tokyo")
-    words = run("grant", "approve", str(request), "--as", "approver-a", "--yes")["shown"]["host"]
-    assert words.startswith("has to prove that it is tokyo (sev-snp-genoa, 2 images, firmware from ")
+    shown = run("grant", "approve", str(request), "--as", "approver-a", "--yes")["shown"]
+    assert shown["machines"] == "1 NOT INSPECTED, in any country"
+    assert "whoever can open the machine can read the weights" in shown["weaknesses"]
+    assert shown["host"].startswith("has to prove that it is tokyo (sev-snp-genoa, 2 images, firmware from ")
     run("trust", "platform", "tokyo", "--remove", "--out", str(drafted))
     assert "platforms" not in json.loads(drafted.read_text())
 

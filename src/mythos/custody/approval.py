@@ -6,14 +6,16 @@ A request is canonical JSON and is approved by its digest, so nobody can agree t
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
+from mythos.custody.hardware import platforms
 from mythos.custody.recipe import describe_recipe, fault_of
 from mythos.custody.record import Record
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.policy import Entry
-from mythos.evidence.predicates import Determination, GrantRequest, Platform, Seal
+from mythos.evidence.predicates import Determination, GrantRequest, Seal
 from mythos.evidence.statement import canonical, parse_canonical
 from mythos.regimes.coverage import describe as describe_gaps
 from mythos.units import Bytes, Digest, Instant
@@ -326,15 +328,22 @@ def _describe_host(request: GrantRequest, record: Record) -> str:
         return SOFTWARE_ONLY
     known = (record.root.platforms if record.root else None) or {}
     descriptions = [
-        f"{name} ({_describe_platform(known[name])})" if name in known else name for name in request.hardware
+        f"{name} ({platforms.summary(known[name])})" if name in known else name for name in request.hardware
     ]
     return f"has to prove that it is {' or '.join(descriptions)}"
 
 
-def _describe_platform(platform: Platform) -> str:
-    least = ", ".join(f"{part} {version}" for part, version in platform.least.items())
-    gpus = f", {platform.gpus} graphics processors" if platform.gpus else ""
-    return f"{platform.kind}, {len(platform.images)} images, firmware from {least}{gpus}"
+def _describe_machines(request: GrantRequest, record: Record) -> list[tuple[str, str]]:
+    """Say where the machines stand that may open the weights, and what weakens their proof."""
+    known = (record.root.platforms if record.root else None) or {}
+    named = [known[name] for name in request.hardware if name in known]
+    places = Counter(platforms.whereabouts(m) for platform in named for m in platform.machines or ())
+    weaknesses = dict.fromkeys(words for platform in named for words in platforms.weaknesses(platform))
+    rows = [
+        ("machines", "; ".join(f"{count} {place}" for place, count in places.items())),
+        ("weaknesses", "; ".join(weaknesses)),
+    ]
+    return [row for row in rows if row[1]]
 
 
 def head_seconds(request: GrantRequest) -> int:
@@ -356,6 +365,7 @@ def describe(data: bytes, record: Record) -> list[tuple[str, str]]:
         ("hub", f"{request.hub.name} of {request.hub.organisation}, {VerifyKey.parse(request.hub.key).id}"),
         ("country", request.hub.country or NO_COUNTRY),
         ("host", _describe_host(request, record)),
+        *_describe_machines(request, record),
         *(describe_recipe(request.recipe) if request.recipe else ()),
         ("route", route(request)),
         *(_describe_law(logged[1]) if logged else [("law", "the determination is not in the log")]),
