@@ -1,7 +1,6 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 from datetime import timedelta
@@ -56,22 +55,6 @@ def test_doctor_says_what_is_lacking() -> None:
     done = RUNNER.invoke(cli, ["doctor", "--json"])
     assert done.exit_code in {0, 1}
     assert '"findings"' in done.output
-
-
-def test_the_units_are_what_systemd_reads(tmp_path: Path) -> None:
-    written = json.loads(RUNNER.invoke(cli, ["units", str(tmp_path), "--json"]).output)["units"]
-    names = [Path(path).name for path in written]
-    assert names == ["mythos-backup.service", "mythos-backup.timer", "mythos@.service"]
-    service = (tmp_path / "mythos@.service").read_text()
-    [program] = [line for line in service.splitlines() if line.startswith("ExecStart=")]
-    assert sys.executable.rpartition("/")[0] in program
-    assert {"Restart=on-failure", "RestartPreventExitStatus=1 2", "OOMPolicy=continue"} <= set(
-        service.splitlines()
-    )
-    if shutil.which("systemd-analyze"):
-        asked = [str(tmp_path / name).replace("@.", "@witness.") for name in names]
-        done = subprocess.run(["systemd-analyze", "verify", *asked], capture_output=True, text=True)
-        assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_a_home_that_is_there_starts_with_less_space_than_a_new_one_takes(

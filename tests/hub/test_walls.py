@@ -9,13 +9,17 @@ from typing import Any
 import pytest
 
 INSIDE = """
-import ctypes, json, os, resource, signal, socket, subprocess, sys, threading
+import ctypes, fcntl, json, os, resource, signal, socket, subprocess, sys, threading
 from pathlib import Path
+from mythos.engines import landlock
 from mythos.engines.landlock import alone, around
 
 libc = ctypes.CDLL(None, use_errno=True)
 
-data, cache, mine, secret, other = map(Path, sys.argv[1:])
+data, cache, mine, secret, other = map(Path, sys.argv[2:])
+known = min(landlock.available(), int(sys.argv[1]))
+landlock.available = lambda: known  # the rules are then those that an older kernel gets
+parent = os.getppid()
 told = {"version": around([cache], [data])}
 before = threading.Event()
 thread_saw = []
@@ -55,6 +59,11 @@ told |= {
     "read data": tried((data / "file").read_text),
     "write data": tried(lambda: (data / "new").write_text("x")),
     "change data": tried(lambda: os.truncate(data / "file", 0)),
+    "empty data by reading": tried(lambda: os.open(data / "file", os.O_RDONLY | os.O_TRUNC)),
+    "empty secret without access": tried(lambda: os.open(secret, os.O_ACCMODE | os.O_TRUNC)),
+    "rewrite mine": tried(lambda: ((mine / "file").write_text("x"), (mine / "file").rename(mine / "moved"), (mine / "moved").rename(mine / "file"))),
+    "signal to a thread of the parent": tried(lambda: call("tgkill", parent, parent, 0)),
+    "signal by a pipe": tried(lambda: fcntl.fcntl(os.pipe()[0], fcntl.F_SETOWN, parent)) if known < 6 else "scoped",
     "write mine": tried(lambda: (mine / "new").write_text("x")),
     "run of mine": tried(lambda: subprocess.run([mine / "program"])),
     "read others": tried((other / "file").read_text),
@@ -66,7 +75,7 @@ told |= {
     "link and read": tried(lambda: (os.symlink(secret, mine / "soft"), (mine / "soft").read_text())),
     "parent's memory": tried(lambda: Path(f"/proc/{os.getppid()}/mem").open("rb")),
     "parent's environment": tried(Path(f"/proc/{os.getppid()}/environ").read_bytes),
-    "signal to the parent": tried(lambda: os.kill(os.getppid(), signal.SIGUSR1)),
+    "signal to the parent": tried(lambda: os.kill(parent, 0)),
     "socket": tried(socket.socket),
     "unix socket": tried(lambda: socket.socket(socket.AF_UNIX)),
     "socket by io_uring": tried(lambda: call("io_uring_setup", 1, ctypes.create_string_buffer(120))),
@@ -95,7 +104,8 @@ print(json.dumps(told))
     "reaches for files, keys and the network through a document or a question",
     "refused by the kernel",
 )
-def test_nothing_but_the_data_and_ones_own_captures_is_reached(tmp_path: Path) -> None:
+@pytest.mark.parametrize("version", [1, 2, 3, 4, 5, 6, 99])
+def test_nothing_but_the_data_and_ones_own_captures_is_reached(tmp_path: Path, version: int) -> None:
     data, cache, secret = tmp_path / "data", tmp_path / "cache", tmp_path / "host.key"
     mine, other = cache / "mine", cache / "other"
     for folder in (data, mine, other):
@@ -106,12 +116,38 @@ def test_nothing_but_the_data_and_ones_own_captures_is_reached(tmp_path: Path) -
     secret.write_text("secret")
     secret.chmod(0o600)
     places = [str(path) for path in (data, cache, mine, secret, other)]
-    ran = subprocess.run([sys.executable, "-c", INSIDE, *places], capture_output=True, text=True, check=False)
+    ran = subprocess.run(
+        [sys.executable, "-c", INSIDE, str(version), *places], capture_output=True, text=True, check=False
+    )
     assert ran.returncode == 0, ran.stderr
     told: dict[str, Any] = json.loads(ran.stdout)
-    if told.pop("version") < 6:
-        pytest.skip("hardware missing: a kernel with Landlock that knows signals")
+    if told.pop("version") < 1:
+        pytest.skip("hardware missing: a kernel with Landlock")
     done = {name for name, how in told.items() if how in {"done", 0}}
-    assert done == {"read data", "write mine", "touch mine", "own limit", "thread", "child"}, told
+    assert done == {
+        "read data",
+        "write mine",
+        "rewrite mine",
+        "touch mine",
+        "own limit",
+        "thread",
+        "child",
+    }, told
     assert (data / "file").read_text() == "rows"
     assert not secret.stat().st_mode & 0o077
+
+
+WITHOUT_SIGNALS = """
+import subprocess, sys
+from mythos._base import child
+from mythos.engines.confine import close_gaps
+close_gaps(truncation=True, signals=True)
+command = [sys.executable, "-c", "import sys; sys.stdin.read()"]
+process = child.start(command, stdin=subprocess.PIPE)
+child.end(process)
+sys.exit(process.returncode)
+"""
+
+
+def test_a_process_that_may_send_no_signal_still_ends_its_child():
+    assert subprocess.run([sys.executable, "-c", WITHOUT_SIGNALS]).returncode == 0

@@ -9,11 +9,12 @@ It raises its own walls (`engines/confine.py`, `engines/landlock.py`) once it ha
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import subprocess
 import sys
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, cast
 
 LOCALE: Final = ("HOME", "LANG", "LC_ALL", "TZ")
 """What a child inherits in order to read dates and text as its user does."""
@@ -46,7 +47,9 @@ def start(
         OSError: the system cannot create the process.
     """
     environment = _environment(inherit) | dict(variables or {})
-    return subprocess.Popen(command, env=environment, text=False, **(_NO_STREAMS | options))
+    return cast(
+        "subprocess.Popen[bytes]", subprocess.Popen(command, env=environment, **(_NO_STREAMS | options))
+    )
 
 
 async def start_async(
@@ -56,6 +59,20 @@ async def start_async(
     return await asyncio.create_subprocess_exec(
         *command, env=_environment(inherit), **(_NO_STREAMS | options)
     )
+
+
+def end(process: subprocess.Popen[bytes]) -> None:
+    """End a child, close its pipes and wait for it.
+
+    A confined parent on a kernel before 6.12 may send no signal. Its child has to end by itself, at the end
+    of its input or of a time limit of its own.
+    """
+    with contextlib.suppress(PermissionError):
+        process.kill()
+    for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
+        with contextlib.suppress(OSError):
+            pipe.close()
+    process.wait()
 
 
 def _environment(inherit: Iterable[str]) -> dict[str, str]:

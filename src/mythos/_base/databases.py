@@ -41,9 +41,8 @@ def _drop_strict(uri: str, timeout: float) -> None:
     """
     with contextlib.closing(sqlite3.connect(uri, uri=True, timeout=timeout)) as db, db:
         db.execute("PRAGMA writable_schema=ON")  # also makes it pass over what it cannot parse
-        for row, sql in db.execute(
-            "SELECT rowid, sql FROM sqlite_master WHERE sql GLOB '*) STRICT*'"
-        ).fetchall():
+        tables = db.execute("SELECT rowid, sql FROM sqlite_master WHERE type='table' AND sql GLOB '*STRICT*'")
+        for row, sql in tables.fetchall():
             db.execute(
                 "UPDATE sqlite_master SET sql=? WHERE rowid=?", (re.sub(r"\) STRICT,?", ")", sql), row)
             )

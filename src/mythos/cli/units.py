@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
-from typing import Final
 
 import click
 
 from mythos.cli._options import json_option
-from mythos.cli._output import emit
-
-_UNITS: Final = Path(__file__).parents[1] / "home" / "units"
-_PROGRAM: Final = "/usr/local/bin/mythos"
+from mythos.cli._output import emit, say
+from mythos.home.systemd import write_units
 
 
 @click.command()
@@ -28,12 +24,10 @@ def command(folder: Path, as_json: bool) -> None:
     echo 'ARGUMENTS=witness serve --address http://127.0.0.1:7001' | sudo tee /etc/mythos/witness.conf
     sudo systemctl enable --now mythos@witness
     """
-    from mythos._base.files import write_atomic
-
-    script = Path(sys.executable).with_name("mythos")
-    program = str(script) if script.exists() else f"{sys.executable} -m mythos"
-    written: list[str] = []
-    for unit in sorted(_UNITS.iterdir()):
-        write_atomic(folder / unit.name, unit.read_bytes().replace(_PROGRAM.encode(), program.encode()))
-        written.append(str(folder / unit.name))
+    files, shown = write_units(folder)
+    for path in shown:
+        say(
+            f"The services see {path}, and nothing else of home folders. Whoever can change it controls them."
+        )
+    written = [str(path) for path in files]
     emit({"units": written}, as_json=as_json, line="\n".join(written))

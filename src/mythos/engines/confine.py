@@ -56,6 +56,7 @@ _LOAD: Final = 0x20  # BPF_LD | BPF_W | BPF_ABS
 _EQUAL: Final = 0x15  # BPF_JMP | BPF_JEQ | BPF_K
 _AT_LEAST: Final = 0x35  # BPF_JMP | BPF_JGE | BPF_K
 _ANY_BIT: Final = 0x45  # BPF_JMP | BPF_JSET | BPF_K
+_AND: Final = 0x54  # BPF_ALU | BPF_AND | BPF_K
 _RETURN: Final = 0x06  # BPF_RET | BPF_K
 
 _DENIED_OPEN_FLAGS: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
@@ -98,6 +99,10 @@ _SERVER_DENIED_CALLS: Final = """
 """.split()
 _SERVER_FAMILIES: Final = (1, 2, 10, 16)
 """Unix, IPv4, IPv6 and netlink. A vsock would lead past the network namespace to a VM's host."""
+_SET_OWNER: Final = (("fcntl", 8), ("fcntl", 15), ("ioctl", 0x8901), ("ioctl", 0x8902))
+"""F_SETOWN, F_SETOWN_EX, FIOSETOWN and SIOCSPGRP, which make the kernel signal a process of one's choice."""
+_X32: Final = 0x4000_0000
+"""From here on the numbers are those of x32, another ABI of the same architecture."""
 
 _Program = list[tuple[int, int, int, int]]
 
@@ -183,6 +188,36 @@ def confine_reader() -> None:
     load_filter(_assemble(program + _deny_newer_calls(table)))
 
 
+def close_gaps(*, truncation: bool, signals: bool) -> None:
+    """Deny, on all threads, what an old version of Landlock does not know.
+
+    Args:
+        truncation: deny emptying a file that is not opened for writing.
+        signals: deny signals to any other process. A filter cannot tell children from strangers, so children
+            have to end by themselves (`child.end`).
+
+    Raises:
+        MachineError: a thread could not be covered.
+    """
+    table = numbers()
+    # These would do the same out of the filter's sight.
+    program = _deny(table, ("openat2", "io_uring_setup", "pidfd_send_signal"), errno.ENOSYS)
+    program += [(_AT_LEAST, 0, 1, _X32), (_RETURN, 0, 0, _ERRNO | errno.ENOSYS)]
+    if truncation:
+        program += _deny(table, ("truncate",), errno.EACCES)
+        for name, flags in (("open", 1), ("openat", 2)):
+            # Access mode 3 neither reads nor writes, so Landlock would ask for no right at all.
+            for mode in (os.O_RDONLY, os.O_ACCMODE) if name in table else ():
+                program += _deny_flags(table[name], flags, os.O_ACCMODE | os.O_TRUNC, mode | os.O_TRUNC)
+    if signals:
+        for name in ("kill", "tgkill"):
+            program += _deny_if_argument(table[name], 0, _EQUAL, os.getpid(), errno.EPERM, refuse_match=False)
+        program += _deny(table, ("tkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo"), errno.EPERM)
+        for name, command in _SET_OWNER:
+            program += _deny_if_argument(table[name], 1, _EQUAL, command, errno.EPERM)
+    load_filter(_assemble(program))
+
+
 def confinement() -> dict[str, int]:
     """Return this process's confinement as the kernel reports it; seccomp mode 2 means filtered."""
     libc = ctypes.CDLL(None, use_errno=True)
@@ -238,6 +273,18 @@ def _deny_if_argument(
         (_LOAD, 0, 0, 16 + 8 * argument),
         (test, when_true, when_false, value),
         (_RETURN, 0, 0, _ERRNO | code),
+        (_LOAD, 0, 0, 0),
+    ]
+
+
+def _deny_flags(number: int, argument: int, mask: int, value: int) -> _Program:
+    """Refuse call `number` when the bits `mask` of `argument` equal `value`."""
+    return [
+        (_EQUAL, 0, 5, number),
+        (_LOAD, 0, 0, 16 + 8 * argument),
+        (_AND, 0, 0, mask),
+        (_EQUAL, 0, 1, value),
+        (_RETURN, 0, 0, _ERRNO | errno.EACCES),
         (_LOAD, 0, 0, 0),
     ]
 

@@ -7,7 +7,8 @@
 A parser of documents that a document takes over then has the data it was to read, and no key of the hub, no
 database of its, no rows that were kept for others, and no network. What is left to it is what `/proc` tells
 everybody of a process whose number one guesses: its command line, and no more (`hidepid=2` closes that too).
-A kernel without Landlock (before 5.13) raises the second half of the wall only; `around` says so.
+Where Landlock is too old for truncation (before Linux 6.2) or signals (6.12), seccomp denies them. A kernel
+without Landlock (before 5.13) raises the second half of the wall only; `around` says so.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from mythos.engines.confine import confine_reader
+from mythos.engines.confine import close_gaps, confine_reader
 from mythos.errors import MachineError
 
 __all__ = ["alone", "around", "of_databases"]
@@ -36,6 +37,7 @@ _EXECUTE, _WRITE_FILE, _READ_FILE, _READ_DIR = 1 << 0, 1 << 1, 1 << 2, 1 << 3
 _RIGHTS: Final = ((1, 13), (2, 14), (3, 15), (5, 16))
 """Since which version of Landlock how many rights of files are known; each is one bit."""
 _OF_FILES: Final = _EXECUTE | _WRITE_FILE | _READ_FILE | 1 << 14 | 1 << 15
+_TRUNCATION_SINCE, _SIGNALS_SINCE = 3, 6
 _SCOPES: Final = 0b11
 """Abstract Unix sockets and signals of processes outside, since version 6."""
 _SYSTEM: Final = (
@@ -53,11 +55,13 @@ def around(writable: Iterable[Path], readable: Iterable[Path]) -> int:
         readable: may be read, beside the interpreter, this package and the system's libraries.
 
     Returns:
-        The version of Landlock; 0 where the kernel has none, and nothing is kept from anybody.
+        The version of Landlock; 0 where the kernel has none, and no file is kept from anybody.
 
     Raises:
         MachineError: the kernel has it and refused.
     """
+    if (version := available()) < _SIGNALS_SINCE:
+        close_gaps(truncation=version < _TRUNCATION_SINCE, signals=True)
     package = Path(__file__).parents[1]
     own = (sys.prefix, sys.base_prefix, sys.exec_prefix, package, *_SYSTEM)
     return _restrict(
@@ -75,6 +79,8 @@ def around_server(writable: Iterable[str | Path], readable: Iterable[str | Path]
     Raises:
         MachineError: the kernel has no Landlock, or refused.
     """
+    if available() < _TRUNCATION_SINCE:
+        close_gaps(truncation=True, signals=False)  # a server has to end its workers
     seen = (*readable, *_SYSTEM, "/sbin", "/proc", "/dev/zero")
     if not _restrict((seen, _EXECUTE | _READ_FILE | _READ_DIR), ((*writable, "/dev/null"), ~0)):
         raise _refused()

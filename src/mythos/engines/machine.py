@@ -19,6 +19,7 @@ from typing import Final, Literal
 
 from mythos._base.linux import memory_file
 from mythos.custody.hardware.machine import Machine
+from mythos.engines.platforms import PLATFORM, Requirement, is_at_least
 from mythos.errors import MachineError
 from mythos.units import Bytes
 
@@ -45,7 +46,6 @@ class Finding:
 def examine(home: Path, port: int) -> list[Finding]:
     """Run all checks. They change nothing, and report problems as findings instead of raising."""
     checks: list[Callable[[], Finding]] = [
-        _system,
         lambda: _disk(home),
         _memory,
         _cpu,
@@ -57,7 +57,17 @@ def examine(home: Path, port: int) -> list[Finding]:
         _confidential,
         lambda: _port(port),
     ]
-    return [check() for check in checks]
+    if (system := _system()).verdict == "lacking":  # the other checks call this kernel by number
+        return [system]
+    return [system, *map(_version, PLATFORM), *(check() for check in checks)]
+
+
+def _version(row: Requirement) -> Finding:
+    if is_at_least(found := row.found(), row.least):
+        return Finding(row.name, "ok", found)
+    return Finding(
+        row.name, "lacking" if row.essential else "weaker", f"{found}, older than {row.least}", row.advice
+    )
 
 
 def _system() -> Finding:

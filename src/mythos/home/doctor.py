@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import sqlite3
 import tempfile
 from dataclasses import replace
 from datetime import UTC, date, datetime
+from importlib import metadata
 from pathlib import Path
 from typing import Final
 
@@ -18,6 +20,7 @@ from mythos._base import extras
 from mythos._base.resources import read_setting
 from mythos.engines import machine
 from mythos.engines.machine import Finding
+from mythos.engines.platforms import is_at_least
 from mythos.errors import ClockError, HomeError, MythosError
 from mythos.home.clock import check_clock
 from mythos.home.layout import PARTIES, Home
@@ -32,6 +35,7 @@ _PUBLIC_FOLDERS: Final = frozenset({"sealed", "tile", "dossier", "blobs", "train
 _PRIVATE_FOLDERS: Final = frozenset({*PARTIES, "log", "run", "cache", "tenant", "receipts"})
 _SECRET_SUFFIXES: Final = frozenset({".key", ".hpke", ".keys", ".share", ".shares", ".keyring"})
 _MAX_PATHS_SHOWN: Final = 6
+_LOWER_BOUND: Final = re.compile(r"""([\w.-]+)[^;]*?[>=]=([\d.]+)[^;]*(?:;.*extra == ['"](\w+))?""")
 _LISTENING: Final = "0A"
 """The state of a listening socket in /proc/net/tcp."""
 
@@ -41,7 +45,14 @@ def examine(home: Home, port: int) -> list[Finding]:
     findings = machine.examine(home.path, port)
     if any(finding.verdict == "lacking" for finding in findings) and _serves(home, port):
         findings = [_while_serving(finding, port) for finding in findings]
-    return [*findings, *examine_home(home), _clock(home), examine_law(datetime.now(UTC).date()), _extras()]
+    return [
+        *findings,
+        *examine_home(home),
+        _clock(home),
+        examine_law(datetime.now(UTC).date()),
+        _packages(),
+        _extras(),
+    ]
 
 
 def _while_serving(finding: Finding, port: int) -> Finding:
@@ -154,6 +165,22 @@ def examine_law(today: date) -> Finding:
         summary,
         "List them with `mythos regimes list`, and read their sources before you rely on them.",
     )
+
+
+def _packages() -> Finding:
+    """Check this release's lower bounds, which a later installation of something else can break."""
+    old: dict[str, str] = {}
+    with contextlib.suppress(metadata.PackageNotFoundError):  # run from a folder
+        for bound in filter(None, map(_LOWER_BOUND.match, metadata.requires("mythos-hub") or ())):
+            name, least, extra = bound.groups()
+            if extra is None or (extra in extras.EXTRAS and extras.is_installed(extra)):
+                with contextlib.suppress(metadata.PackageNotFoundError):
+                    if not is_at_least(found := metadata.version(name), least):
+                        old.setdefault(f"{name} {found} is older than {least}", extra or "")
+    if not old:
+        return Finding("packages", "ok", "none is older than this release allows")
+    advice = f"Run: {extras.install_command(*sorted(set(old.values()) - {''}))}"
+    return Finding("packages", "lacking" if "" in old.values() else "weaker", "; ".join(old), advice)
 
 
 def _extras() -> Finding:

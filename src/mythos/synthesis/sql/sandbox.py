@@ -11,7 +11,6 @@ sums and extremes are exact; DuckDB divides and averages in binary, so `computed
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import select
@@ -71,7 +70,7 @@ class Cells:
         text = self.allowed(sql)
         require_read(text, self.capture)
         limit = min(limit, MAX_ROWS)
-        answer = self._ask({"sql": text, "limit": limit})
+        answer = self._ask({"sql": text, "limit": limit, "seconds": self._seconds})
         if "error" in answer:
             raise DataError(
                 "the query could not be answered", found=answer["error"][:200], code=answer["code"]
@@ -132,14 +131,8 @@ class Cells:
     def close(self) -> None:
         """End the process."""
         process, self._process, self._buffer = self._process, None, b""
-        if process is None:
-            return
-        process.kill()
-        process.wait()
-        for pipe in (process.stdin, process.stdout):
-            if pipe is not None:
-                with contextlib.suppress(OSError):
-                    pipe.close()
+        if process is not None:
+            child.end(process)
 
 
 def _result(

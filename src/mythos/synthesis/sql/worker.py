@@ -10,6 +10,7 @@ import json
 import math
 import os
 import resource
+import signal
 import sys
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -36,6 +37,7 @@ def main() -> None:
     _reply({"ready": True})
     for line in sys.stdin:
         request = json.loads(line)
+        signal.alarm(math.ceil(request["seconds"]) + 1)  # for a parent that may not kill: see `child.end`
         try:
             response = _answer(database, request["sql"], request["limit"])
         except duckdb.OutOfRangeException as error:
@@ -46,6 +48,7 @@ def main() -> None:
             response = {"error": str(error).splitlines()[0], "code": "query"}
         except TypeError as error:
             response = {"error": str(error), "code": "query"}
+        signal.alarm(0)
         _reply(response)
 
 

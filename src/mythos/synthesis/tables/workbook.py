@@ -115,7 +115,7 @@ class _IsolatedWorkbook(Workbook):
             except (subprocess.TimeoutExpired, ValueError) as error:
                 raise _no_workbook(file, "it is damaged, or too large") from error
             finally:
-                process.kill()
+                child.end(process)
         self.sheets = list(self._rows)
 
     def rows(self, name: str) -> Iterator[list[Any]]:
