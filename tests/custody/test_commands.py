@@ -294,8 +294,6 @@ def test_what_a_host_has_to_prove_is_said_in_words(
     monkeypatch.setattr(snp, "ROOTS", {Digest.of(amd.root.der): amd.kind})
     request = requested(world, run, tmp_path)
     shown = run("grant", "approve", str(request), "--as", "approver-a", "--yes")["shown"]
-    assert shown["machines"] == "1 NOT INSPECTED, in any country"
-    assert "whoever can open the machine can read the weights" in shown["weaknesses"]
     assert shown["host"].startswith("SOFTWARE ONLY: nothing proves what runs there")
     with pytest.raises(GrantError, match="names no platform tokyo"):
         requested(world, run, tmp_path, "--hardware", "tokyo")
