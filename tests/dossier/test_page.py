@@ -91,12 +91,12 @@ def test_verdicts_come_first_and_what_is_not_proven_stands_there(story: Story, d
     ]
     seen = read.text
     assert (
-        "Not revoked up to 2026-11-23 09:11:01 UTC, the last witnessed time. Nothing is known after it."
+        "The log holds no revocation up to 2026-11-23 09:11:01 UTC, the last witnessed time. One made while"
         in seen
     )
     assert "Readable at hub-host until 2026-11-23 10:09:00 UTC." in seen
     assert "1.61 × 10²¹ FLOP (declared; method declared, convention 6nd)." in seen
-    assert "最後に確認された2026-11-23 09:11:01 UTCまでは取消しなし。" in seen
+    assert "最後に確認された2026-11-23 09:11:01 UTCまで、ログに取消しの記録はない。" in seen
     assert "That no other copy exists." in seen
     assert "No training run" in seen
 

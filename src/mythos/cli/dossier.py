@@ -2,28 +2,20 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, TypeVar
 
 import click
 
-from mythos.cli._options import home_option, json_option, log_option
+from mythos.cli._options import home_option, json_option, log_option, named
 from mythos.cli._output import emit, say
+from mythos.dossier.build import Dossier
 from mythos.home.layout import Home
-
-if TYPE_CHECKING:
-    from mythos.dossier.build import Capture, Dossier
-    from mythos.dossier.passport import Passport
-    from mythos.evidence.policy import Policy
-    from mythos.units import Digest
+from mythos.home.party import Party
+from mythos.operations import dossiers
 
 _F = TypeVar("_F", bound=Callable[..., Any])
-
-WAIT: Final = 10.0
-"""Seconds to wait for the witnesses to cosign the newest entries."""
 
 
 @click.group()
@@ -98,11 +90,11 @@ def export(out: Path, audience: str, kind: str, as_json: bool, **selection: Any)
     mythos dossier export --from dossier.json --policy trust.policy --out mine
     """
     out.mkdir(parents=True, exist_ok=True)
-    dossier = _build(audience, **selection)
+    dossier = _build(documents=audience != "downstream", **selection)
     if kind == "dossier":
-        written = _write_dossier(dossier, out, audience)
+        written = dossiers.write(dossier, out, audience)
     else:
-        written = _write_view(dossier.passport, out, kind, selection["home"])
+        written = dossiers.write_standard(dossier.passport, out, kind, selection["home"])
     for problem in dossier.problems:
         say(f"warning: {problem.where}: {problem.message} [{problem.code}]")
     paths = written.get("files") or [written["dossier"], written["html"]]
@@ -121,7 +113,7 @@ def show(as_json: bool, **selection: Any) -> None:
     """
     from mythos.dossier.terminal import document, picture
 
-    dossier = _build("all", **selection)
+    dossier = _build(**selection)
     if as_json:
         emit(document(dossier), as_json=True)
         return
@@ -130,132 +122,10 @@ def show(as_json: bool, **selection: Any) -> None:
     Console(soft_wrap=False, highlight=False).print(picture(dossier))
 
 
-def _build(
-    audience: str,
-    *,
-    home: Home,
-    policy: Path | None,
-    file: Path | None,
-    model: str | None,
-    weights: str | None,
-    **log_options: Any,
-) -> Dossier:
-    from mythos.dossier.build import Capture, build, find
-    from mythos.errors import NoTrustError
-    from mythos.evidence.policy import Policy
-    from mythos.evidence.verify import read_evidence
-    from mythos.home import names
-    from mythos.units import Instant
-
-    policy_path = policy or home.policy
-    if not policy_path.exists():
-        raise NoTrustError(
-            f"no policy at {policy_path}",
-            expected="a trust policy obtained separately from the evidence",
-            advice="Pass it with --policy FILE, or create one for a new deployment with `mythos trust init`.",
-        )
-    if weights and model:
+def _build(home: Home, log: str | None, releases: Sequence[str], **selection: Any) -> Dossier:
+    if selection["weights"] and selection["model"]:
         raise click.UsageError("give only one of --weights DIGEST and --model NAME")
-    trusted = Policy.parse(policy_path.read_bytes())
-    if file:
-        capture = Capture.of_file(read_evidence(file))
-        digest = names.weights_among(capture.entries, weights) if weights else None
-        digest = digest or (find(capture.entries, model) if model else capture.weights)
-    else:
-        entries = _logged(home, log_options["log"])
-        digest = names.weights_among(entries, weights) if weights else None
-        capture = _capture_log(home, trusted, digest, model, **log_options)
-    if (digest := digest or capture.weights) is None:
+    if not (selection["weights"] or selection["model"] or selection["file"]):
         raise click.UsageError("which model? --weights DIGEST or --model NAME")
-    if audience == "downstream":
-        capture = replace(capture, documents=(), openings=())
-    return build(trusted, capture, digest, Instant.now())
-
-
-def _logged(home: Home, log: str | None) -> Iterator[bytes]:
-    """Yield the log's acts, which are read only if somebody asks for the first."""
-    from mythos.home.party import read_log
-
-    yield from (entry for _, entry in read_log(home, log).acts)
-
-
-def _capture_log(
-    home: Home,
-    policy: Policy,
-    weights: Digest | None,
-    model: str | None,
-    *,
-    log: str | None,
-    whole: bool,
-    releases: Sequence[str],
-) -> Capture:
-    """Capture the log's entries about a model. If completeness cannot be proven, print why."""
-    from mythos.dossier.build import Capture, find
-    from mythos.dossier.take import take_with_warning
-    from mythos.evidence.client import LogClient
-    from mythos.evidence.monitor import Monitor
-    from mythos.home.party import JUDGED, release_services
-
-    if weights is None and model:
-        weights = find([*_logged(home, log)], model)
-    if weights is None:
-        raise click.UsageError("which model? --weights DIGEST or --model NAME")
-    with LogClient(log or home.address("log"), timeout=60) as client:
-        if whole:
-            return replace(Capture.of_log(client, _documents(home), WAIT), weights=weights)
-        overrides = {name: value for name, _, value in (item.partition("=") for item in releases)}
-        approvers = sorted((release_services(home) | overrides).values())
-        monitor = Monitor(client, policy, home.path / JUDGED if home.path.exists() else None)
-        capture, warning = take_with_warning(
-            client, monitor, policy, approvers, weights, _documents(home), WAIT
-        )
-    if warning:
-        say(warning)
-    return replace(capture, weights=weights)
-
-
-def _documents(home: Home) -> list[bytes]:
-    folder = home.path / "owner" / "documents"
-    return (
-        [path.read_bytes() for path in sorted(folder.iterdir()) if path.is_file()] if folder.is_dir() else []
-    )
-
-
-def _write_dossier(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]:
-    from mythos._base.files import write_atomic
-    from mythos.dossier.page import render
-    from mythos.units import Digest
-
-    digest = Digest.of(dossier.evidence)
-    page = render(dossier, audience=audience)
-    write_atomic(out / "dossier.json", dossier.evidence)
-    write_atomic(out / "dossier.html", page.encode())
-    passport = dossier.passport
-    return {
-        "dossier": str(out / "dossier.json"),
-        "html": str(out / "dossier.html"),
-        "digest": str(digest),
-        "weights": str(passport.weights),
-        "size": passport.size,
-        "acts": len(passport.trusted),
-        "witnessed": str(passport.witnessed.at) if passport.witnessed else None,
-    }
-
-
-def _write_view(passport: Passport, out: Path, kind: str, home: Home) -> dict[str, Any]:
-    from mythos._base.files import write_atomic
-    from mythos.dossier import standards
-
-    views: dict[str, Any] = {}
-    if kind == "cyclonedx":
-        views["bom.cdx.json"] = standards.cyclonedx(passport)
-    elif kind == "croissant":
-        for act in passport.of("dataset-admitted"):
-            views[f"croissant-{act.subjects[0].digest.hex[:16]}.json"] = standards.croissant(act)
-    else:
-        key = standards.oms_key(home.party("owner") / "keys" / "oms.pem")
-        views["model.sig"] = standards.oms(passport, key)
-        write_atomic(out / "model.sig.pub.pem", standards.public_pem(key))
-    for name, view in views.items():
-        write_atomic(out / name, json.dumps(view, indent=1, ensure_ascii=False).encode())
-    return {"files": [str(out / name) for name in views], "weights": str(passport.weights)}
+    with Party(home, "owner", log) as reader:
+        return dossiers.collect(reader, releases=named(releases), **selection)

@@ -12,6 +12,7 @@ import click
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
+from mythos.errors import InputError
 from mythos.home.layout import Home
 
 
@@ -57,6 +58,7 @@ def command(
         return
     from mythos.evidence.verify import check_path
 
+    _refuse_page(path)
     policy_path = policy or (home.policy if home.policy.exists() else None)
     if policy is None and policy_path is not None:
         say(f"using trust policy {policy_path}")  # exposes a policy that came with the evidence
@@ -72,6 +74,18 @@ def command(
     emit(document, as_json=as_json, line="\n".join(lines))
     if not report.verified:
         sys.exit(1)
+
+
+def _refuse_page(path: Path) -> None:
+    """Point from a dossier's page to the file that can be verified."""
+    if path.is_file() and path.suffix.lower() in {".html", ".htm"}:
+        evidence = path.with_suffix(".json")
+        raise InputError(
+            f"{path} is a page for reading, and proves nothing by itself",
+            advice=f"Verify the evidence beside it: mythos verify {evidence}"
+            if evidence.is_file()
+            else "Ask for the dossier.json that was exported with it, and verify that.",
+        )
 
 
 def _is_unsealed(receipt: Path) -> bool:

@@ -148,6 +148,7 @@ def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Do
         witnessed(policy, note) if report.witnesses and not failed else None,
         size=report.size,
         traffic=_traffic(capture, weights) if not failed else {},
+        judges=report.judges if not failed else (),
     )
     if not any(act.about({weights}) and not is_counted(act.kind) for act in passport.trusted):
         raise InputError(

@@ -65,7 +65,8 @@ class Fact:
 class Passport:
     """Everything the log says about `weights`. `acts` holds those acts in order, trusted or not.
 
-    `traffic` gives the log's total for each kind of act of which only the newest are included.
+    `traffic` gives the log's total for each kind of act of which only the newest are included. `judges`
+    are the organisations that signed the log's index, which none does while it has a revocation to log.
     """
 
     weights: Digest
@@ -81,6 +82,7 @@ class Passport:
     revocations: tuple[Act, ...]
     missing: tuple[str, ...]
     traffic: Mapping[str, int] = field(default_factory=dict[str, int])
+    judges: tuple[str, ...] = field(default=(), kw_only=True, repr=False, compare=False)
 
     @property
     def trusted(self) -> tuple[Act, ...]:
@@ -97,6 +99,13 @@ class Passport:
         """The time up to which the log has no revocation, or `None` if that cannot be claimed."""
         hidden = any(act.kind.partition("/")[0] in {"revocation", "?"} for act in self.distrusted)
         return self.witnessed.at if self.witnessed and not hidden and not self.revocations else None
+
+    @property
+    def unheard(self) -> tuple[str, ...]:
+        """The organisations that approved a grant, and have not confirmed that they hold no revocation."""
+        grants = (act.predicate for act in self.trusted if act.kind == "grant")
+        approved = {approval["organisation"] for grant in grants for approval in grant["approvals"]}
+        return tuple(sorted(approved - set(self.judges)))
 
     @property
     def marking(self) -> Act | None:
@@ -122,6 +131,7 @@ def fold(
     *,
     size: int | None = None,
     traffic: Mapping[str, int] = MappingProxyType({}),
+    judges: Sequence[str] = (),
 ) -> Passport:
     """Read the passport of `weights` out of a log's entries, in order.
 
@@ -129,6 +139,7 @@ def fold(
         log: every entry that may concern the model, as `mythos.dossier.acts.read` gives them.
         size: the size of the whole log, if `log` is only part of it.
         traffic: the log's total for each kind of act of which only the newest are included.
+        judges: the organisations that signed the log's index.
         weights: the model's root digest.
         witnessed: the checkpoint's cosigners under the reader's policy, or `None` without a quorum.
     """
@@ -154,6 +165,7 @@ def fold(
         revocations=tuple(act for act in accepted if act.kind == "revocation"),
         missing=_missing(own, reach, witnessed),
         traffic=traffic,
+        judges=tuple(judges),
     )
 
 

@@ -3,11 +3,14 @@
 granted ──release──▶ readable ──wiped by the grant's own hub──▶ wiped
    │                    └──lease end and MARGIN passed────────▶ ended
    └──grant ended or revoked before any release───────────────▶ unused
+
+Wipes and renewed leases are logged by the host, so those states are its word. `allowed_until` is what the
+approvers' own acts say.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
@@ -19,6 +22,11 @@ from mythos.units import Digest, Instant
 
 MARGIN: Final = 120
 """Seconds after a lease ends during which the weights still count as readable, to allow for clock skew."""
+
+_HEAD_SECONDS: Final = (
+    6 * 3600
+)  # how old a checkpoint may be for a renewal, unless the request says otherwise
+_FINAL: Final = frozenset({"revoked", "replaced"})
 
 
 class State(StrEnum):
@@ -83,6 +91,50 @@ def reaches(acts: Iterable[Act], family: Collection[Digest]) -> tuple[Reach, ...
     return tuple(grants.values())
 
 
+def allowed_until(reach: Reach, acts: Sequence[Act]) -> Instant:
+    """Return the time after which no lease of a grant can run, whatever its host does or says.
+
+    That is the grant's end, or one lease after so many organisations have said that they renew no more that
+    the others are no quorum. A revocation alone is not enough: the others may have heard of it late.
+    """
+    grant = next(act for act in acts if act.leaf == reach.grant)
+    request, end = grant.predicate["request"], reach.closes
+    holders = {
+        share["approver"].partition("+")[0]: share["organisation"] for share in grant.predicate["shares"]
+    }
+    renewing, stops = set(holders.values()), list[tuple[Instant, str]]()
+    for act in (act for act in acts if act.predicate.get("grant") == str(reach.grant)):
+        body, organisation = act.predicate, holders.get(act.signers[0].partition("+")[0])
+        if act.kind == "revocation" and not body.get("bindsHub"):
+            # In 0.2.0 and before it was logged at once or not at all, and no approver confirmed it.
+            heard = Instant.parse(body["revokedAt"]).plus(request.get("headSeconds", _HEAD_SECONDS))
+            end = min(
+                end, Instant(0) if reach.state(None) is State.WIPED else heard.plus(reach.lease_seconds)
+            )
+        elif organisation in act.organisations and act.kind == "refused" and body["code"] in _FINAL:
+            stops.append((Instant.parse(body["refusedAt"]), act.organisations[0]))
+    for stopped, organisation in sorted(stops):
+        renewing.discard(organisation)
+        if len(renewing) < request["organisationsRequired"] or organisation in request.get(
+            "requiredOrganisations", ()
+        ):
+            return min(end, stopped.plus(reach.lease_seconds))
+    return end
+
+
+def is_closed(reach: Reach, acts: Sequence[Act], at: Instant | None) -> bool:
+    """Tell whether, by the approvers' acts alone, no lease of a grant runs at a witnessed time."""
+    return _past(at, allowed_until(reach, acts))
+
+
+def _by_hub(reach: Reach, act: Act) -> bool:
+    """Tell whether the grant's hub signed, with that key or with one of the same name that replaced it."""
+    names = {signer.partition("+")[0] for signer in act.signers}
+    return reach.key in act.signers or (
+        reach.key.partition("+")[0] in names and reach.organisation in act.organisations
+    )
+
+
 def _past(at: Instant | None, end: Instant) -> bool:
     return at is not None and at > end.plus(MARGIN)
 
@@ -119,7 +171,7 @@ def _step(reach: Reach, act: Act) -> Reach:
         case "opened":
             until = reach.until or Instant.parse(body["openedAt"]).plus(reach.lease_seconds)
             reach = replace(reach, opened=reach.opened + 1)
-        case "wiped" if reach.key in act.signers:
+        case "wiped" if _by_hub(reach, act):
             return replace(reach, wipes=reach.wipes + 1, last=act.index)
         case "revocation":
             return replace(reach, revoked=act.index)

@@ -89,6 +89,6 @@ def _plain(value: Any) -> Any:
         case tuple() | frozenset():
             return [_plain(item) for item in value]  # pyright: ignore[reportUnknownVariableType]
         case _ if is_dataclass(value):
-            return {field.name: _plain(getattr(value, field.name)) for field in fields(value)}
+            return {field.name: _plain(getattr(value, field.name)) for field in fields(value) if field.repr}
         case _:
             return value

@@ -8,7 +8,7 @@ from typing import Any, Literal
 from mythos.compute.lineage import trust_in
 from mythos.dossier.acts import Act
 from mythos.dossier.passport import Passport, level
-from mythos.dossier.reach import Reach, State
+from mythos.dossier.reach import Reach, State, allowed_until, is_closed
 from mythos.dossier.values import show
 from mythos.texts import Phrase, phrase
 
@@ -79,14 +79,26 @@ def _determined(act: Act) -> Verdict:
 
 
 def _readable(passport: Passport) -> Verdict:
-    at = passport.witnessed.at if passport.witnessed else None
-    states = [(reach, reach.state(at)) for reach in passport.reach]
+    at, acts = passport.witnessed.at if passport.witnessed else None, passport.trusted
     last = tuple(reach.acts for reach in passport.reach)
-    if not states:
+    if not last:
         return Verdict("reach", "plain", _answer("reach-none"))
-    if hubs := tuple(_until(reach) for reach, state in states if state is State.READABLE):
-        return Verdict("reach", "plain", _answer("reach-open", hubs=hubs), last)
-    if names := ", ".join(reach.hub for reach, state in states if state is State.GRANTED):
+    states = [(reach, reach.state(at)) for reach in passport.reach]
+    readable = [reach for reach, state in states if state is State.READABLE]
+    allowed = [(reach, state) for reach, state in states if not is_closed(reach, acts, at)]
+    unsure = [
+        _answer("reach-hub", hub=reach.hub, until=show(str(allowed_until(reach, acts))))
+        for reach, state in allowed
+        if state in {State.WIPED, State.ENDED} and reach.hub not in {other.hub for other in readable}
+    ]
+    if readable and unsure:
+        answer = _answer("reach-both", hubs=tuple(map(_until, readable)), others=tuple(unsure))
+        return Verdict("reach", "open", answer, last)
+    if readable:
+        return Verdict("reach", "plain", _answer("reach-open", hubs=tuple(map(_until, readable))), last)
+    if unsure:
+        return Verdict("reach", "open", _answer("reach-unconfirmed", hubs=tuple(unsure)), last)
+    if names := ", ".join(reach.hub for reach, state in allowed if state is State.GRANTED):
         return Verdict("reach", "plain", _answer("reach-granted", hubs=names), last)
     return Verdict("reach", "plain", _answer("reach-over"), last)
 
@@ -99,10 +111,17 @@ def _revoked(passport: Passport) -> Verdict:
     if acts := passport.revocations:
         on = show(acts[-1].predicate["revokedAt"])
         return Verdict(
-            "revoked", "bad", _answer("revoked-yes", n=str(len(acts)), on=on), tuple(a.index for a in acts)
+            "revoked",
+            "bad",
+            _answer("revoked-yes", n=str(len({act.predicate["grant"] for act in acts})), on=on),
+            tuple(a.index for a in acts),
         )
     if (at := passport.clear_until) is None:
         return Verdict("revoked", "open", _answer("revoked-unknown"))
+    if passport.unheard:
+        return Verdict(
+            "revoked", "open", _answer("revoked-unheard", at=show(str(at)), who=", ".join(passport.unheard))
+        )
     return Verdict("revoked", "good", _answer("revoked-no", at=show(str(at))))
 
 

@@ -83,7 +83,7 @@ states:
   granted: {en: "Granted; no release in the log. It may be opened until {closes}.", ja: "許諾済み。引き渡しの記録はない。{closes}まで開封できる。"}
   unused: {en: "Never released.", ja: "引き渡されなかった。"}
   readable: {en: "Readable at {hub} until {until}.", ja: "{hub}で{until}まで読める。"}
-  ended: {en: "The lease at {hub} ended at {until}. No statement that the weights were wiped.", ja: "{hub}のリースは{until}に終了。消去の記録はない。"}
+  ended: {en: "The last lease that {hub} logged ended at {until}. No statement that the weights were wiped.", ja: "{hub}が記録した最後のリースは{until}に終了。消去の記録はない。"}
   wiped: {en: "Wiped, as the hub {hub} says.", ja: "{hub}が消去したと述べた。"}
   reopens: {en: "The grant allows another opening until {closes}.", ja: "許諾は{closes}まで再開封を認める。"}
   revoked: {en: "Revoked by act {revoked}: no renewal, and what is open ends with its lease.", ja: "行為{revoked}により取消し。更新不可、リース終了まで。"}
@@ -122,10 +122,13 @@ verdicts:
   reach-open: {en: "Readable at {hubs}.", ja: "{hubs}で読める。"}
   reach-hub: {en: "{hub} until {until}", ja: "{hub}({until}まで)"}
   reach-granted: {en: "Granted to {hubs}; no release in the log.", ja: "{hubs}に許諾済み。引き渡しの記録はない。"}
+  reach-unconfirmed: {en: "Not known. The host reports no open lease, but the approvers allow one at {hubs}.", ja: "不明。ホストは有効なリースを報告していないが、承認者は{hubs}でのリースを認めている。"}
+  reach-both: {en: "Readable at {hubs}. The approvers also allow a lease at {others}, whose host reports none.", ja: "{hubs}で読める。承認者は{others}でのリースも認めているが、そのホストは報告していない。"}
   reach-over: {en: "No lease is open, up to the last witnessed time.", ja: "最後に確認された時点で有効なリースはない。"}
   revoked: {en: "Has anything been revoked?", ja: "取り消されたものはあるか"}
   revoked-yes: {en: "Revoked. Grants withdrawn: {n}; the last on {on}.", ja: "{n}件の許諾が取り消された(最終{on})。"}
   revoked-no: {en: "Not revoked up to {at}, the last witnessed time. Nothing is known after it.", ja: "最後に確認された{at}までは取消しなし。それ以後は不明。"}
+  revoked-unheard: {en: "The log holds no revocation up to {at}, the last witnessed time. One made while the log was away would be missing; not confirmed by {who}.", ja: "最後に確認された{at}まで、ログに取消しの記録はない。ログの停止中になされた取消しは含まれない場合がある({who}の確認なし)。"}
   revoked-unknown: {en: "Not known: the log head is not witnessed, or holds an act that may be a revocation and cannot be read.", ja: "不明:ログが未確認か、取消しの可能性がある読めない行為を含む。"}
   compute: {en: "How much compute trained them?", ja: "学習計算量はどれほどか"}
   compute-none: {en: "No act says.", ja: "述べる行為はない。"}

@@ -1,0 +1,126 @@
+"""Build a model's dossier from the log or from a file, and write it out."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import write_atomic
+from mythos.dossier import standards
+from mythos.dossier.build import Capture, Dossier, build, find
+from mythos.dossier.passport import Passport
+from mythos.dossier.take import take_with_warning
+from mythos.errors import NoTrustError
+from mythos.evidence.monitor import Monitor
+from mythos.evidence.policy import Policy
+from mythos.evidence.verify import read_evidence
+from mythos.home import names
+from mythos.home.layout import Home
+from mythos.home.party import JUDGED, Party, read_log, release_services
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+_WAIT: Final = 10.0  # seconds for the witnesses to cosign the newest entries
+
+
+def collect(
+    party: Party,
+    *,
+    weights: str | None = None,
+    model: str | None = None,
+    policy: Path | None = None,
+    file: Path | None = None,
+    whole: bool = False,
+    releases: Mapping[str, str] | None = None,
+    documents: bool = True,
+) -> Dossier:
+    """Build and verify the dossier of one model.
+
+    Args:
+        party: who reads the log.
+        weights: the model's digest, or the start of it.
+        model: its name instead. A file needs neither.
+        policy: whom to trust. Default: the home's policy.
+        file: a dossier.json to read instead of the log.
+        whole: include the whole log, instead of asking the approvers to vouch for a part.
+        releases: the addresses of their services by key name, beside the home's own.
+        documents: attach the full determinations.
+    """
+    home, path = party.home, policy or party.home.policy
+    if not path.exists():
+        raise NoTrustError(
+            f"no policy at {path}",
+            expected="a trust policy obtained separately from the evidence",
+            advice="Pass it with --policy FILE, or create one for a new deployment with `mythos trust init`.",
+        )
+    trusted = Policy.parse(path.read_bytes())
+    if file:
+        capture = Capture.of_file(read_evidence(file))
+        digest = _choose(capture.entries, weights or (None if model else str(capture.weights)), model)
+    elif whole:
+        digest = _choose(_logged(party), weights, model)
+        capture = Capture.of_log(party.client(60), _documents(home), _WAIT)
+    else:
+        digest, client = _choose(_logged(party), weights, model), party.client(60)
+        approvers = sorted({**release_services(home), **(releases or {})}.values())
+        monitor = Monitor(client, trusted, home.path / JUDGED if home.path.exists() else None)
+        capture, warning = take_with_warning(
+            client, monitor, trusted, approvers, digest, _documents(home), _WAIT
+        )
+        if warning:
+            _LOG.warning("%s", warning)
+    return build(
+        trusted, capture if documents else replace(capture, documents=(), openings=()), digest, Instant.now()
+    )
+
+
+def _choose(entries: Iterable[bytes], weights: str | None, model: str | None) -> Digest:
+    return find([*entries], model) if model else names.weights_among(entries, weights or "")
+
+
+def _logged(party: Party) -> Iterator[bytes]:
+    """Yield the log's acts, which are read only if somebody asks for the first."""
+    yield from (entry for _, entry in read_log(party.home, party.log).acts)
+
+
+def _documents(home: Home) -> list[bytes]:
+    return [path.read_bytes() for path in sorted(home.path.glob("owner/documents/*")) if path.is_file()]
+
+
+def write(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]:
+    """Write dossier.json and dossier.html into a folder, and summarise them."""
+    from mythos.dossier.page import render  # the templates: only for who exports
+
+    page, passport = render(dossier, audience=audience), dossier.passport
+    write_atomic(out / "dossier.json", dossier.evidence)
+    write_atomic(out / "dossier.html", page.encode())
+    return {
+        "dossier": str(out / "dossier.json"),
+        "html": str(out / "dossier.html"),
+        "digest": str(Digest.of(dossier.evidence)),
+        "weights": str(passport.weights),
+        "size": passport.size,
+        "acts": len(passport.trusted),
+        "witnessed": str(passport.witnessed.at) if passport.witnessed else None,
+    }
+
+
+def write_standard(passport: Passport, out: Path, kind: str, home: Home) -> dict[str, Any]:
+    """Write the same facts as `oms`, `cyclonedx` or `croissant`, and list the files."""
+    views: dict[str, Any] = {}
+    if kind == "cyclonedx":
+        views["bom.cdx.json"] = standards.cyclonedx(passport)
+    elif kind == "croissant":
+        for act in passport.of("dataset-admitted"):
+            views[f"croissant-{act.subjects[0].digest.hex[:16]}.json"] = standards.croissant(act)
+    else:
+        key = standards.oms_key(home.party("owner") / "keys" / "oms.pem")
+        views["model.sig"] = standards.oms(passport, key)
+        write_atomic(out / "model.sig.pub.pem", standards.public_pem(key))
+    for name, view in views.items():
+        write_atomic(out / name, json.dumps(view, indent=1, ensure_ascii=False).encode())
+    return {"files": [str(out / name) for name in views], "weights": str(passport.weights)}
