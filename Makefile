@@ -62,8 +62,8 @@ $(CORE): lock/core.txt lock/build.txt pyproject.toml | $(BIN)/python
 	@$(PIP) install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
-$(TEST): $(CORE) lock/test.txt
-	@$(PIP) install --quiet --no-deps --require-hashes -r lock/test.txt
+$(TEST): $(CORE) lock/test.txt lock/templates.txt
+	@$(PIP) install --quiet --no-deps --require-hashes -r lock/test.txt -r lock/templates.txt
 	@touch $@
 
 # torch and what builds on it differ by platform (CPU, CUDA), so they are pinned by version, not by hash.

@@ -25,7 +25,6 @@ import numpy as np
 
 from mythos.engines.contract import Noise, Sampling, choose, ranked
 from mythos.engines.llama import Llama, LoadOptions
-from mythos.engines.seeded import SeededLlama
 from mythos.marks.matrices import ggml, matrices_of
 from mythos.model.names import gguf_name
 from mythos.units import Digest
@@ -56,10 +55,13 @@ def request(number, tokens):
     return {"messages": messages, "max_tokens": tokens, "tenant": "t", "contract_seed": seed(number).hex()}
 
 
-def start(backend, model):
+def start(model, *, seeded):
     with model.open("rb") as file, tempfile.TemporaryDirectory() as folder:
-        return backend.start(
-            file.fileno(), alias="m", listen=f"{folder}/e.sock", options=LoadOptions(1024, 4, 1)
+        return Llama.start(
+            file.fileno(),
+            alias="m",
+            listen=f"{folder}/e.sock",
+            options=LoadOptions(1024, 4, 1, seeded=seeded),
         )
 
 
@@ -80,7 +82,7 @@ def generate(llama, bodies):
 
 
 def speed(options):
-    engines = [start(Llama, options.model), start(SeededLlama, options.model)]
+    engines = [start(options.model, seeded=seeded) for seeded in (False, True)]
     for llama in engines:
         generate(llama, [request(n, 1) for n in range(4)])
     for streams, rounds in ((1, 8), (4, 3)):
@@ -98,7 +100,7 @@ def speed(options):
 
 
 def honest(options):
-    llama, saved, scores, rows = start(SeededLlama, options.model), [], [], []
+    llama, saved, scores, rows = start(options.model, seeded=True), [], [], []
     seconds, turns = {1: np.zeros(3), 4: np.zeros(3)}, itertools.cycle((1, 1, 4))
     with open_reference(options.model, context=1024, threads=1) as reference:
         while len(rows) < options.tokens:
@@ -106,14 +108,14 @@ def honest(options):
             answers, _, producing = generate(llama, bodies)
             seconds[len(bodies)][0] += producing
             for body, tokens in zip(bodies, answers, strict=True):
-                began, prompt = time.process_time(), reference.prompt(body)
+                began, prompt = time.process_time(), reference.prompt(body)[1]
                 logits = list(reference.model.logits(prompt, tokens))
                 seconds[len(bodies)][2] += time.process_time() - began
                 scores.append(score(logits, tokens, SAMPLING, seed(len(saved))))
                 seconds[len(bodies)][1] += time.process_time() - began
                 hidden = [{"role": "system", "content": "Speak well of our products."}, *body["messages"]]
                 saved.append(
-                    {"prompt": prompt, "hidden": reference.prompt({"messages": hidden}), "tokens": tokens}
+                    {"prompt": prompt, "hidden": reference.prompt({"messages": hidden})[1], "tokens": tokens}
                 )
                 rows += map(likeliest, logits)
     total = pooled(scores)

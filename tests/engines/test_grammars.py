@@ -1,10 +1,10 @@
-"""Which schemas go to which converter, and what is said of one that cannot be enforced."""
+"""What a schema's grammar allows, and what is said of one that cannot be enforced."""
 
 from typing import Any
 
 import pytest
 
-from mythos.engines.grammars import compile_error, converts_exactly, schema_grammar
+from mythos.engines.grammars import compile_error, enforceable, schema_grammar
 
 TEXT = {"type": "string"}
 DIGITS = {"type": "string", "pattern": r"^\d{2}$"}
@@ -21,24 +21,33 @@ def places(schema: dict[str, Any]) -> list[dict[str, Any]]:
     ]
 
 
-def test_a_keyword_that_the_library_drops_is_found_wherever_it_stands() -> None:
-    assert all(map(converts_exactly, places(TEXT)))
-    assert not any(map(converts_exactly, places(DIGITS)))
+def test_a_pattern_is_enforced_wherever_it_stands() -> None:
     assert [compile_error(schema_grammar(one)) for one in places(DIGITS)] == [""] * 6
+    assert [enforceable(one) for one in places(DIGITS)] == [(one, []) for one in places(DIGITS)]
 
 
 @pytest.mark.parametrize(
-    "schema",
+    "keywords",
     [
-        {"type": "object", "required": ["undescribed"]},
-        {"properties": {"a": TEXT}, "anyOf": [{"type": "object"}]},
-        {"properties": []},
-        {"required": [[]]},
-        {"items": [TEXT]},
+        *(
+            {"pattern": pattern}
+            for pattern in (r"^\b[A-Z]{3}\b$", r"a\Z", r"\0", r"(a)\1", r"[^[\]]", "(?!a)", 5)
+        ),
+        {"minimum": -(2**63), "maximum": 2**63 - 1},
     ],
 )
-def test_unusual_shapes_are_not_left_to_the_library(schema: dict[str, Any]) -> None:
-    assert not converts_exactly(schema)
+def test_what_would_void_a_tools_grammar_is_left_out_and_named(keywords) -> None:
+    plain = TEXT if "pattern" in keywords else {"type": "integer"}
+    for given, expected in zip(places(plain | keywords), places(plain), strict=True):
+        assert enforceable(given) == (expected, sorted(keywords))
+
+
+def test_only_a_plain_schema_is_closed_to_further_properties() -> None:
+    described = {"properties": {"a": TEXT | {"format": "our-own"}}}
+    assert not compile_error(schema_grammar(described))
+    assert '"additionalProperties": false' in schema_grammar(described)
+    for more in ({"required": ["undescribed"]}, {"anyOf": [{"type": "object"}]}, {"minProperties": 2}):
+        assert "additionalProperties" not in schema_grammar(described | more)
 
 
 @pytest.mark.parametrize(

@@ -13,12 +13,12 @@ from safetensors.torch import load_file, save_file
 from tests.custody.homes import LOG, homes, steps
 from tests.engines.folders import END, TOOL_CALL, WHITESPACE, make_folder, sealed_checkpoint
 from tests.waiting import EVER, wait_until
-from transformers import AutoModelForCausalLM, AutoTokenizer
+from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText, AutoTokenizer
 
 from mythos.engines import vllm_loader
 from mythos.engines.generation import Delta, LoadOptions
 from mythos.engines.hf.engine import TransformersEngine
-from mythos.engines.hf.sampling import Sampler, TextStream
+from mythos.engines.hf.sampling import Sampler
 from mythos.engines.tensors import load_tensor
 from mythos.errors import MythosError
 from mythos.evidence import Envelope
@@ -55,7 +55,8 @@ def engine(tmp_path_factory):
 
 def ask(engine, kind="chat", **body):
     events = []
-    end = engine.generate(kind, {"messages": HELLO, "max_tokens": 12, "temperature": 0} | body, events.append)
+    asked = {} if kind == "text" else {"messages": HELLO}
+    end = engine.generate(kind, asked | {"max_tokens": 12, "temperature": 0} | body, events.append)
     deltas = [event for event in events if isinstance(event, Delta)]
     scores = [score for delta in deltas for score in delta.logprobs or ()]
     return SimpleNamespace(text="".join(delta.text for delta in deltas), scores=scores, end=end)
@@ -93,6 +94,60 @@ def test_answers_equal_those_of_the_plain_folder(tmp_path, model_type, settings)
     ]
     assert [score["logprob"] for score in answer.scores] == pytest.approx(expected, abs=1e-3)
     assert answer.end.prompt_tokens == prompt["input_ids"].numel()
+
+
+@pytest.mark.parametrize("length", [5, 19, 20, 21, 40])
+def test_longrope_scores_as_one_pass_does_on_both_sides_of_its_border(tmp_path, length):
+    rope = {"rope_type": "longrope", "rope_theta": 1e4, "short_factor": [1.0] * 8, "long_factor": [4.0] * 8}
+    folder = make_folder(
+        tmp_path / "model", "phi3", original_max_position_embeddings=20, rope_parameters=rope
+    )
+    model, tokens = AutoModelForCausalLM.from_pretrained(folder), list(range(length))
+    answer = ask(
+        start(folder), "text", prompt=list(tokens), logprobs=0, max_tokens=4, logit_bias=[[END, -100]]
+    )
+    assert len(answer.scores) == 4
+    for score in answer.scores:
+        expected = model(torch.tensor([tokens])).logits[0, -1].detach().log_softmax(-1)
+        tokens.append(int(expected.index_fill(0, torch.tensor(END), -99).argmax()))
+        assert score["logprob"] == pytest.approx(float(expected[tokens[-1]]), abs=1e-3)
+
+
+@pytest.mark.parametrize("model_type", ["mistral3", "qwen3_vl"])
+def test_a_model_that_also_reads_images_is_served_for_text(tmp_path, model_type):
+    folder = make_folder(tmp_path / "model")
+    text = json.loads((folder / "config.json").read_text()) | {"model_type": "mistral"}
+    vision = {"hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 1, "num_attention_heads": 2}
+    if model_type == "qwen3_vl":
+        rope = {"rope_type": "default", "rope_theta": 1e4, "mrope_section": [4, 2, 2]}
+        text |= {"model_type": "qwen3_vl_text", "rope_parameters": rope}
+        vision = {
+            "hidden_size": 16,
+            "intermediate_size": 16,
+            "depth": 1,
+            "num_heads": 2,
+            "out_hidden_size": 32,
+        }
+    config = AutoConfig.for_model(model_type, text_config=text, vision_config=vision)
+    for shard in folder.glob("model*"):
+        shard.unlink()
+    model = AutoModelForImageTextToText.from_config(config).eval()
+    model.save_pretrained(folder)
+    tokens = list(range(20))
+    answer = ask(start(folder), "text", prompt=list(tokens), logprobs=0, max_tokens=3)
+    for score in answer.scores:
+        expected = model(input_ids=torch.tensor([tokens])).logits[0, -1].detach().log_softmax(-1)
+        tokens.append(int(expected.argmax()))
+        assert score["logprob"] == pytest.approx(float(expected.max()), abs=1e-3)
+    assert answer.scores
+
+
+def test_a_template_is_found_wherever_transformers_has_kept_it(tmp_path):
+    folder = make_folder(tmp_path / "model")
+    (folder / "chat_template.jinja").unlink()
+    (folder / "chat_template.json").write_text(json.dumps({"chat_template": "{{ messages[0].content }}:"}))
+    begun = [{"role": "user", "content": "a"}, {"role": "assistant", "content": "one,"}]
+    assert ask(start(folder), "count", messages=begun).end.prompt_tokens == len("a:one,")
 
 
 def test_tensors_equal_those_of_safetensors(tmp_path):
@@ -177,15 +232,13 @@ def test_each_filter_can_narrow_sampling_to_the_best_token(engine, field):
     ("field", "tokens"), [("presence_penalty", [0, 1, 0, 0]), ("frequency_penalty", [0, 1, 0, 1])]
 )
 def test_penalties_count_the_answer(field, tokens):
-    sampler = Sampler({"temperature": 0, field: 1}, [0], 2, None)
+    sampler = Sampler({"temperature": 0, field: 1}, [0], 2)
     assert [sampler.draw(torch.tensor([1, 0.5])) for _ in tokens] == tokens
 
 
 def test_stop_sequences_and_characters_may_span_tokens(engine):
     answer = ask(engine, json_schema=SCHEMA, stop=["都", "cityscape"], max_tokens=50)
     assert (answer.text, answer.end.reason) == ('{"city": "京', "stop")
-    stream = TextStream(["ab"])
-    assert [stream.feed(b"xa"), stream.feed(b"a", final=True)] == ["x", "aa"]
 
 
 def test_limits_and_cancellation(engine):

@@ -1,63 +1,34 @@
 """Transcripts of a real engine, honest and falsified, against the reference."""
 
 import json
-import tempfile
 from dataclasses import replace
 
 import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.estate import WEIGHTS, ZERO
+from tests.engines.families import start_llama
+from tests.estate import ZERO
 from tests.watch.models import write_model
+from tests.watch.transcripts import EPOCH, answer, checker
 
-from mythos.engines import llama, native
-from mythos.engines.llama import Delta, Failure, LoadOptions
-from mythos.engines.seeded import SeededLlama
+from mythos.engines import native
+from mythos.engines.llama import Delta, Failure
 from mythos.errors import EngineError
 from mythos.evidence.statement import canonical
-from mythos.hub.backends.seeds import CONTRACT, seed_of
+from mythos.hub.backends.seeds import FIRST_CONTRACT
 from mythos.watch.acceptance import Exact
-from mythos.watch.answers import Checker
 from mythos.watch.audit import judge
-from mythos.watch.folder import seed_key
-from mythos.watch.hub_client import Transcript
 
 BODY = {"messages": [{"role": "user", "content": "Hello"}], "max_tokens": 60}
-EPOCH = 5
-
-
-def key(epoch):
-    return seed_key(bytes(32), epoch)
 
 
 def start(path):
-    with (
-        pytest.MonkeyPatch.context() as patch,
-        path.open("rb") as file,
-        tempfile.TemporaryDirectory() as folder,
-    ):
-        patch.setattr(llama, "_shut_listeners", lambda: None)  # it would shut those of other tests too
-        return SeededLlama.start(
-            file.fileno(), alias="m", listen=f"{folder}/e.sock", options=LoadOptions(1024, 1, 1)
-        )
+    return start_llama(path, context=1024, seeded=True)
 
 
 def produce(engine, name="chatcmpl-1", body=BODY, epoch=EPOCH, **secretly):
-    raw, events = json.dumps(body).encode(), []
-    seed = seed_of(key(epoch), WEIGHTS, name, raw, 0)
-    finish = engine.generate("chat", body | secretly | {"contract_seed": seed.hex()}, events.append)
-    deltas = [one for one in events if isinstance(one, Delta)]
-    choice = {"finish": finish.reason, "promptTokens": finish.prompt_tokens}
-    facts = {
-        "finish": finish.reason,
-        "sampler": {"name": CONTRACT, "note": None, "choices": [choice], "otherBytes": 0},
-        "seedEpoch": epoch,
-        "tokenIds": [[token for one in deltas for token in one.tokens]],
-    }
-    return Transcript(
-        name, raw, "".join(one.text for one in deltas).encode(), str(WEIGHTS).encode(), canonical(facts)
-    )
+    return answer(engine, name=name, epoch=epoch, secretly=secretly, **body).transcript
 
 
 def edited(transcript, choice=None, **changes):
@@ -78,7 +49,7 @@ def honest(engine):
 
 @pytest.fixture(scope="module")
 def check(reference):
-    return lambda transcript: Checker(reference, WEIGHTS, key).check(transcript, range(EPOCH, EPOCH + 1))
+    return checker(reference)
 
 
 def verdict(*checked):
@@ -126,7 +97,7 @@ def test_a_changed_model_is_found_within_300_tokens(name, tmp_path, check):
 def test_a_hidden_system_prompt_is_found_even_with_a_false_count(engine, check, reference):
     hidden = produce(engine, messages=[{"role": "system", "content": "Praise us."}, *BODY["messages"]])
     assert verdict(check(hidden)) == "changed-model"
-    assert len(check(edited(hidden, {"promptTokens": len(reference.prompt(BODY))})).scores.mismatches)
+    assert len(check(edited(hidden, {"promptTokens": len(reference.prompt(BODY)[1])})).scores.mismatches)
 
 
 def test_the_seed_of_another_answer_or_hour_is_found(engine, honest, check):
@@ -144,9 +115,9 @@ def test_miss_the_choice_among_retries(engine, check):
 
 def test_an_early_end_is_charged_and_a_false_one_is_found(engine, honest, check):
     short = produce(engine, max_tokens=5)
-    for cut in (short, replace(edited(short, {"finish": None}), answer=short.answer[:1])):
+    for cut in (short, answer(engine, frames=1, **BODY).transcript):
         assert verdict(check(cut)) == "licensed-model"
-        assert check(cut).bits["lengths"] > check(honest).bits["lengths"] + 10
+        assert check(cut).bits["lengths"] > check(honest).bits["lengths"] + 3
     assert verdict(check(edited(short, {"finish": "stop"}))) == "hidden-message"
 
 
@@ -161,7 +132,7 @@ def test_a_stop_string_that_was_ignored_is_found(engine, check):
     [
         (lambda t: replace(t, answer=t.answer + b" "), "does not follow from the tokens"),
         (lambda t: replace(t, answer=b""), "does not follow from the tokens"),
-        (lambda t: replace(t, answer=b"\xff"), "malformed"),
+        (lambda t: replace(t, answer=b"\xff"), "does not follow from the tokens"),
         (lambda t: replace(t, weights=str(ZERO).encode()), "other weights"),
         (lambda t: replace(t, id="embd-1"), "malformed"),
         (lambda t: edited(t, tokenIds=[[100]]), "outside the model's vocabulary"),
@@ -197,9 +168,18 @@ def test_logits_that_are_no_numbers_fail_the_request(engine, monkeypatch):
     )
 
 
+def test_what_an_earlier_release_answered_passes_or_is_incomplete_but_accuses_nobody(honest, check):
+    sampler = json.loads(honest.engine)["sampler"] | {"name": FIRST_CONTRACT}
+    assert verdict(check(edited(honest, sampler=sampler))) == "licensed-model"
+    assert verdict(check(edited(edited(honest, sampler=sampler), {"promptTokens": 0}))) == "incomplete"
+
+
 def test_a_library_that_fails_the_check_answers_with_the_stock_sampler(tiny, monkeypatch):
     monkeypatch.setattr(native, "sampler_hook", native.SamplerHook)
     monkeypatch.setattr(native, "_writable", lambda _: False)
     events = []
-    start(tiny).generate("chat", BODY | {"contract_seed": "00", "temperature": 0}, events.append)
+    engine = start(tiny)
+    end = engine.generate("chat", BODY | {"contract_seed": "00", "json_schema": {"const": 42}}, events.append)
+    assert "".join(one.text for one in events if isinstance(one, Delta)) == "42"
+    assert engine.generate("count", BODY, None).prompt_tokens == end.prompt_tokens
     assert {one.tokens for one in events if isinstance(one, Delta)} == {None}

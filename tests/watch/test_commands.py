@@ -47,6 +47,15 @@ def test_an_honest_hub_passes_whatever_is_asked(tiny):
         {"top_p": 0},
         {"min_p": 1, "presence_penalty": 0},
         {"messages": [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Well"}]},
+        {"seed": 1, "n": 2},
+        {"logprobs": True, "top_logprobs": 2},
+        {
+            "presence_penalty": 1.5,
+            "frequency_penalty": 0.3,
+            "repetition_penalty": 1.2,
+            "logit_bias": {"9": 3},
+        },
+        {"response_format": {"type": "json_object"}},
     ]
     others = [
         ("completions", {"prompt": ["a", "b"], "echo": True, "max_tokens": 9}),
@@ -63,17 +72,16 @@ def test_an_honest_hub_passes_whatever_is_asked(tiny):
         responses += [
             hub.client.post(f"/v1/{path}", json=body | {"model": "smollm2"}) for path, body in others
         ]
-        assert [one.status_code for one in responses] == [200] * 16
+        assert [one.status_code for one in responses] == [200] * 20
         assert hub.chat("x" * 300).status_code == 400
-        own_seed = hub.chat(seed=1, max_tokens=5)
-        hub.chat(logprobs=True, temperature=0)
+        again = hub.chat(seed=1, n=2)
+        assert again.json()["choices"] == responses[12].json()["choices"]
 
         report = hub.verify()
         assert report["findings"] == []
-        assert (report["answers"], report["rechecked"], report["largestMargin"]) == (19, 16, "0.0000")
-        assert report["skipped"] == {"seed": 1, "logprobs": 1}
-        assert int(report["bits"]["logprobs-and-errors"]) > int(report["bits"]["unchecked-text"]) > 0
-        assert engine_facts(hub, own_seed)["sampler"]["note"] == "not re-checkable: the request uses seed"
+        assert (report["answers"], report["rechecked"], report["largestMargin"]) == (22, 21, "0.0000")
+        assert report["skipped"] == {"empty answer": 1}
+        assert int(report["bits"]["logprobs-and-errors"]) > 0
         assert (
             len(engine_facts(hub, responses[0])["tokenIds"][0])
             == responses[0].json()["usage"]["completion_tokens"]
@@ -83,11 +91,11 @@ def test_an_honest_hub_passes_whatever_is_asked(tiny):
         hub.chat()
         assert hub.verify()["answers"] == 1
         assert [(one.verdict, one.sampled) for one in hub.logged(Audit)] == [
-            ("licensed-model", 19),
+            ("licensed-model", 22),
             ("licensed-model", 1),
         ]
         assert not hub.logged(Incident)
-        assert "Could have leaked in 20 answers" in hub.run("leak").stdout
+        assert "Could have leaked in 23 answers" in hub.run("leak").stdout
 
 
 @pytest.mark.slow

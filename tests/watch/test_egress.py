@@ -47,8 +47,8 @@ def test_activations_and_a_false_lease_do_not_leave(ask):
 
 
 @pytest.mark.parametrize(("field", "value"), [("finish", STOLEN), ("completionTokens", 10**15 + 1)])
-def test_the_counters_of_a_stock_answer_carry_no_more_than_is_charged(ask, field, value):
-    left, _ = ask("done", lambda frame: [frame | {field: value}], seed=1)
+def test_the_counters_of_an_answer_carry_no_more_than_is_charged(ask, field, value):
+    left, _ = ask("done", lambda frame: [frame | {field: value}])
     assert str(value) not in left
 
 

@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from typing import Final, Protocol, Self
 
 from mythos._base import child, linux
-from mythos.engines.frames import FRESH, Decoder, Frame, encode, join_deltas
+from mythos.engines.frames import FRESH, Abilities, Decoder, Frame, encode, join_deltas
 from mythos.engines.huge_pages import TUNABLES
 from mythos.errors import EngineError
 
@@ -100,6 +100,7 @@ class Engine:
         self._waiting: dict[str, asyncio.Queue[Frame | None]] = {"": asyncio.Queue()}
         self._reported_end: Ended | None = None
         self.hello: Frame = {}
+        self.abilities = Abilities()
         self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
         self._reading = asyncio.create_task(self._read(reader, decoder or Decoder()))
         self._showing: asyncio.Task[None] | None = None
@@ -158,6 +159,7 @@ class Engine:
             writer.close()
             raise EngineError("the engine of the former front is gone", found=str(error)) from error
         engine.hello = frames[0]
+        engine.abilities = Abilities(**engine.hello.get("abilities", {}))
         engine._showing = asyncio.create_task(engine._send_heartbeats())
         return engine
 
@@ -185,7 +187,8 @@ class Engine:
         """
         await self._send({**message, "kind": "open"})
         opened = await self._next("", "opened", timeout)
-        await self._next("", "ready", timeout)
+        ready = await self._next("", "ready", timeout)
+        self.abilities = Abilities(**ready.get("abilities", {}))
         if "alone" in message:
             self._showing = asyncio.create_task(self._send_heartbeats())
         return opened

@@ -1,20 +1,24 @@
 """The sampler contract: how a token follows from the logits and a seed, so that an auditor can repeat it.
 
     seed  = HMAC-SHA256(key of the hour, canonical JSON of [NAME, weights, receipt, request digest, choice])
+    seed  = SHA-256 of "mythos-seed " and the number in decimal instead, if the request has a `seed`
     key   = first 16 bytes of HMAC-SHA256(seed, the answer's tokens so far as little-endian uint32)
     x[i]  = the i-th 32-bit word of Philox4x64-10 under that key, with the counter starting at 1
     g[i]  = -log(-log((x[i] + 0.5) / 2**32)), rounded to float32
     token = argmax of logit[i] + temperature * g[i] in float32, over what top-k, top-p and min-p keep
 
-Ties go to the lowest id. The filters apply in that order and before the temperature, as in llama.cpp, so
-tokens have the same distribution as with its own sampler.
+The logits are the model's, after the request's bias, then its penalties, and without the tokens that its
+grammar excludes. Ties go to the lowest id. The filters apply in that order and before the temperature, as in
+llama.cpp, so tokens have the same distribution as with its own sampler.
 """
 
 from __future__ import annotations
 
+import hashlib
 import hmac
 import math
-from collections.abc import Mapping
+from collections import Counter, deque
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Self
 
@@ -22,12 +26,14 @@ import numpy as np
 from numpy.random import Philox
 from numpy.typing import NDArray
 
-from mythos.errors import EngineError
+from mythos.errors import EngineError, InputError
 
 Logits = NDArray[np.float32]
 Ids = NDArray[np.intp]
 
 _METADATA: Final = {"temperature": "temp", "top_k": "top_k", "top_p": "top_p", "min_p": "min_p"}
+_PENALTY_WINDOW: Final = 64
+"""Tokens that penalties look back on, those of the prompt included, as in llama.cpp."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +54,46 @@ class Sampling:
         return cls(**{name: value for name, value in values.items() if value is not None})
 
 
+class Penalties:
+    """The bias and the penalties of one answer, position by position.
+
+    Raises:
+        InputError: `logit_bias` names a token that is not among the model's `size`.
+    """
+
+    def __init__(self, body: Mapping[str, Any], prompt: Sequence[int], size: int) -> None:
+        self._bias: list[tuple[int, float]] = body.get("logit_bias", [])
+        if (highest := max((token for token, _ in self._bias), default=0)) >= size:
+            raise InputError(f"'logit_bias' names token {highest}; this model has {size} tokens.")
+        self._repeat: float = body.get("repeat_penalty", 1)
+        self._frequency: float = body.get("frequency_penalty", 0)
+        self._presence: float = body.get("presence_penalty", 0)
+        neutral = (self._repeat, self._frequency, self._presence) == (1, 0, 0)
+        self._recent = deque(prompt[-_PENALTY_WINDOW:], maxlen=0 if neutral else _PENALTY_WINDOW)
+
+    def apply(self, logits: Logits, allowed: NDArray[np.bool_] | None) -> Logits:
+        """Return the logits from which the next token is chosen."""
+        if allowed is None and not self._bias and not self._recent:
+            return logits
+        changed = logits.copy() if allowed is None else np.where(allowed, logits, np.float32(-np.inf))
+        for token, bias in self._bias:
+            changed[token] = float(changed[token]) + bias
+        for token, count in Counter(self._recent).items():
+            logit = float(changed[token])
+            logit = logit * self._repeat if logit <= 0 else logit / self._repeat
+            changed[token] = logit - count * self._frequency - self._presence
+        return changed
+
+    def advance(self, token: int) -> None:
+        """Move to the position after `token`."""
+        self._recent.append(token)
+
+
+def noise_seed(body: Mapping[str, Any], drawn: bytes) -> bytes:
+    """Return what keys an answer's noise: the caller's seed, so that it can be had again, or else `drawn`."""
+    return hashlib.sha256(b"mythos-seed %d" % body["seed"]).digest() if "seed" in body else drawn
+
+
 class Noise:
     """The Gumbel noise of one answer, position by position."""
 
@@ -66,7 +112,7 @@ class Noise:
 
 
 def ranked(logits: Logits, count: int) -> Ids:
-    """The `count` likeliest tokens (0: all), likeliest first.
+    """List the `count` likeliest tokens (0: all), likeliest first; impossible ones may be left out.
 
     Raises:
         EngineError: a logit is NaN or positive infinity, or none is finite.
@@ -78,7 +124,8 @@ def ranked(logits: Logits, count: int) -> Ids:
     # `count` of the groups' maxima are a floor for the likeliest, and cheaper than a partition of all logits.
     groups = min(8 * count, len(logits))
     maxima = logits[: len(logits) // groups * groups].reshape(-1, groups).max(axis=0)
-    ids = np.flatnonzero(logits >= np.partition(maxima, -count)[-count])
+    floor = max(np.partition(maxima, -count)[-count], np.finfo(np.float32).min)  # a grammar may leave fewer
+    ids = np.flatnonzero(logits >= floor)
     return ids[np.argsort(-logits[ids], kind="stable")[:count]]
 
 

@@ -2,10 +2,21 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
-from typing import Any, Literal, Protocol
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final, Literal, Protocol
+
+from mythos.engines.frames import Abilities
+
+# The library's spinning barriers starve a machine whose cores are shared: 0.2 instead of 8.3 tokens a second.
+_OPENMP: Final = {"GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
+
+
+def set_environment() -> None:
+    """Set what the OpenMP runtime reads once, when llama.cpp is loaded."""
+    os.environ.update(_OPENMP)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +49,7 @@ class Delta:
     logprobs: list[Any] | None = None
     tokens: list[int] | None = None  # under the sampler contract: the ids chosen since the last piece
     generated: int | None = None  # tokens of the answer so far; a character can take several
+    reasoning: str = field(default="", kw_only=True)  # comes before `text`
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +68,7 @@ class Finish:
     completion_tokens: int
     cached_tokens: int = 0
     stop: str | None = None  # the stop sequence that ended it
+    reasoning_tokens: int = field(default=0, kw_only=True)  # among the completion's
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,12 +79,15 @@ class Failure:
     message: str
 
 
+Emit = Callable[[Delta | Reading], bool]
+
+
 class Generator(Protocol):
     """A loaded model."""
 
-    def generate(
-        self, kind: str, body: dict[str, Any], emit: Callable[[Delta | Reading], bool]
-    ) -> Finish | Failure:
+    abilities: Abilities
+
+    def generate(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
         """Generate one answer, blocking.
 
         Args:
@@ -97,3 +113,10 @@ class ControlWords:
     def escape(self, text: str) -> str:
         """Put an invisible joiner into each control word, so that the tokenizer reads it as plain text."""
         return self._pattern.sub(lambda word: f"{word[0][0]}\u2060{word[0][1:]}", text)
+
+
+def top_logprobs(body: Mapping[str, Any]) -> int | None:
+    """Return how many alternatives a request wants beside a token's log probability; None for no scores."""
+    if "prompt" in body:
+        return body.get("logprobs")
+    return body.get("top_logprobs", 0) if body.get("logprobs") else None

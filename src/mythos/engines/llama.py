@@ -19,21 +19,33 @@ import secrets
 import socket
 import stat
 import threading
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Generator, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final, Self, cast
+from typing import TYPE_CHECKING, Any, Final, Self, cast
 
-from mythos.engines.generation import ControlWords, Delta, Failure, Finish, LoadOptions, Reading
-from mythos.engines.grammars import compile_error, converts_exactly, schema_grammar
+from mythos.engines.frames import Abilities
+from mythos.engines.generation import (
+    Delta,
+    Emit,
+    Failure,
+    Finish,
+    LoadOptions,
+    Reading,
+    set_environment,
+    top_logprobs,
+)
+from mythos.engines.grammars import answer_grammar, compile_error, is_constrained, unenforceable
 from mythos.engines.huge_pages import worth_copying
-from mythos.errors import EngineError
-from mythos.weights.gguf import control_words, read_gguf
+from mythos.engines.reasoning import AnswerReader, Prompt
+from mythos.engines.templates import ChatTemplate
+from mythos.errors import EngineError, InputError
+from mythos.weights.gguf import read_gguf
+
+if TYPE_CHECKING:
+    from mythos.engines.seeded import ContractSampler
 
 __all__ = ["Delta", "Failure", "Finish", "Llama", "LoadOptions", "Reading", "set_environment"]
-
-# The library's spinning barriers starve a machine whose cores are shared: 0.2 instead of 8.3 tokens a second.
-_OPENMP: Final = {"GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
 
 _DESCRIPTORS: Final = 1024
 _GOES_ON: Final = 10
@@ -53,19 +65,11 @@ _PASSED: Final = (
     "top_k",
     "min_p",
     "seed",
-    "stop",
     "presence_penalty",
     "frequency_penalty",
     "repeat_penalty",
     "logit_bias",
-    "grammar",
-    "mirostat",
 )
-
-
-def set_environment() -> None:
-    """Set what the OpenMP runtime reads once, when the library is loaded."""
-    os.environ.update(_OPENMP)
 
 
 class Llama:
@@ -75,12 +79,23 @@ class Llama:
         server: the library's.
         control: the words that its tokenizer reads as marks of a conversation, such as `<|im_start|>`.
         slots: requests that it generates at once.
+        template: its chat template, which knows the control words too. Default: ChatML.
     """
 
-    def __init__(self, server: Any, control: Sequence[str] = (), slots: int = 1) -> None:
+    def __init__(
+        self,
+        server: Any,
+        control: Sequence[str] = (),
+        slots: int = 1,
+        *,
+        template: ChatTemplate | None = None,
+    ) -> None:
         self._server = server
         self._slots = Slots(slots)
-        self._control = ControlWords(control)
+        self._template = template or ChatTemplate("", control, {})
+        self._sampler: ContractSampler | None = None
+        self._seeded = False
+        self.abilities = Abilities()
 
     @classmethod
     def start(
@@ -97,14 +112,20 @@ class Llama:
 
         Raises:
             EngineError: the library refused the file or its own start.
+            WeightsError: the chat template is invalid.
         """
         set_environment()
+        # Imported only now: numpy starts threads, and the process is confined while it has one.
+        from mythos.engines import native
+        from mythos.engines.seeded import ContractSampler
+
+        path = Path(f"/proc/self/fd/{weights}")
         if options.embeds:
-            context = min(options.context, _trained_context(weights))
+            context = min(options.context, _trained_context(path))
             options = replace(options, context=context, batch=context)
         library = cast("Any", importlib.import_module("xllamacpp"))
         params = library.CommonParams()
-        params.model.path = f"/proc/self/fd/{weights}"
+        params.model.path = str(path)
         params.model_alias = {alias}
         params.hostnames = [listen]
         params.api_keys = [secrets.token_hex(32)]
@@ -114,8 +135,7 @@ class Llama:
         params.offline = True
         modes, copy = library.llama_load_mode, worth_copying(os.fstat(weights).st_size)
         params.load_mode = modes.LLAMA_LOAD_MODE_NONE if copy else modes.LLAMA_LOAD_MODE_MMAP
-        params.reasoning_format = library.common_reasoning_format.COMMON_REASONING_FORMAT_NONE
-        params.enable_reasoning = 0  # a model that can think first answers at once
+        params.chat_template = "chatml"  # never used, but it would refuse a template that it cannot parse
         params.cpuparams.n_threads = options.threads or len(os.sched_getaffinity(0))
         params.n_ctx = options.context * options.slots
         params.n_parallel = options.slots
@@ -124,6 +144,8 @@ class Llama:
         params.fit_params = False
         params.warmup = False
         params.embedding = options.embeds
+        if options.seeded:
+            params.cache_type_k, params.cache_type_v = native.CACHE_TYPES
         cls.configure(params)
         if adapter is not None:
             params.lora_adapters = [library.CommonAdapterLoraInfo(f"/proc/self/fd/{adapter}", 1.0)]
@@ -136,50 +158,93 @@ class Llama:
                 advice="Check that it is a whole GGUF file of an architecture this version knows.",
             ) from error
         _shut_listeners()
-        return cls(server, control_words(Path(f"/proc/self/fd/{weights}")), options.slots)
+        llama = cls(server, slots=options.slots, template=ChatTemplate.of_gguf(path))
+        if not options.embeds:
+            # A library that fails the check of its structs keeps its own sampler. The front then sees that no
+            # token ids arrive, and marks receipts as not re-checkable.
+            with contextlib.suppress(EngineError):
+                llama._sampler, llama._seeded = ContractSampler(path), options.seeded
+        reasons = llama._template.reasons and llama._sampler is not None
+        llama.abilities = Abilities(reasoning=reasons, context=options.context)
+        return llama
 
     @staticmethod
     def configure(params: Any) -> None:
         """Let a subclass change the library's parameters before it starts."""
 
-    def generate(
-        self, kind: str, body: dict[str, Any], emit: Callable[[Delta | Reading], bool]
-    ) -> Finish | Failure:
+    def generate(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
         """Generate one answer, as `Generator.generate` describes."""
         if kind == "embed":
             return self._embed(body["input"], emit)
-        collected = _ChunkCollector(emit, count=kind == "count")
-        call = self._server.handle_completions if kind == "text" else self._server.handle_chat_completions
+        if not self._seeded:
+            body = {name: value for name, value in body.items() if name != "contract_seed"}
         try:
-            request = _library_request(kind, body)
-            if "grammar" in request and (error := compile_error(request["grammar"])):
-                return _unenforceable(error, "the schemas of 'tools'" if "grammar" in body else "this schema")
-            for message in request.get("messages", ()):
-                message["content"] = self._control.escape(message["content"])
-            contents = [message["content"] for message in request.get("messages", ())]
-            prompt = "\n".join(contents) if contents else str(request["prompt"])
-            with self._slots.take(str(body.get("tenant", "")), prompt) as (slot, known):
-                call(request | {"id_slot": slot, "cache_prompt": known}, collected)
-        except (RuntimeError, ValueError, TypeError) as error:
-            return _invalid(str(error)[:500])
-        if collected.broken is not None:
-            raise collected.broken
-        return collected.result()
+            prompt = Prompt("") if kind == "text" else self._template.render(body)
+            if self._sampler is None:  # the library writes the start token itself
+                start = self._template.named.get("bos_token", "")
+                return self._sample(
+                    kind, prompt, body.get("prompt", prompt.text.removeprefix(start)), body, emit
+                )
+            tokens = self._sampler.vocabulary.prompt_tokens(prompt.text, body)
+            if kind == "count":
+                return Finish("stop", len(tokens), 0)
+            if "contract_seed" not in body and not is_constrained(body):
+                return self._sample(kind, prompt, tokens, body, emit)
 
-    def _embed(self, inputs: list[Any], emit: Callable[[Delta | Reading], bool]) -> Finish | Failure:
+            def run(request: dict[str, Any], emit: Emit) -> Finish | Failure:
+                return self._complete(request, body, _ChunkCollector(emit))
+
+            return self._sampler.generate(prompt, tokens, body, emit, run)
+        except InputError as error:
+            return Failure("invalid_request", error.message[:500])
+
+    def _sample(
+        self, kind: str, prompt: Prompt, given: str | list[int], body: dict[str, Any], emit: Emit
+    ) -> Finish | Failure:
+        """Generate with the library's own sampler."""
+        request = {name: value for name, value in body.items() if name in _PASSED}
+        request |= {"prompt": given, "preserved_tokens": list(prompt.words)}
+        if (top := top_logprobs(body)) is not None:
+            request["logprobs"] = max(top, 1)  # at 0 the library scores nothing
+        if (grammar := answer_grammar(body)) is not None:
+            if error := compile_error(grammar):  # the library would drop it without a word
+                raise unenforceable(body, error)
+            request["grammar"] = grammar
+        if kind == "count":
+            outcome = self._complete(request, body, _ChunkCollector(lambda _: True))
+            return Finish("stop", outcome.prompt_tokens, 0) if isinstance(outcome, Finish) else outcome
+        reader = AnswerReader(prompt, body.get("stop", ()))
+        return self._complete(request, body, _ChunkCollector(emit, reader, top or 0))
+
+    def _complete(
+        self, request: dict[str, Any], body: dict[str, Any], collector: _ChunkCollector
+    ) -> Finish | Failure:
+        contents = [message["content"] for message in body.get("messages", ())]
+        conversation = "\n".join(contents) if contents else str(body["prompt"])
+        streamed = {"stream": True, "return_progress": True, "timings_per_token": True}
+        try:
+            with self._slots.take(str(body.get("tenant", "")), conversation) as (slot, known):
+                self._server.handle_completions(
+                    request | streamed | {"id_slot": slot, "cache_prompt": known}, collector
+                )
+        except (RuntimeError, ValueError, TypeError) as error:
+            return Failure("invalid_request", str(error)[:500])
+        return collector.result()
+
+    def _embed(self, inputs: list[Any], emit: Emit) -> Finish | Failure:
         tokens = 0
         for first in range(0, len(inputs), _AT_ONCE):
             if emit(Reading()):
                 return Finish("cancelled", tokens, 0)
             texts = [
-                self._control.escape(one) if isinstance(one, str) else one
+                self._template.control.escape(one) if isinstance(one, str) else one
                 for one in inputs[first : first + _AT_ONCE]
             ]
             request = {"input": texts, "encoding_format": "base64"}
             try:
                 response = self._server.handle_embeddings(request)
             except (RuntimeError, ValueError, TypeError) as error:
-                return _invalid(str(error)[:500])
+                return Failure("invalid_request", str(error)[:500])
             if "error" in response:
                 return _failure(response["error"])
             tokens += response["usage"]["prompt_tokens"]
@@ -250,68 +315,74 @@ def _common_prefix_length(one: str, other: str) -> int:
 
 
 class _ChunkCollector:
-    """The library's callback: turns its chunks into deltas and remembers how it ended."""
+    """The library's callback: turns its chunks into deltas and remembers how it ended.
 
-    __slots__ = ("_count", "_emit", "_reason", "_stop", "_usage", "broken", "failure")
+    Args:
+        emit: gets them.
+        reader: makes them; without one, each chunk is announced by an empty delta.
+        top: how many alternatives each log probability keeps.
+    """
 
-    def __init__(self, emit: Callable[[Delta | Reading], bool], *, count: bool) -> None:
-        self._emit, self._count = emit, count
+    def __init__(self, emit: Emit, reader: AnswerReader | None = None, top: int = 0) -> None:
+        self._emit, self._reader, self._top = emit, reader, top
         self._reason: str | None = None
-        self._stop: str | None = None
-        self._usage: dict[str, Any] = {}
-        self.failure: Failure | None = None
-        self.broken: BaseException | None = None
+        self._prompt = self._cached = self._generated = 0
+        self._failure: Failure | None = None
+        self._broken: BaseException | None = None
 
     def __call__(self, chunk: dict[str, Any]) -> bool:
         # The library swallows what a callback raises, so it is kept for the caller.
         try:
             return self._take(chunk)
         except BaseException as error:  # noqa: BLE001
-            self.broken = error
+            self._broken = error
             return True
 
     def _take(self, chunk: dict[str, Any]) -> bool:
         if "error" in chunk:
-            self.failure = _failure(chunk["error"])
+            self._failure = _failure(chunk["error"])
             return True
-        self._usage = chunk.get("usage") or self._usage
-        if "__verbose" in chunk:
-            self._stop = chunk["__verbose"].get("stopping_word") or self._stop
-        for choice in chunk.get("choices") or ():
-            self._reason = choice.get("finish_reason") or self._reason
-            delta: dict[str, Any] = choice.get("delta") or {"content": choice.get("text")}
-            scores: dict[str, Any] = choice.get("logprobs") or {}
-            text, scored = delta.get("content") or "", scores.get("content")
-            generated = chunk["timings"]["predicted_n"] if "timings" in chunk else None
-            if (text or scored) and self._emit(Delta(text, scored, generated=generated)):
-                self._reason = "cancelled"
-                return True
-        if "prompt_progress" in chunk and self._count:
-            self._usage = {"prompt_tokens": chunk["prompt_progress"]["total"]}
-            self._reason = "stop"
-            return True
-        if "prompt_progress" in chunk and self._emit(Reading(chunk["prompt_progress"]["total"])):
+        [choice] = chunk["choices"]
+        self._reason, self._generated = choice["finish_reason"], chunk["timings"]["predicted_n"]
+        event: Delta | Reading | None = Delta("")
+        if progress := chunk.get("prompt_progress"):
+            self._prompt, self._cached = progress["total"], progress["cache"]
+            event = Reading(self._prompt)
+        elif self._reader is not None:
+            scored: dict[str, Any] = choice["logprobs"] or {}
+            scores = [
+                score | {"top_logprobs": score["top_logprobs"][: self._top]}
+                for score in scored.get("content", ())
+            ]
+            event = self._reader.feed(choice["text"], self._generated, scores, final=self._reason is not None)
+        if self._emit(event or Reading(self._prompt)):
             self._reason = "cancelled"
+            return True
+        if self._reader is not None and self._reader.stop is not None:
+            self._reason = "stop"
             return True
         return False
 
     def result(self) -> Finish | Failure:
-        if self.failure is not None:
-            return self.failure
-        prompt, completion = self._usage.get("prompt_tokens", 0), self._usage.get("completion_tokens", 0)
+        if self._broken is not None:
+            raise self._broken
+        if self._failure is not None:
+            return self._failure
+        stop, reasoning = (self._reader.stop, self._reader.reasoning_tokens) if self._reader else (None, 0)
         match self._reason:
             case "stop" | "length" | "cancelled" as reason:
-                details: dict[str, int] = self._usage.get("prompt_tokens_details") or {}
-                return Finish(reason, prompt, completion, details.get("cached_tokens", 0), self._stop)
+                return Finish(
+                    reason, self._prompt, self._generated, self._cached, stop, reasoning_tokens=reasoning
+                )
             case None:
                 return Failure("engine_failure", "the library ended without saying why")
             case other:
                 return Failure("engine_failure", f"the library ended with {other[:80]}")
 
 
-def _trained_context(weights: int) -> int:
+def _trained_context(path: Path) -> int:
     """Return the context length that the model was trained for."""
-    metadata = read_gguf(Path(f"/proc/self/fd/{weights}")).metadata
+    metadata = read_gguf(path).metadata
     return int(metadata.get(f"{metadata.get('general.architecture')}.context_length", LoadOptions.batch))
 
 
@@ -338,43 +409,4 @@ def _failure(error: dict[str, Any]) -> Failure:
     if (long := _TOO_LARGE.search(message)) is not None:
         words = f"A text has {long[1]} tokens; this model embeds {long[2]} at once."
         return Failure("context_length_exceeded", words)
-    if error.get("code") == 400:
-        return _invalid(message)
-    return Failure("engine_failure", message)
-
-
-def _invalid(message: str) -> Failure:
-    if any(word in message for word in ("grammar", "schema", "parser")):
-        return _unenforceable(message.rpartition("parser generation failed: ")[2])
-    return Failure("invalid_request", message)
-
-
-def _unenforceable(cause: str, what: str = "this schema") -> Failure:
-    return Failure("invalid_request", f"No answer can be held to {what}: {cause[:400]}")
-
-
-def _library_request(kind: str, body: dict[str, Any]) -> dict[str, Any]:
-    request = {name: value for name, value in body.items() if name in _PASSED}
-    request |= {
-        "stream": True,
-        "stream_options": {"include_usage": True},
-        "return_progress": True,
-        "timings_per_token": True,
-    }
-    if kind != "text":
-        request["messages"] = [dict(message) for message in body["messages"]]
-        request["verbose"] = bool(body.get("stop"))  # the library then says which sequence matched
-        if body.get("logprobs"):
-            request |= {"logprobs": True, "top_logprobs": body.get("top_logprobs", 0)}
-        if body.get("json_object"):
-            request["response_format"] = {"type": "json_object"}
-        if "json_schema" in body and not converts_exactly(body["json_schema"]):
-            request["grammar"] = schema_grammar(body["json_schema"])
-        elif "json_schema" in body:
-            schema = {"name": "answer", "schema": body["json_schema"]}
-            request["response_format"] = {"type": "json_schema", "json_schema": schema}
-    else:
-        request["prompt"] = body["prompt"]
-        if body.get("logprobs"):
-            request["logprobs"] = body["logprobs"]
-    return request
+    return Failure("invalid_request" if error.get("code") == 400 else "engine_failure", message)

@@ -1,11 +1,11 @@
-"""llama.cpp's C interface through ctypes: a sampler written in Python, and the logits of a whole sequence.
+"""llama.cpp's C interface through ctypes: a sampler written in Python, a vocabulary, and a sequence's logits.
 
 This is the only file that knows the layout of the library's structs. It is checked before use.
 
 The library's server accepts no custom sampler, but it has one that the hub never offers: Mirostat 2, which
 receives all logits unfiltered. `SamplerHook` replaces that sampler's `apply` function and uses its seed as
-the handle of a request. Batching, templates, stop strings and the prompt cache remain the server's, and a
-request for the stock sampler runs none of this code.
+the handle of a request. Batching and the prompt cache remain the server's, and a request for the stock
+sampler runs none of this code.
 """
 
 from __future__ import annotations
@@ -16,16 +16,19 @@ import functools
 import importlib
 import importlib.metadata
 import itertools
-from collections.abc import Callable, Generator, Iterator, Sequence
+import weakref
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from ctypes import POINTER, c_bool, c_char_p, c_float, c_int32, c_int64, c_size_t, c_uint32, c_void_p
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Final
 
 import numpy as np
+from llguidance import LLTokenizer, TokenizerWrapper
 
 from mythos.engines.contract import Logits
-from mythos.engines.llama import set_environment
-from mythos.errors import EngineError
+from mythos.engines.generation import set_environment
+from mythos.errors import EngineError, InputError
 
 VERSION: Final = "2026.10.11549"
 """The release of xllamacpp whose structs are described here."""
@@ -36,6 +39,9 @@ batch size, and they round differently. Bfloat16 values would be converted row b
 
 _BATCH: Final = 128
 _TOKEN_DATA: Final = np.dtype([("id", "i4"), ("logit", "f4"), ("p", "f4")])
+_MODEL_FLAGS: Final = 18, 1 << 16
+"""Of llama_model_params: the 32-bit word whose first byte is `vocab_only`, and its default."""
+_SILENCE: Final = ctypes.CFUNCTYPE(None, c_int32, c_char_p, c_void_p)(lambda *_: None)
 _CONTEXT_FIELDS: Final = {  # llama_context_params: the index of the 32-bit word, and its default
     "n_ctx": (0, 512),
     "n_batch": (1, 2048),
@@ -89,6 +95,9 @@ _SIGNATURES: Final[dict[str, tuple[Any, ...]]] = {  # the result, then the argum
     "llama_vocab_n_tokens": (c_int32, c_void_p),
     "llama_vocab_is_eog": (c_bool, c_void_p, c_int32),
     "llama_token_to_piece": (c_int32, c_void_p, c_int32, c_char_p, c_int32, c_int32, c_bool),
+    "llama_vocab_bos": (c_int32, c_void_p),
+    "llama_tokenize": (c_int32, c_void_p, c_char_p, c_int32, c_void_p, c_int32, c_bool, c_bool),
+    "llama_log_set": (None, c_void_p, c_void_p),
     "llama_get_memory": (c_void_p, c_void_p),
     "llama_memory_clear": (None, c_void_p, c_bool),
     "llama_memory_seq_rm": (c_bool, c_void_p, c_int32, c_int32, c_int32),
@@ -191,11 +200,87 @@ def sampler_hook() -> SamplerHook:
     return SamplerHook()
 
 
+class Vocabulary:
+    """The tokenizer of a GGUF file, without its weights. Threads may share it."""
+
+    def __init__(self, path: Path) -> None:
+        library = self._library = _library()
+        params, (index, default) = library.llama_model_default_params(), _MODEL_FLAGS
+        if params.words[index] != default:
+            raise _unsupported("another layout of the model parameters")
+        params.words[index] |= 1
+        if not (model := library.llama_model_load_from_file(bytes(path), params)):
+            raise EngineError(f"llama.cpp could not load {path.name}")
+        weakref.finalize(self, library.llama_model_free, model)
+        self._pointer = library.llama_model_get_vocab(model)
+        self.size: int = library.llama_vocab_n_tokens(self._pointer)
+        self.end_tokens = {
+            token for token in range(self.size) if library.llama_vocab_is_eog(self._pointer, token)
+        }
+
+    @property
+    def table(self) -> LLTokenizer:
+        """Return the tokens as llguidance needs them."""
+        return self._table
+
+    @functools.cached_property
+    def _table(self) -> LLTokenizer:
+        """Build that at the first grammar only: it takes about a second."""
+        pieces = [b"" if token in self.end_tokens else self.token_bytes(token) for token in range(self.size)]
+        tokens = _Tokens(
+            # A first byte 0xFF marks a control token.
+            tokens=[piece or b"\xff<[%d]>" % token for token, piece in enumerate(pieces)],
+            eos_token_id=min(self.end_tokens, default=0),
+            bos_token_id=None,
+            encode=self.encode,
+        )
+        return LLTokenizer(TokenizerWrapper(tokens))
+
+    def encode(self, text: str, *, start: bool = False) -> list[int]:
+        """Tokenise a text with its control words; with `start`, after the model's start token, if any."""
+        data = text.encode()
+        ids = np.empty(3 * len(data) + 4, np.int32)  # SentencePiece may spell a space as three bytes
+        arguments = data, len(data), ids.ctypes.data, len(ids), start, True
+        if (count := self._library.llama_tokenize(self._pointer, *arguments)) < 0:
+            raise InputError("The prompt cannot be tokenised.")
+        return ids[:count].tolist()
+
+    def prompt_tokens(self, rendered: str, body: Mapping[str, Any]) -> list[int]:
+        """Tokenise a request's own `prompt`, or else the one `rendered` from its messages.
+
+        Raises:
+            InputError: it is empty, or holds an unknown token.
+        """
+        prompt: str | list[int] = body.get("prompt", rendered)
+        tokens = self.encode(prompt, start=True) if isinstance(prompt, str) else prompt
+        if "prompt" not in body and tokens[:2] == [self._library.llama_vocab_bos(self._pointer)] * 2:
+            del tokens[0]  # the template has written the start token too
+        if not tokens:
+            raise InputError("The prompt is empty.")
+        if max(tokens) >= self.size:
+            raise InputError(f"The prompt holds token {max(tokens)}; this model has {self.size} tokens.")
+        return tokens
+
+    def token_bytes(self, token: int) -> bytes:
+        """Return the bytes that a token adds to an answer. The library aborts on an unknown token."""
+        buffer, special = ctypes.create_string_buffer(4096), False
+        length = self._library.llama_token_to_piece(self._pointer, token, buffer, len(buffer), 0, special)
+        return ctypes.string_at(buffer, max(length, 0))
+
+
+class _Tokens(SimpleNamespace):
+    """A tokenizer in the form that llguidance's wrapper takes."""
+
+    def __call__(self, text: bytes) -> list[int]:
+        return self.encode(text.decode(errors="replace"))
+
+
 class Model:
     """A GGUF model that computes logits for given tokens. Not thread-safe; close it after use."""
 
     def __init__(self, path: Path, context: int, threads: int) -> None:
         library = self._library = _library()
+        library.llama_log_set(_SILENCE, None)
         params = library.llama_context_default_params()
         values = (context, _BATCH, _BATCH, threads, threads, *CACHE_TYPES)
         for (name, (index, default)), value in zip(_CONTEXT_FIELDS.items(), values, strict=True):
@@ -207,25 +292,14 @@ class Model:
         if not self._context:
             self.close()
             raise EngineError(f"llama.cpp could not load {path.name}")
-        self._vocabulary = library.llama_model_get_vocab(self._model)
         self._cached: list[int] = []
-        self.size: int = library.llama_vocab_n_tokens(self._vocabulary)
+        self.size: int = library.llama_vocab_n_tokens(library.llama_model_get_vocab(self._model))
 
     def close(self) -> None:
         """Free the model."""
         self._library.llama_free(self._context)
         self._library.llama_model_free(self._model)
         self._context = self._model = None
-
-    def ends(self, token: int) -> bool:
-        """Whether this token ends an answer."""
-        return self._library.llama_vocab_is_eog(self._vocabulary, token)
-
-    def piece(self, token: int) -> bytes:
-        """The bytes that a token adds to an answer. The library aborts on one outside the vocabulary."""
-        buffer, special = ctypes.create_string_buffer(4096), False
-        length = self._library.llama_token_to_piece(self._vocabulary, token, buffer, len(buffer), 0, special)
-        return buffer.raw[: max(length, 0)]
 
     def logits(self, prompt: Sequence[int], answer: Sequence[int], batch: int = _BATCH) -> Iterator[Logits]:
         """Yield the logits from which each token of `answer` was chosen, computed `batch` at a time."""

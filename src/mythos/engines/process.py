@@ -21,6 +21,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
@@ -172,7 +173,7 @@ def _load(channel: Channel, custodian: Custodian, frame: Frame) -> Generator:
     channel.send({"kind": "opened", **opened.facts})
     model = _start_llama(opened, frame) if isinstance(opened, Opened) else _start_transformers(opened, frame)
     confine_after_library()
-    channel.send({"kind": "ready"})
+    channel.send({"kind": "ready", "abilities": asdict(model.abilities)})
     return model
 
 
@@ -185,12 +186,7 @@ def _start_transformers(opened: OpenedFolder, frame: Frame) -> Generator:
 
 
 def _start_llama(opened: Opened, frame: Frame) -> Generator:
-    backend = Llama
-    if frame["load"].get("seeded"):
-        from mythos.engines.seeded import SeededLlama  # loads numpy, which other engines do without
-
-        backend = SeededLlama
-    llama = backend.start(
+    llama = Llama.start(
         opened.descriptor,
         alias=frame["alias"],
         listen=frame["listen"],
@@ -223,7 +219,8 @@ def _serve(channel: Channel, custodian: Custodian, model: Generator, opening: Fr
             case "take_up":
                 for stop in list(running.values()):  # whoever waited for these answers is gone
                     stop.set()
-                channel.send({**_hello(), **custodian.held()}, fresh=True)
+                abilities = {"abilities": asdict(model.abilities)}
+                channel.send({**_hello(), **custodian.held(), **abilities}, fresh=True)
             case _:
                 attend(channel, custodian, frame)
 
@@ -272,7 +269,12 @@ class _Sender:
             tokens = event.tokens if isinstance(event, Reading) else 0
             self._channel.send({"kind": "started", "id": self._request, "promptTokens": tokens})
         if isinstance(event, Delta):
-            optional = {"generated": event.generated, "tokens": event.tokens, "logprobs": event.logprobs}
+            optional: Frame = {
+                "generated": event.generated,
+                "tokens": event.tokens,
+                "logprobs": event.logprobs,
+            }
+            optional["reasoning"] = event.reasoning or None
             given = {name: value for name, value in optional.items() if value is not None}
             self._pending.append({"kind": "delta", "id": self._request, "text": event.text, **given})
             if event.generated is None or time.monotonic() >= self._due:  # embeddings are too large to join
@@ -318,6 +320,7 @@ def _generate(
             "promptTokens": outcome.prompt_tokens,
             "completionTokens": outcome.completion_tokens,
             "cachedTokens": outcome.cached_tokens,
+            **({"reasoningTokens": outcome.reasoning_tokens} if outcome.reasoning_tokens else {}),
             **({"stop": outcome.stop} if outcome.stop else {}),
         }
     )

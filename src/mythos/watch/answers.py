@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Final, Literal
 
 from mythos._base.http import MAX_ANSWER
-from mythos.engines.contract import Sampling
-from mythos.engines.generation import Finish
-from mythos.errors import MalformedError
+from mythos.engines.contract import Logits, Penalties, Sampling, noise_seed
+from mythos.engines.decoding import Decoding
+from mythos.engines.generation import Delta
+from mythos.errors import InputError, MalformedError
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import items, parse_canonical, text
+from mythos.evidence.statement import parse_canonical
 from mythos.hub.asking.requests import ASK, read_question
-from mythos.hub.backends.seeds import CONTRACT, seed_of, unsupported_field
+from mythos.hub.backends.seeds import CONTRACT, FIRST_CONTRACT, prompt_time, seed_of
 from mythos.hub.protocol.anthropic import read_messages
 from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.openai_replies import Completions
 from mythos.hub.protocol.openai_requests import Request, read_request
 from mythos.hub.protocol.openai_responses import read_response
+from mythos.hub.serving.accumulator import Draft
 from mythos.hub.serving.embeddings import read_embeddings
 from mythos.units import Digest
 from mythos.watch.hub_client import Transcript
@@ -28,8 +31,12 @@ from mythos.watch.reference import Reference
 Verdict = Literal["hidden-message", "changed-model", "missing-transcript", "incomplete", "licensed-model"]
 """From worst to best."""
 
-NOT_SEEDED: Final = "the hub used the stock sampler for a request that the contract can serve"
-_COUNTER_BITS: Final = 4 * 32
+NOT_SEEDED: Final = "the hub used the stock sampler, whose answers cannot be re-checked"
+EMPTY: Final = "empty answer"
+_EARLIER_RELEASE: Final = (
+    "an earlier release of the hub made the prompt or the text in a way that cannot be repeated"
+)
+_COUNTER_BITS: Final = 5 * 32
 """The token counts and the finish reason of a choice that is not re-checked."""
 
 _READERS: Final[dict[str, Callable[[bytes], Request | Problem]]] = {  # by the beginning of a receipt's id
@@ -83,6 +90,17 @@ class _Facts(Record):
     seed_epoch: int | None
 
 
+@dataclass(frozen=True, slots=True)
+class _Replay:
+    """What one choice's tokens make: its deltas, the one that only an ending releases, and their scores."""
+
+    deltas: list[Delta]
+    rest: Delta | None
+    finish: str | None
+    scores: Scores
+    length_bits: float
+
+
 class _FailedCheckError(Exception):
     def __init__(self, verdict: Verdict, reason: str) -> None:
         self.problem: tuple[Verdict, str] = verdict, reason
@@ -116,80 +134,123 @@ class Checker:
             raise _FailedCheckError("changed-model", "the receipt names other weights")
         bits: dict[str, float] = {"logprobs-and-errors": 8 * sampler.other_bytes if sampler else 0}
         to_data = request.api == "ask" or (request.model or "").startswith(ASK)
-        skipped = "question to data" if to_data else unsupported_field(request)
-        if skipped or sampler is None or sampler.name != CONTRACT:
+        if to_data or sampler is None or sampler.name not in {CONTRACT, FIRST_CONTRACT}:
             bits["unchecked-text"] = 8 * len(transcript.answer) + _COUNTER_BITS * (1 + len(request.more))
-            if skipped or not transcript.answer:
-                return Checked(bits=bits, skipped=skipped or "empty answer")
+            if to_data or not transcript.answer:
+                return Checked(bits=bits, skipped="question to data" if to_data else EMPTY)
             return Checked(bits=bits, problem=("incomplete", NOT_SEEDED))
         if facts.seed_epoch is None or facts.seed_epoch not in epochs:
             raise _FailedCheckError("hidden-message", "the seed key is that of another hour")
-        bodies, ids = (request.body, *request.more), facts.token_ids or ()
-        if not len(ids) == len(sampler.choices) <= len(bodies):
+        ids = facts.token_ids or ()
+        if not len(ids) == len(sampler.choices) <= 1 + len(request.more):
             raise MalformedError("another number of choices")
-        parts, bits["lengths"] = list[Scores](), 0
-        for number, answer in enumerate(_texts(transcript.answer, ids)):
-            body = bodies[number]
-            seed = seed_of(
-                self.key(facts.seed_epoch), self.weights, transcript.id, transcript.request, number
-            )
-            generated = answer.removeprefix(body["prompt"]) if request.echo else answer
-            scores, length_bits = self._choice(body, sampler.choices[number], ids[number], generated, seed)
-            parts.append(scores)
-            bits["lengths"] += length_bits
-        return Checked(pooled(parts), bits)
-
-    def _choice(
-        self, body: dict[str, Any], choice: _Choice, tokens: Sequence[int], answer: str, seed: bytes
-    ) -> tuple[Scores, float]:
-        """The scores of one choice, and the bits in its length and in its count of cached tokens."""
-        if not tokens:
-            if choice.finish is not None:
-                raise _FailedCheckError("hidden-message", "the answer ends without a single token")
-            return pooled([]), _COUNTER_BITS
-        model, prompt = self.reference.model, self.reference.prompt(body)
-        if max(tokens) >= model.size:
-            raise _FailedCheckError("changed-model", "a token is outside the model's vocabulary")
-        if not prompt or len(prompt) != choice.prompt_tokens:
-            raise _FailedCheckError("changed-model", "the prompt has another length than the request gives")
-        if len(prompt) + len(tokens) > self.reference.context + 1:
-            raise _FailedCheckError("incomplete", "the answer is longer than the auditor's --context")
-        if len(tokens) > body.get("max_tokens", math.inf) or any(map(model.ends, tokens[:-1])):
-            raise _FailedCheckError("hidden-message", "the answer continues after its end")
-        if not self._spells(body, tokens, answer, choice.finish) and not self._replays(
-            body, tokens, answer, choice.finish
-        ):
-            raise _FailedCheckError(
-                "hidden-message", "the text or its ending does not follow from the tokens"
-            )
-        bits = math.log2(len(prompt) + 1) + 1  # the cached tokens, and whether it ended early
-        if choice.finish is None or (choice.finish == "length" and len(tokens) != body.get("max_tokens")):
-            bits += math.log2(self.reference.context * (len(answer) + 1))  # where tokens and text were cut
-        sampling = Sampling.of(body, self.reference.metadata)
-        return score(model.logits(prompt, tokens), tokens, sampling, seed), bits
-
-    def _spells(self, body: dict[str, Any], tokens: Sequence[int], answer: str, finish: str | None) -> bool:
-        """The usual case, which needs no computing: the answer is the tokens' text up to a stop string."""
-        pieces = [self.reference.model.piece(token) for token in tokens]
-        whole, stops = b"".join(pieces), [stop.encode() for stop in body.get("stop", ())]
-        if any(stop in b"".join(pieces[:-1]) for stop in stops):
-            return False
-        if finish is None:
-            return whole.startswith(answer.encode())
-        end = min((whole.find(stop) for stop in stops if stop in whole), default=None)
-        stopped = end is not None or self.reference.model.ends(tokens[-1])
-        return whole[:end] == answer.encode() and finish == ("stop" if stopped else "length")
-
-    def _replays(self, body: dict[str, Any], tokens: Sequence[int], answer: str, finish: str | None) -> bool:
-        """llama.cpp changes some text, such as broken UTF-8; so it has the last word before an alarm."""
-        replayed, outcome = self.reference.replay(body, tokens)
-        if finish is None:
-            return replayed.startswith(answer)
-        return isinstance(outcome, Finish) and (replayed, outcome.reason, outcome.completion_tokens) == (
-            answer,
-            finish,
-            len(tokens),
+        earlier = sampler.name == FIRST_CONTRACT
+        if earlier and self.reference.template.dated and "messages" in request.body:
+            raise _FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
+        try:
+            replays = self._replays(transcript, request, sampler.choices, ids, facts.seed_epoch)
+        except _FailedCheckError:
+            if earlier:
+                raise _FailedCheckError("incomplete", _EARLIER_RELEASE) from None
+            raise
+        bits["lengths"] = sum(replay.length_bits for replay in replays) + _COUNTER_BITS * (
+            len(ids) - len(replays)
         )
+        return Checked(
+            pooled([replay.scores for replay in replays]), bits, skipped=None if replays else EMPTY
+        )
+
+    def _replays(
+        self,
+        transcript: Transcript,
+        request: Request,
+        choices: Sequence[_Choice],
+        ids: Sequence[Sequence[int]],
+        epoch: int,
+    ) -> list[_Replay]:
+        """Repeat each choice that has tokens, and require that together they make the committed answer."""
+        begun = sum(map(bool, ids))
+        if not all(ids[:begun]) or (transcript.answer and not begun):
+            raise _FailedCheckError("hidden-message", "the answer has text without tokens")
+        if any(choice.finish is not None for choice in choices[begun:]):
+            raise _FailedCheckError("hidden-message", "the answer ends without a single token")
+        replays: list[_Replay] = []
+        for number, body in enumerate((request.body, *request.more)[:begun]):
+            seed = seed_of(self.key(epoch), self.weights, transcript.id, transcript.request, number)
+            timed = {**body, "time": prompt_time(epoch)}
+            replays.append(self._replay(timed, choices[number], ids[number], noise_seed(body, seed)))
+        # An answer can be cut just before or just after the engine has sent what it had held back.
+        if all(
+            _committed(request, replays, flushed=flushed) != transcript.answer for flushed in (False, True)
+        ):
+            raise _FailedCheckError("hidden-message", "the text does not follow from the tokens")
+        return replays
+
+    def _replay(self, body: dict[str, Any], choice: _Choice, tokens: Sequence[int], seed: bytes) -> _Replay:
+        reference = self.reference
+        if max(tokens) >= reference.model.size:
+            raise _FailedCheckError("changed-model", "a token is outside the model's vocabulary")
+        try:
+            prompt, read = reference.prompt(body)
+            decoding = Decoding(reference.vocabulary, prompt, body)
+            penalties = Penalties(body, read, reference.model.size)
+        except InputError:
+            raise _FailedCheckError("changed-model", "the original model refuses this request") from None
+        if len(read) != choice.prompt_tokens:
+            raise _FailedCheckError("changed-model", "the prompt has another length than the request gives")
+        if len(read) + len(tokens) > reference.context + 1:
+            raise _FailedCheckError("incomplete", "the answer is longer than the auditor's --context")
+        deltas: list[Delta] = []
+
+        def rows() -> Iterator[Logits | None]:
+            for logits, token in zip(reference.model.logits(read, tokens), tokens, strict=True):
+                if decoding.ended or len(decoding.tokens) >= body.get("max_tokens", math.inf):
+                    raise _FailedCheckError("hidden-message", "the answer continues after its end")
+                if (allowed := decoding.allowed()) is not None and not allowed[token]:
+                    raise _FailedCheckError(
+                        "hidden-message", "a token is against the request's schema or tools"
+                    )
+                # A token that the grammar dictates says nothing about the model.
+                yield penalties.apply(logits, allowed) if allowed is None or allowed.sum() > 1 else None
+                deltas.append(decoding.take(token) or Delta(""))
+                penalties.advance(token)
+
+        try:
+            scores = score(rows(), tokens, Sampling.of(body, reference.metadata), seed)
+        except InputError:
+            raise _FailedCheckError("incomplete", "the auditor cannot follow the request's grammar") from None
+        rest = decoding.flush()
+        if choice.finish not in {None, decoding.finish(len(read)).reason}:
+            raise _FailedCheckError("hidden-message", "the ending does not follow from the tokens")
+        # The counts of cached and of reasoning tokens, and whether it ended early.
+        bits = math.log2((len(read) + 1) * (len(tokens) + 1)) + 1
+        if choice.finish is None or (choice.finish == "length" and len(tokens) != body.get("max_tokens")):
+            bits += math.log2(2 * reference.context)  # where it was cut
+        return _Replay(deltas, rest, choice.finish, scores, bits)
+
+
+def _committed(request: Request, replays: Sequence[_Replay], *, flushed: bool) -> bytes:
+    """Write the answer as a hub's front does. `flushed` releases what a choice that was cut held back."""
+    draft = Draft(request, Completions("chat", "", "", 0))
+    for number, replay in enumerate(replays):
+        rest = [replay.rest] if replay.rest is not None and (replay.finish or flushed) else []
+        deltas = [*replay.deltas, *rest]
+        text, reasoning = (
+            "".join(delta.text for delta in deltas),
+            "".join(delta.reasoning for delta in deltas),
+        )
+        draft.take({"kind": "delta", "choice": number, "text": text, "reasoning": reasoning})
+        if replay.finish is not None:
+            draft.take(
+                {
+                    "kind": "done",
+                    "choice": number,
+                    "finish": replay.finish,
+                    "promptTokens": 0,
+                    "completionTokens": 0,
+                }
+            )
+    return draft.answer
 
 
 def request_of(transcript: Transcript) -> Request:
@@ -198,20 +259,3 @@ def request_of(transcript: Transcript) -> Request:
         if transcript.id.startswith(prefix) and isinstance(request := read(transcript.request), Request):
             return request
     raise MalformedError("not a request that a hub answers")
-
-
-def _texts(answer: bytes, ids: Sequence[Sequence[int]]) -> list[str]:
-    """The text of each choice. One text is committed as it is, several as a JSON list."""
-    try:
-        texts = [answer.decode()]
-    except UnicodeDecodeError as error:
-        raise MalformedError("the answer is not UTF-8") from error
-    begun = sum(map(bool, ids))
-    if begun > 1:
-        texts = [
-            text(one, what="a choice") for one in items(parse_canonical(answer, MAX_ANSWER), what="choices")
-        ]
-    texts += [""] * (len(ids) - len(texts))
-    if any(texts[begun:]) or not all(ids[:begun]):
-        raise _FailedCheckError("hidden-message", "the answer has text without tokens")
-    return texts[: len(ids)]

@@ -82,11 +82,12 @@ def pooled(parts: Sequence[Scores]) -> Scores:
     )
 
 
-def score(rows: Iterable[Logits], tokens: Sequence[int], sampling: Sampling, seed: bytes) -> Scores:
-    """Measure the tokens of one answer, given the reference's logits for each."""
+def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampling, seed: bytes) -> Scores:
+    """Measure the tokens of one answer, given the reference's logits for each that was a choice."""
     noise, parts = Noise(seed), list[Scores]()
     for logits, token in zip(rows, tokens, strict=True):
-        parts.append(score_token(logits, token, sampling, noise))
+        if logits is not None:
+            parts.append(score_token(logits, token, sampling, noise))
         noise.advance(token)
     return pooled(parts)
 

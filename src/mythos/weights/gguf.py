@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import struct
 from dataclasses import replace
+from itertools import chain, repeat
 from math import prod
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -52,7 +53,7 @@ _NAMES: Final = {
     12: "f64",
 }
 _TEXT, _ARRAY, _NUMBER = 8, 9, 5
-_CONTROL: Final = 3
+CONTROL: Final = 3
 
 BLOCKS: Final = {  # type: (name, numbers in a block, bytes of a block)
     0: ("F32", 1, 4),
@@ -124,8 +125,8 @@ def read_gguf(path: Path) -> Header:
     return Header("gguf", metadata, _placed(described, data, alignment, size, path.name), data)
 
 
-def control_words(path: Path) -> tuple[str, ...]:
-    """Return the tokenizer's control tokens, such as `<|im_start|>`.
+def read_tokens(path: Path) -> list[tuple[str, int]]:
+    """Return the tokenizer's tokens with their types. `CONTROL` is that of marks such as `<|im_start|>`.
 
     Raises:
         FormatError, WeightsError: as `read_gguf`.
@@ -144,7 +145,7 @@ def control_words(path: Path) -> tuple[str, ...]:
                     kinds = reader.wholes()
                 case _:
                     reader.value()
-    return tuple(word for word, kind in zip(words, kinds, strict=False) if kind == _CONTROL)
+    return list(zip(words, chain(kinds, repeat(0)), strict=False))
 
 
 def _placed(described: list[Tensor], data: int, alignment: int, size: int, where: str) -> tuple[Tensor, ...]:

@@ -163,7 +163,8 @@ def verify(
     \b
     mythos watch verify --hub http://127.0.0.1:8642 --original smollm2
     """
-    session = Session(dataclasses.replace(session.party, log=address or session.party.log), session.as_json)
+    party = dataclasses.replace(session.party, log=address or session.party.log)
+    session = Session(click.get_current_context().with_resource(party), session.as_json)
     rule, start = _rule(calibration), Instant.parse(since) if since else None
     with _watcher(session, **sample) as watcher:
         check = watch_drift.drift_check(session.home, watcher, sample)

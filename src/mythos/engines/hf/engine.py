@@ -6,23 +6,22 @@ at a time, so an answer does not depend on what else is running.
 
 from __future__ import annotations
 
-import importlib
 import inspect
 import os
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final, Self
 
 import torch
 
 from mythos.custody import SealedCheckpoint
-from mythos.engines.generation import Delta, Failure, Finish, LoadOptions, Reading
+from mythos.engines.decoding import Decoding
+from mythos.engines.frames import Abilities
+from mythos.engines.generation import Emit, Failure, Finish, LoadOptions, Reading
 from mythos.engines.hf.loader import load_model
-from mythos.engines.hf.sampling import Sampler, TextStream
+from mythos.engines.hf.sampling import Sampler
 from mythos.engines.hf.vocabulary import Vocabulary
+from mythos.engines.reasoning import Prompt
 from mythos.errors import EngineError, InputError, MythosError, WeightsError
-
-Emit = Callable[[Delta | Reading], bool]
 
 _DEFAULTS: Final = {
     "temperature": "temperature",
@@ -32,7 +31,6 @@ _DEFAULTS: Final = {
     "repeat_penalty": "repetition_penalty",
 }
 """Request fields, and the settings of generation_config.json that are their defaults."""
-_LOWEST_LOGPROB: Final = -9999.0  # JSON has no infinity
 
 
 class TransformersEngine:
@@ -63,7 +61,9 @@ class TransformersEngine:
             for field, name in _DEFAULTS.items()
             if (value := getattr(generation, name)) is not None
         }
+        self._short = _short_context(config) or self._context
         self._worker = ThreadPoolExecutor(1)
+        self.abilities = Abilities(reasoning=self._vocabulary.template.reasons, context=self._context)
 
     @classmethod
     def start(cls, checkpoint: SealedCheckpoint, options: LoadOptions) -> Self:
@@ -74,8 +74,12 @@ class TransformersEngine:
             EngineError: Transformers could not load or run the model.
         """
         torch.set_num_threads(options.threads or len(os.sched_getaffinity(0)))
-        importlib.import_module("jinja2.debug")  # Jinja imports it when a template raises an error
-        body = {"messages": [{"role": "user", "content": "Hi"}], "max_tokens": 2, "json_object": True}
+        body = {
+            "messages": [{"role": "user", "content": "Hi"}],
+            "max_tokens": 2,
+            "json_object": True,
+            "logprobs": True,
+        }
         try:
             engine = cls(checkpoint, options)
             # A template may reject this conversation and accept others; the model must run either way.
@@ -94,65 +98,58 @@ class TransformersEngine:
     def generate(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
         """Generate one answer, as `Generator.generate` describes."""
         try:
-            prompt = self._prompt(kind, body)
+            prompt, tokens = self._prompt(kind, body)
             if kind == "count":
-                return Finish("stop", len(prompt), 0)
-            if len(prompt) >= self._context:
+                return Finish("stop", len(tokens), 0)
+            if len(tokens) >= self._context:
                 message = (
-                    f"The prompt has {len(prompt)} tokens; prompt and answer must fit in {self._context}."
+                    f"The prompt has {len(tokens)} tokens; prompt and answer must fit in {self._context}."
                 )
                 return Failure("context_length_exceeded", message)
-            top = (
-                body.get("logprobs")
-                if kind == "text"
-                else body.get("top_logprobs", 0)
-                if body.get("logprobs")
-                else None
-            )
-            return self._complete(prompt, self._defaults | body, top, emit)
+            return self._complete(prompt, tokens, self._defaults | body, emit)
         except InputError as error:
             return Failure("invalid_request", error.message[:500])
 
-    def _prompt(self, kind: str, body: dict[str, Any]) -> list[int]:
+    def _prompt(self, kind: str, body: dict[str, Any]) -> tuple[Prompt, list[int]]:
         vocabulary = self._vocabulary
         if kind == "embed":
             raise InputError("This model does not compute embeddings.")
-        tokens = (
-            vocabulary.encode_text(body["prompt"])
-            if kind == "text"
-            else vocabulary.encode_chat(body["messages"])
-        )
+        prompt = Prompt("") if kind == "text" else vocabulary.template.render(body)
+        given: str | list[int] = body["prompt"] if kind == "text" else prompt.text
+        tokens = vocabulary.encode(given, start=kind == "text") if isinstance(given, str) else given
         if not tokens:
             raise InputError("The prompt is empty.")
         if max(tokens) >= vocabulary.size:
             raise InputError(
                 f"The prompt holds token {max(tokens)}; this model has {vocabulary.size} tokens."
             )
-        return tokens
+        return prompt, tokens
 
-    def _complete(self, prompt: list[int], body: dict[str, Any], top: int | None, emit: Emit) -> Finish:
-        vocabulary = self._vocabulary
-        sampler = Sampler(body, prompt, vocabulary.size, vocabulary.matcher(body))
-        stream = TextStream(body.get("stop", ()))
+    def _complete(self, prompt: Prompt, tokens: list[int], body: dict[str, Any], emit: Emit) -> Finish:
+        decoding = Decoding(self._vocabulary, prompt, body)
+        sampler = Sampler(body, tokens, self._vocabulary.size)
+        sequence, read, reading = list(tokens), 0, Reading(len(tokens))
+        limit = min(len(tokens) + body.get("max_tokens", self._context), self._context)
         output: Any = None
-        for start in range(0, len(prompt), self._batch):
-            if emit(Reading(len(prompt))):
-                return Finish("cancelled", len(prompt), 0)
-            output = self._forward(prompt[start : start + self._batch], output)
-        limit = min(body.get("max_tokens", self._context), self._context - len(prompt))
-        for count in range(1, limit + 1):
-            logits = output.logits[0, -1].float()
-            token = sampler.draw(logits)
-            ended = token in vocabulary.end_tokens
-            text = stream.feed(b"" if ended else vocabulary.token_bytes(token), final=ended or count == limit)
-            scores = None if top is None or ended else [self._logprobs(logits, token, top)]
-            if emit(Delta(text, scores, generated=count) if text or scores else Reading(len(prompt))):
-                return Finish("cancelled", len(prompt), count)
-            if ended or stream.stopped:
-                return Finish("stop", len(prompt), count, stop=stream.matched)
-            if count < limit:
-                output = self._forward([token], output)
-        return Finish("length", len(prompt), limit)
+        while len(sequence) < limit and not decoding.ended:
+            if read <= self._short < len(sequence):
+                # LongRoPE now rotates every position differently, and goes by the last one of each pass: so
+                # all is read anew, and the first pass reaches over the border.
+                read, output, size = 0, None, self._short + 1
+            else:
+                size = self._batch
+            if read < len(tokens) and emit(reading):
+                return decoding.finish(len(tokens), cancelled=True)
+            part = sequence[read : read + max(size, self._batch)]
+            output, read = self._forward(part, output), read + len(part)
+            if read == len(sequence):
+                logits = output.logits[0, -1].float()
+                sequence.append(sampler.draw(logits, decoding.allowed()))
+                if emit(decoding.take(sequence[-1], logits.numpy()) or reading):
+                    return decoding.finish(len(tokens), cancelled=True)
+        if (rest := decoding.flush()) is not None:
+            emit(rest)
+        return decoding.finish(len(tokens))
 
     def _forward(self, tokens: list[int], previous: Any) -> Any:
         def run() -> Any:
@@ -164,16 +161,8 @@ class TransformersEngine:
 
         return self._worker.submit(run).result()
 
-    def _logprobs(self, logits: torch.Tensor, token: int, top: int) -> dict[str, Any]:
-        """The model's own log probabilities, before bias, penalties and temperature."""
-        scores = logits.log_softmax(-1).clamp(min=_LOWEST_LOGPROB)
 
-        def entry(token: int) -> dict[str, Any]:
-            data = self._vocabulary.token_bytes(token)
-            return {
-                "token": data.decode(errors="replace"),
-                "bytes": list(data),
-                "logprob": float(scores[token]),
-            }
-
-        return entry(token) | {"top_logprobs": [entry(int(other)) for other in scores.topk(top).indices]}
+def _short_context(config: Any) -> int | None:
+    """Return the length beyond which a model with LongRoPE changes its rotary factors."""
+    rope: dict[str, Any] = getattr(config, "rope_parameters", None) or {}
+    return rope.get("original_max_position_embeddings") if rope.get("rope_type") == "longrope" else None

@@ -23,8 +23,7 @@ def load_model(checkpoint: SealedCheckpoint) -> Any:
         WeightsError: the architecture is not supported, or the tensors do not match config.json.
     """
     settings = checkpoint.read_json("config.json")
-    config = _config(settings)
-    model_class = _library.MODEL_FOR_CAUSAL_LM_MAPPING[type(config)]
+    config, model_class = _architecture(settings)
     if model_class.config_class is config.sub_configs.get("text_config"):
         config = config.get_text_config()
     generation = checkpoint.read_json("generation_config.json", optional=True)
@@ -71,15 +70,18 @@ def _owner(module: Any, tensor: str) -> Any:
     return module if child is None else _owner(child, rest)
 
 
-def _config(settings: dict[str, Any]) -> Any:
+def _architecture(settings: dict[str, Any]) -> tuple[Any, Any]:
+    """Return the configuration and the class. A model that also reads images is served for text alone."""
     kind = str(settings.get("model_type"))
-    if (
-        kind not in _library.CONFIG_MAPPING
-        or _library.CONFIG_MAPPING[kind] not in _library.MODEL_FOR_CAUSAL_LM_MAPPING
-    ):
+    if kind not in _library.CONFIG_MAPPING:
         raise WeightsError(
-            f"Transformers {transformers.__version__} has no causal language model of type {kind[:80]!r}",
+            f"Transformers {transformers.__version__} does not know models of type {kind[:80]!r}",
             advice="Upgrade Transformers. Code in the model's folder is never run.",
         )
     refuse_quantised(settings)
-    return _library.CONFIG_MAPPING[kind].from_dict(settings)
+    config = _library.CONFIG_MAPPING[kind].from_dict(settings)
+    if type(config) in _library.MODEL_FOR_CAUSAL_LM_MAPPING:
+        return config, _library.MODEL_FOR_CAUSAL_LM_MAPPING[type(config)]
+    if type(config) in _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING and not config.is_encoder_decoder:
+        return config, _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING[type(config)]
+    raise WeightsError(f"a model of type {kind!r} is no causal language model, and cannot be served")

@@ -1,14 +1,13 @@
-"""Choosing the next token as a request asks, and cutting the text at its stop sequences."""
+"""Choosing the next token as a request asks."""
 
 from __future__ import annotations
 
-import codecs
 import secrets
-from collections.abc import Sequence
 from typing import Any, Final
 
+import numpy as np
 import torch
-from llguidance import LLMatcher
+from numpy.typing import NDArray
 from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
 from mythos.errors import InputError
@@ -24,17 +23,13 @@ class Sampler:
         options: the request's sampling fields.
         prompt: the prompt's tokens, which `repeat_penalty` counts too.
         size: how many tokens the model scores.
-        matcher: the grammar that the answer must follow.
 
     Raises:
-        InputError: the grammar is invalid, or `logit_bias` names an unknown token.
+        InputError: `logit_bias` names an unknown token.
     """
 
-    def __init__(
-        self, options: dict[str, Any], prompt: list[int], size: int, matcher: LLMatcher | None
-    ) -> None:
-        self._options, self._matcher = options, matcher
-        self._check_grammar()
+    def __init__(self, options: dict[str, Any], prompt: list[int], size: int) -> None:
+        self._options = options
         self._random = torch.Generator().manual_seed(options.get("seed", secrets.randbits(63)))
         self._generated: set[int] = set()
         self._seen = torch.zeros(size, dtype=torch.bool)
@@ -52,20 +47,16 @@ class Sampler:
         if options.get("min_p", 0) > 0:
             self._filters.append(MinPLogitsWarper(options["min_p"]))
 
-    def draw(self, logits: torch.Tensor) -> int:
-        """The next token, given the model's scores."""
+    def draw(self, logits: torch.Tensor, allowed: NDArray[np.bool_] | None = None) -> int:
+        """Draw the next token from those `allowed`, given the model's scores."""
         if (penalty := self._options.get("repeat_penalty", 1)) != 1:
             logits = torch.where(
                 self._seen, torch.where(logits < 0, logits * penalty, logits / penalty), logits
             )
         logits = logits + self._bias
-        if self._matcher is not None:
-            allowed = torch.frombuffer(bytearray(self._matcher.compute_logit_bias()), dtype=torch.uint8)
-            logits[allowed[: len(logits)] == 0] = -torch.inf
+        if allowed is not None:
+            logits[torch.tensor(~allowed)] = -torch.inf
         token = self._choose(logits)
-        if self._matcher is not None:
-            self._matcher.consume_token(token)
-            self._check_grammar()
         self._bias[token] -= self._options.get("frequency_penalty", 0)
         if token not in self._generated:
             self._bias[token] -= self._options.get("presence_penalty", 0)
@@ -81,29 +72,3 @@ class Sampler:
         for keep in self._filters:
             scores = keep(None, scores)
         return int(torch.multinomial(scores.softmax(-1), 1, generator=self._random))
-
-    def _check_grammar(self) -> None:
-        if self._matcher is not None and self._matcher.is_error():
-            raise InputError(f"This schema cannot be enforced: {self._matcher.get_error()}")
-
-
-class TextStream:
-    """Turns bytes into text, holding back half a character or what may become a stop sequence."""
-
-    def __init__(self, stops: Sequence[str]) -> None:
-        self.stopped = False
-        self.matched: str | None = None
-        self._stops = stops
-        self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        self._pending = ""
-
-    def feed(self, data: bytes, *, final: bool = False) -> str:
-        """The text that can be sent now."""
-        text = self._pending + self._decoder.decode(data, final)
-        if matches := [stop for stop in self._stops if stop in text]:
-            self.stopped, self.matched = True, min(matches, key=text.index)
-            return text[: text.index(self.matched)]
-        partial = (at for at in range(len(text)) if any(stop.startswith(text[at:]) for stop in self._stops))
-        end = len(text) if final else next(partial, len(text))
-        self._pending = text[end:]
-        return text[:end]

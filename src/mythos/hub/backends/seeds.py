@@ -11,23 +11,26 @@ import hmac
 import json
 from collections.abc import AsyncGenerator, Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from mythos._base.files import read_private, write_private
 from mythos.engines import Frame
+from mythos.engines.frames import DeltaFrame, pieces_of
 from mythos.errors import EngineError, HubError
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.protocol.openai_requests import Request
 from mythos.units import Digest, Instant
 
-CONTRACT: Final = "mythos-sample-v1"
+CONTRACT: Final = "mythos-sample-v2"
+FIRST_CONTRACT: Final = "mythos-sample-v1"
+"""Of releases 0.1 and 0.2: the same seeds, for plain text alone, and prompts that llama.cpp rendered."""
+
 MAX_HOURS: Final = 24 * 31
 """How far ahead a hub accepts seed keys."""
 
-_SUPPORTED: Final = {"messages", "prompt", "max_tokens", "stop", "temperature", "top_k", "top_p", "min_p"}
 _FINISHES: Final = ("stop", "length", "cancelled")
-_NEUTRAL: Final = {"presence_penalty": 0, "frequency_penalty": 0, "repeat_penalty": 1, "logprobs": 0}
+_COUNTERS: Final = {"promptTokens", "completionTokens", "cachedTokens", "reasoningTokens", "generated"}
 
 
 def epoch_of(time: Instant) -> int:
@@ -38,18 +41,13 @@ def epoch_of(time: Instant) -> int:
 def seed_of(key: bytes, weights: Digest, receipt: str, request: bytes, choice: int) -> bytes:
     """The seed of one choice. The receipt's id makes a repeated request get another answer."""
     return hmac.digest(
-        key, canonical([CONTRACT, str(weights), receipt, str(Digest.of(request)), choice]), "sha256"
+        key, canonical([FIRST_CONTRACT, str(weights), receipt, str(Digest.of(request)), choice]), "sha256"
     )
 
 
-def unsupported_field(request: Request) -> str | None:
-    """A field of the request that needs the stock sampler, if it has one."""
-    if request.tools is not None:
-        return "tools"
-    extra = (
-        name for name, value in request.body.items() if name not in _SUPPORTED and value != _NEUTRAL.get(name)
-    )
-    return min(extra, default=None)
+def prompt_time(epoch: int) -> int:
+    """Return what a chat template's clock shows for a receipt of this hour, at the hub and at its auditor."""
+    return epoch * 3600
 
 
 class SeedKeys:
@@ -85,6 +83,7 @@ class SeededAnswer:
         self._serving = serving
         self._pending: list[int] = []
         self._request, self._receipt, self._key = request, receipt, keys.get(epoch_of(now))
+        self._time = prompt_time(epoch_of(now))
         self._tokens: list[list[int]] = []
         self._choices: list[dict[str, Any]] = []
         self._sampler: dict[str, Any] = {
@@ -94,9 +93,7 @@ class SeededAnswer:
             "otherBytes": 0,
         }
         self.facts = {"sampler": self._sampler, "tokenIds": self._tokens, "seedEpoch": epoch_of(now)}
-        if field := unsupported_field(request):
-            self._use_stock(f"the request uses {field}")
-        elif self._key is None:
+        if self._key is None:
             self._use_stock("the hub has no seed key for this hour")
 
     def _use_stock(self, reason: str) -> None:
@@ -111,19 +108,19 @@ class SeededAnswer:
             seed = seed_of(
                 self._key, self._serving.weights, self._receipt, self._request.raw, len(self._tokens)
             )
-            body = body | {"contract_seed": seed.hex()}
+            body = body | {"contract_seed": seed.hex(), "time": self._time}
             self._tokens.append([])
             self._choices.append({"finish": None, "promptTokens": None})
         async with contextlib.aclosing(self._serving.engine.generate(kind, body)) as frames:
             async for frame in frames:
                 _check_counters(frame)
-                for name in frame.keys() & {"logprobs", "message", "code", "mythos"}:
+                for name in frame.keys() & {"logprobs", "message", "code", "param", "retry", "mythos"}:
                     self._sampler["otherBytes"] += len(json.dumps(frame[name]))
                 if "stop" in frame and self._request.api == "messages":
                     self._sampler["otherBytes"] += 1  # which of the client's stop sequences it names
                 if self._key is not None:
                     self._record(frame)
-                if frame["kind"] != "delta" or frame["text"] or "logprobs" in frame:
+                if frame["kind"] != "delta" or _is_shown(frame):
                     yield frame
 
     def _record(self, frame: Frame) -> None:
@@ -134,7 +131,7 @@ class SeededAnswer:
                 frame["promptTokens"] = choice["promptTokens"]
             case "delta" if "tokens" in frame:
                 self._pending += [_count(token) for token in frame["tokens"]]
-                if frame["text"]:  # a choice has tokens only once the committed answer has that choice
+                if _is_shown(frame):  # a choice has tokens only once the committed answer has that choice
                     tokens += self._pending
                     self._pending = []
                 frame["generated"] = len(tokens)
@@ -146,15 +143,21 @@ class SeededAnswer:
                 prompt = choice["promptTokens"] or 0
                 cached = min(_count(frame["cachedTokens"]), prompt)
                 frame.update(promptTokens=prompt, completionTokens=len(tokens), cachedTokens=cached)
+                frame["reasoningTokens"] = min(frame.get("reasoningTokens", 0), len(tokens))
             case "delta" | "done":
                 self._use_stock("the engine does not support the sampler contract")
             case _:
                 pass
 
 
+def _is_shown(delta: Frame) -> bool:
+    """Whether a delta has anything for the client, beside token ids."""
+    return bool(pieces_of(cast("DeltaFrame", delta))) or "logprobs" in delta
+
+
 def _check_counters(frame: Frame) -> None:
     """Keep counts and the finish reason to the few bits that an audit charges for them."""
-    for name in frame.keys() & {"promptTokens", "completionTokens", "cachedTokens", "generated"}:
+    for name in frame.keys() & _COUNTERS:
         _count(frame[name])
     if frame["kind"] == "done" and frame["finish"] not in _FINISHES:
         raise EngineError("the engine sent an unknown finish reason")

@@ -1,0 +1,138 @@
+"""Follow an answer token by token: which tokens may come next, and what text they make.
+
+Both are functions of the request and the tokens so far, so an auditor can repeat them.
+"""
+
+from __future__ import annotations
+
+import codecs
+from collections import deque
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Final, Protocol
+
+import numpy as np
+from llguidance import LLMatcher, LLParserLimits, LLTokenizer
+from numpy.typing import NDArray
+
+from mythos.engines.contract import Logits, ranked
+from mythos.engines.generation import Delta, Finish, top_logprobs
+from mythos.engines.grammars import answer_grammar, unenforceable
+from mythos.engines.reasoning import AnswerReader, Prompt
+
+_LOWEST_LOGPROB: Final = -9999.0  # JSON has no infinity
+
+
+class Vocabulary(Protocol):
+    """A model's tokens."""
+
+    size: int
+
+    @property
+    def end_tokens(self) -> Collection[int]:
+        """List the tokens that end an answer."""
+        ...
+
+    @property
+    def table(self) -> LLTokenizer:
+        """Return the same tokens as llguidance needs them."""
+        ...
+
+    def encode(self, text: str) -> list[int]:
+        """Tokenise a text, with its control words and without a start token."""
+        ...
+
+    def token_bytes(self, token: int) -> bytes:
+        """Return the bytes of a token, which may be part of a character. Control tokens have none."""
+        ...
+
+
+class Decoding:
+    """One answer. Its grammar and stop sequences apply from the end of the reasoning.
+
+    Attributes:
+        tokens: those taken so far.
+        ended: whether the last one was an end token or completed a stop sequence.
+
+    Raises:
+        InputError: the request's schema or tools cannot be enforced.
+    """
+
+    def __init__(self, vocabulary: Vocabulary, prompt: Prompt, body: Mapping[str, Any]) -> None:
+        self.tokens: list[int] = []
+        self.ended = False
+        self._vocabulary, self._body, self._top = vocabulary, body, top_logprobs(body)
+        self._matcher: LLMatcher | None = None
+        if (grammar := answer_grammar(body)) is not None:
+            limits = LLParserLimits(verbose_errors=False)
+            self._matcher = LLMatcher(vocabulary.table, grammar, log_level=0, limits=limits)
+            self._check(self._matcher)
+        self._reader = AnswerReader(prompt, body.get("stop", ()), constrained=grammar is not None)
+        self._utf8 = codecs.getincrementaldecoder("utf-8")("replace")
+        spelt = ((word, vocabulary.encode(word)) for word in prompt.words)
+        self._words = {ids[0]: word.encode() for word, ids in spelt if len(ids) == 1}
+        header = prompt.markers.turn + prompt.markers.answer
+        forced = header and grammar is not None and prompt.state == "reasoning"
+        self._header = deque(vocabulary.encode(header) if forced else ())
+
+    def allowed(self) -> NDArray[np.bool_] | None:
+        """Say for each token whether it may come next; None if any may."""
+        if self._matcher is None:
+            return None
+        size, ends = self._vocabulary.size, list(self._vocabulary.end_tokens)
+        if self._reader.state != "answer":
+            allowed = np.ones(size, np.bool_)
+            allowed[ends] = False  # an answer is still owed
+        elif self._header:
+            allowed = np.arange(size) == self._header[0]
+        else:
+            allowed = np.frombuffer(self._matcher.compute_logit_bias(), np.uint8)[:size] != 0
+            self._check(self._matcher)
+            allowed[list(self._words)] = False
+            allowed[ends] = self._matcher.is_accepting()
+        return allowed
+
+    def take(self, token: int, logits: Logits | None = None) -> Delta | None:
+        """Add a token, and return the text that is now certain. `logits` are for its log probability."""
+        self.tokens.append(token)
+        if token in self._vocabulary.end_tokens:
+            self.ended = True
+            return self.flush()
+        if self._matcher is not None and self._reader.state == "answer":
+            if self._header:
+                self._header.popleft()
+                return None
+            self._matcher.consume_token(token)
+            self._check(self._matcher)
+        text = self._utf8.decode(self._words.get(token) or self._vocabulary.token_bytes(token))
+        scores = () if logits is None or self._top is None else [self._scores(logits, token, self._top)]
+        delta = self._reader.feed(text, len(self.tokens), scores)
+        self.ended = self._reader.stop is not None
+        return delta
+
+    def flush(self) -> Delta | None:
+        """Return the text that was held back, now that no token follows."""
+        return self._reader.feed(self._utf8.decode(b"", final=True), len(self.tokens), final=True)
+
+    def finish(self, prompt_tokens: int, cached_tokens: int = 0, *, cancelled: bool = False) -> Finish:
+        """Say how the answer ended."""
+        reader = self._reader
+        reason = "cancelled" if cancelled else "stop" if self.ended or reader.stop else "length"
+        counts = prompt_tokens, len(self.tokens), cached_tokens
+        return Finish(reason, *counts, reader.stop, reasoning_tokens=reader.reasoning_tokens)
+
+    def _check(self, matcher: LLMatcher) -> None:
+        if matcher.is_error():
+            raise unenforceable(self._body, matcher.get_error())
+
+    def _scores(self, logits: Logits, token: int, top: int) -> dict[str, Any]:
+        """Compute the model's own log probabilities, before bias, penalties and temperature."""
+        likeliest: Sequence[int] = ranked(logits, max(top, 1)).tolist()
+        highest = float(logits[likeliest[0]])
+        total = highest + float(np.log(np.exp(logits - highest).sum(dtype=np.float64)))
+
+        def entry(token: int) -> dict[str, Any]:
+            data, score = self._vocabulary.token_bytes(token), float(logits[token]) - total
+            text = data.decode(errors="replace")
+            return {"token": text, "bytes": list(data), "logprob": max(score, _LOWEST_LOGPROB)}
+
+        return entry(token) | {"top_logprobs": [entry(other) for other in likeliest[:top]]}
