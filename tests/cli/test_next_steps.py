@@ -28,7 +28,7 @@ def test_the_next_steps_follow_the_home(tmp_path: Path, monkeypatch: pytest.Monk
     held = lock(home / "up.lock")
     try:
         assert "http://127.0.0.1:9000" in next_steps(home)
-        assert "mythos grant show g" in next_steps(home)
+        assert "mythos status" in next_steps(home)
     finally:
         os.close(held)
 

@@ -1,5 +1,6 @@
 """What `mythos up` asks again, and what it says of a model of one's own; its commands are not run."""
 
+import contextlib
 import signal
 import subprocess
 import sys
@@ -11,12 +12,12 @@ from click.testing import CliRunner
 from tests.estate import Notes, free_port
 
 from mythos.cli import cli
-from mythos.errors import ProcessError, WeightsError
+from mythos.errors import WeightsError
 from mythos.home.layout import Home
+from mythos.home.processes import stop_home
 from mythos.home.settings import HomeSettings
-from mythos.operations.up import checks, model, monitor
+from mythos.operations.up import checks, model, monitor, run
 from mythos.operations.up.journal import Life
-from mythos.units import Instant
 
 WEIGHTS = f"sha256:{'4d' * 32}"
 
@@ -35,8 +36,6 @@ class Told(Life):
                 return {"path": "m.gguf", "bytes": 9, "digest": WEIGHTS, "weights": WEIGHTS, "name": "m"}
             case ("model", "identify"):
                 return {"weights": WEIGHTS}
-            case ("grant", "show"):
-                return {"state": "revoked", "reason": "revoked: moved"}
             case ("compute", "lineage"):
                 return self.spent
             case _:
@@ -116,33 +115,16 @@ def test_the_exit_status_names_the_signal(tmp_path: Path) -> None:
     assert "Traceback" not in said
 
 
-def test_a_grant_in_its_last_hour_is_followed_by_the_next(
-    life: Told, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    renewed: list[int] = []
-    monkeypatch.setattr(monitor, "_CHECK_SECONDS", -1.0)
-
-    def renew() -> None:
-        renewed.append(1)
-        if len(renewed) == 1:
-            raise ProcessError("an approver is away")
-        life.facts["grant w"] = {"notAfter": str(Instant.now().plus(30 * 86_400))}
-
-    life.facts["grant w"] = {"notAfter": str(Instant.now().plus(4000)), "grant": "g"}
-    refusals = iter(["", "The grant was revoked: moved", "The grant was revoked: moved", ""])
-    monkeypatch.setattr(monitor, "refusal", lambda _: next(refusals, ""))
-    keeper = monitor.Monitor(life, "w", renew, "")
-    keeper.look()
-    assert not renewed
-    life.facts["grant w"]["notAfter"] = str(Instant.now().plus(3000))
-    for _ in range(4):
-        keeper.look()
-    assert len(renewed) == 2
-    said = life.progress.read()
-    assert "an approver is away" in said
-    assert said.count("the hub is refusing all requests: The grant was revoked: moved") == 1
-    assert said.count("ask for a new one: mythos up --home") == 1
-    assert said.count("the hub is serving again") == 1
+def test_a_change_of_the_hubs_readiness_is_said_once(life: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+    refusals = iter(["", "The disk is full", "The disk is full", "", ""])
+    monkeypatch.setattr(monitor, "refusal", lambda _: next(refusals))
+    watching = monitor.Monitor(life, None, None, "")
+    for _ in range(5):
+        watching._hub()
+    assert life.progress.lines == [
+        "the hub is refusing all requests: The disk is full",
+        "the hub is serving again",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -163,3 +145,18 @@ def test_what_is_not_there_is_said_before_anything_is_made(
     done = CliRunner().invoke(cli, ["up", "--home", str(home), "--port", str(free_port()), *argv])
     assert said in str(done.exception)
     assert not home.exists()
+
+
+def test_a_failed_self_test_only_warns(life: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(run, "asking_key", lambda _: contextlib.nullcontext("key"))
+    run.Running(life, HomeSettings(port=free_port()), None, None, 0).test()
+    assert "the self-test failed, and the hub stays up" in life.progress.read()
+
+
+def test_down_ends_whoever_holds_the_homes_lock(tmp_path: Path) -> None:
+    hold = "import fcntl, sys; f = open(sys.argv[1], 'w'); fcntl.flock(f, fcntl.LOCK_EX); print(flush=True); input()"
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", hold, tmp_path / "up.lock"], **pipes) as holder:
+        holder.stdout.readline()
+        assert [stop_home(Home(tmp_path), 60) for _ in range(2)] == [["up"], []]
+    assert holder.returncode == -signal.SIGTERM

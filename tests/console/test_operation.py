@@ -5,12 +5,13 @@ from typing import Any
 
 from mythos.console.operation_page import Operation, operation_page
 from mythos.console.page import Visitor
+from mythos.hub import Serving
 from mythos.hub.monitoring.metrics import Percentiles
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.storage.quotas import Quota
 from mythos.hub.storage.store import Caller, KeyRow
 from mythos.hub.storage.usage import Used
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 NOW = Instant.parse("2026-12-21T12:00:00Z")
 
@@ -56,3 +57,9 @@ def test_a_hub_without_a_limit_and_without_use() -> None:
     assert "Nobody has asked" in told
     assert "years" not in told
     assert "May still leave" not in told
+
+
+def test_the_end_of_the_grant_is_announced_a_week_ahead():
+    for days in (6, 8):
+        state = Serving(None, "m", Digest(bytes(32)), "b", {}, NOW, grant_until=NOW.plus(days * 86_400))
+        assert ("The grant ends at" in page(state=state)) is (days == 6)

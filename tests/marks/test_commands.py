@@ -17,8 +17,9 @@ from mythos.custody import read_manifest
 from mythos.errors import FormatError, InputError
 from mythos.evidence.statement import Envelope
 from mythos.home.layout import Home
+from mythos.home.party import Party
 from mythos.marks.registry import Registry
-from mythos.operations.up.grant import new_grant
+from mythos.operations.up.grant import Grants
 from mythos.operations.up.hub import start_hub
 from mythos.operations.up.journal import Life, Progress, sealed_folder
 from mythos.operations.up.model import PRESETS
@@ -140,13 +141,14 @@ def test_a_marked_copy_is_granted_served_and_audited(tmp_path, monkeypatch):
         prepare(life, tmp_path / "replica")
         run(life, f"model identify {model} --name tiny")
         weights = run(life, f"seal {model} --name tiny --out {tmp_path}/sealed --hub host --mark")["weights"]
-        folder = shutil.copytree(tmp_path / "sealed", sealed_folder(life.home, weights))
+        shutil.copytree(tmp_path / "sealed", sealed_folder(life.home, weights))
         determine = f"regimes determine {PRESETS}/smollm2.yaml --append --weights {weights} --name tiny"
         life.keep("determination", run(life, f"{determine} --on {Instant.now().datetime.date()}"))
-        life.keep("serving", {"weights": weights})
-        new_grant(life, weights, "tiny", folder, new=False)
+        life.keep("serving", {"weights": weights, "name": "tiny"})
+        with Party(life.home, "owner") as owner:
+            grant = str(Grants(life, weights, owner.follower()).obtain(asked=True))
         key = api_key(life, "api.key", "first", "use")
-        start_hub(life, weights, port, ["--auditor", "approver-a", "--context", "256"])
+        start_hub(life, weights, grant, port, ["--auditor", "approver-a", "--context", "256"])
         run(life, f"watch seed --hub http://127.0.0.1:{port}")
         assert ask_and_verify(life, port, key, "Hello", 20)["verified"]
 

@@ -26,6 +26,8 @@ __all__ = ["cli", "main"]
 SECTIONS: Final = {
     "Run a home": {
         "up": "Take a model through its whole life, then serve it.",
+        "status": "Show what runs, the grant and its end, the log and the disk.",
+        "down": "Stop what runs in the home.",
         "doctor": "Check this machine and its home.",
         "clock": "Check the clock; repair a home after a wrong one.",
         "backup": "Copy the home, also while it runs.",

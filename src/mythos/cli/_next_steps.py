@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import json
-import os
 from pathlib import Path
 from typing import Any
 
-from mythos._base.files import lock
 from mythos.home.layout import DEFAULT_HOME, DEFAULT_PORT
+from mythos.home.processes import is_locked
 
 
 def next_steps(home: Path = DEFAULT_HOME) -> str:
@@ -21,15 +20,15 @@ def next_steps(home: Path = DEFAULT_HOME) -> str:
             ("mythos up", "take a model through its whole life on this machine, then serve it"),
             ("mythos verify dossier.json --policy FILE", "check a proof that somebody gave you"),
         ]
-    elif _is_running(home):
-        grant = _facts(home).get(f"grant {_facts(home)['serving']['weights']}", {}).get("grant", "GRANT")
+    elif is_locked(home / "up.lock"):
         port = _facts(home).get("address", {}).get("port", DEFAULT_PORT)
         heading = f"{serving} is served from this home: http://127.0.0.1:{port}"
         steps = [
             (f"export KEY=$(cat {home}/tenant/api.key)", "the key for clients"),
-            (f"mythos grant show {grant}", "show whether the grant is valid, and until when"),
+            ("mythos status", "how the hub, its grant, its directives and the log are"),
             ("mythos directive --help", "orders about people"),
             (f"mythos verify {home}/dossier/dossier.json", "check the dossier"),
+            ("mythos down", "stop everything"),
         ]
     else:
         heading = f"This home ({home}) has {serving}; nothing is running."
@@ -48,13 +47,3 @@ def _facts(home: Path) -> dict[str, Any]:
         return dict(json.loads((home / "life.json").read_bytes()))
     except (OSError, ValueError, TypeError):
         return {}
-
-
-def _is_running(home: Path) -> bool:
-    try:
-        os.close(lock(home / "up.lock", make=False))
-    except BlockingIOError:
-        return True
-    except OSError:
-        return False
-    return False

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import shlex
 import signal
@@ -17,10 +18,11 @@ from rich.text import Text
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, plain
 from mythos.cli._settings import setting_options
+from mythos.errors import MythosError
 from mythos.home.layout import Home
 from mythos.operations.up.journal import Progress
 from mythos.operations.up.run import TOKENS, Running, running
-from mythos.operations.up.selftest import api_key
+from mythos.operations.up.selftest import api_key, is_valid
 
 
 @click.command()
@@ -36,8 +38,11 @@ from mythos.operations.up.selftest import api_key
     help="Ask one question, verify its receipt and the dossier, then exit.",
 )
 @click.option("--new-grant", is_flag=True, help="Ask for a new grant, as after a revocation.")
+@click.option("--readmit", is_flag=True, help="Let a restored hub fetch the directives that it has lost.")
 @json_option
-def command(home: Home, given: dict[str, Any], prompt: str | None, new_grant: bool, as_json: bool) -> None:
+def command(
+    home: Home, given: dict[str, Any], prompt: str | None, new_grant: bool, readmit: bool, as_json: bool
+) -> None:
     r"""Take a model through its whole life on this machine, then serve it.
 
     The home remembers its settings in mythos.toml, so the next start needs no options.
@@ -53,11 +58,12 @@ def command(home: Home, given: dict[str, Any], prompt: str | None, new_grant: bo
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _interrupt)
     try:
-        with running(home, given, terminal, new_grant=new_grant) as hub:
-            document = hub.ask(prompt)
+        with running(home, given, terminal, new_grant=new_grant, readmit=readmit) as hub:
             if prompt is None:
+                hub.test()
                 terminal.greet(hub)
                 hub.watch()
+            document = hub.ask(prompt)
             emit(document, as_json=as_json, line=document["answer"])
             if document["tokens"] == TOKENS:
                 terminal.note(f"(cut after {TOKENS} tokens)")
@@ -110,17 +116,27 @@ class _Terminal(Progress):
         self._console.print(table)
 
     def greet(self, hub: Running) -> None:
-        """Say where the hub is and how to call it."""
-        home, name, url = hub.life.home.path, hub.life.facts["serving"]["name"], hub.url
-        operator = api_key(hub.life, "operator.key", "first", "operate")
+        """Say where the hub is and how to call it. Only a terminal gets keys: a journal would keep them."""
+        life, url, shows_keys = hub.life, hub.url, sys.stderr.isatty()
+        name, keys = life.facts["serving"]["name"], life.home.path / "tenant"
+        link, export = f"{url}/console/sign-in", f"export KEY=$(cat {shlex.quote(str(keys / 'api.key'))})"
+        with contextlib.suppress(MythosError, OSError):  # as on a full disk; the hub stays up
+            new = f"mythos serve-key new --home {shlex.quote(str(life.home.path))} --name NAME"
+            if not is_valid(life, api_key(life, "api.key", "first", "use")):
+                export = f"export KEY=$({new})"
+            if not is_valid(life, operator := api_key(life, "operator.key", "first", "operate")):
+                link += f"    with a key from: {new} --scope operate"
+            else:
+                link += f"#{operator}" if shows_keys else f"    with the key in {keys / 'operator.key'}"
         body = json.dumps({"model": name, "messages": [{"role": "user", "content": "What is a witness?"}]})
         curl = f'curl {url}/v1/chat/completions -H "Authorization: Bearer $KEY"'
+        dossier = life.home.path / "dossier" / "dossier.html"
         self.heading("Serving", f"{name} at {url}    Ctrl-C stops everything")
         for line in (
-            f"Open      {url}/console/sign-in#{operator}",
-            f"Dossier   {home / 'dossier' / 'dossier.html'}",
-            f"API       export KEY=$(cat {shlex.quote(str(home / 'tenant' / 'api.key'))})",
+            f"Open      {link}",
+            *([f"Dossier   {dossier}"] if dossier.exists() else []),
+            f"API       {export}",
             f"          {curl} -d {shlex.quote(body)}",
-            *([f"          API key, shown this once: {hub.new_key}"] if hub.new_key else []),
+            *([f"          API key, shown this once: {hub.new_key}"] if hub.new_key and shows_keys else []),
         ):
             self._print(line)

@@ -9,6 +9,7 @@ from typing import Any
 from mythos.console.directive_pages import Trouble
 from mythos.console.page import Visitor, render
 from mythos.hub import Serving
+from mythos.hub.backends.lifecycle import GRANT_NOTICE
 from mythos.hub.monitoring.metrics import Percentiles
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.storage.store import KeyRow
@@ -49,4 +50,8 @@ class Operation:
 def operation_page(seen: Operation, visitor: Visitor, trouble: Trouble | None = None) -> bytes:
     """Render the page, which comes again by itself while somebody looks."""
     sent, serves = sum(used.bytes for used in seen.used.values()), isinstance(seen.state, Serving)
-    return render("operation", visitor, seen=seen, trouble=trouble, sent=sent, serves=serves, Bytes=Bytes)
+    end = seen.state.grant_until if isinstance(seen.state, Serving) else None
+    ending = end if end and end.since(seen.now) <= GRANT_NOTICE else None
+    return render(
+        "operation", visitor, seen=seen, trouble=trouble, sent=sent, serves=serves, ending=ending, Bytes=Bytes
+    )

@@ -105,11 +105,13 @@ class Supervisor:
     Attributes:
         logs: the folder for each service's output, NAME.log.
         patience: seconds without CPU or I/O activity after which an unresponsive service counts as hung.
+        grace: seconds that a service has to end before it is killed.
         running: the processes by name, in the order they were started.
     """
 
     logs: Path
     patience: float = PATIENCE
+    grace: float = 10.0
     running: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict[str, subprocess.Popen[bytes]])
     _services: dict[str, _Service] = field(default_factory=dict[str, _Service])
     _exits: int = 0
@@ -187,7 +189,8 @@ class Supervisor:
             elif now - started > seconds:
                 raise self._not_started(name, f"it did not answer within {seconds:g} s")
             elif self._idle():
-                raise self._not_started(name, f"all services were idle for {self.patience:g} s")
+                reason = refusal(address) if address.startswith("http") else ""
+                raise self._not_started(name, reason or f"all services were idle for {self.patience:g} s")
             if report is not None and now - reported_at > _PROGRESS_INTERVAL:
                 report(f"{name} is still starting after {now - started:.0f} s; it is busy")
                 reported_at = now
@@ -290,12 +293,12 @@ class Supervisor:
         return now - self._active_at > self.patience
 
     def end(self, name: str) -> None:
-        """Stop one service; a process that does not end in ten seconds is killed."""
+        """Stop one service; a process that does not end within `grace` is killed."""
         process, service = self.running.pop(name), self._services.pop(name)
         if process.poll() is None:
             process.terminate()
         try:
-            process.wait(timeout=10)
+            process.wait(timeout=self.grace)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()

@@ -57,8 +57,6 @@ _LAST_EVENT: Final = 2.0  # seconds a cut client may take its last event before 
 _REST: Final = 0.005  # between two pulls: an owner that always has news cannot keep this hub busy
 _BACKOFF: Final = (0.1, 0.2, 0.5, 1.0, 2.0)
 ACKNOWLEDGED: Final = "directives-acknowledged"
-"""A fact in the hub's database: how many directives it has signed for."""
-
 _HALTED: Final = "directives.halted"
 _READMIT: Final = ". If this hub was restored, its owner runs: mythos directive serve --readmit {}"
 UNKNOWN_ORDERS: Final = Problem(

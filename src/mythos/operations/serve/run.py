@@ -19,6 +19,7 @@ from mythos.console.live import Live
 from mythos.console.orders import Orders
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import leaving, left
+from mythos.home.hubs import note_start
 from mythos.home.layout import Home, hub_folder
 from mythos.home.party import follower, signing_key
 from mythos.home.settings import HomeSettings
@@ -31,7 +32,7 @@ from mythos.hub.monitoring.observation import Observer
 from mythos.hub.server import new_loop
 from mythos.hub.storage.key_use import KeyUse
 from mythos.hub.storage.roles import check_roles
-from mythos.operations.serve import backend
+from mythos.operations.serve import backend, obedience
 from mythos.operations.serve.data import served
 from mythos.operations.serve.directives import obeying
 from mythos.operations.serve.embeddings import embedding_model
@@ -73,6 +74,8 @@ def serve_hub(
 
         def opened(parts: Parts) -> None:
             key_use.record()
+            grant = str(model.base[0]) if model else None
+            note_start(wired.folder, url=url, grant=grant, log=settings.log, obeys=bool(settings.directives))
             if isinstance(parts.keeper.state, Serving):
                 ready(url, parts.keeper.state)
 
@@ -84,6 +87,9 @@ def serve_hub(
                 view = follower(home, client, party, settings.mirrors)
                 check_roles(view, signer.verify_key, sealed=model is not None)
                 key_use.check(client, view.monitor)
+                if not settings.directives:
+                    signed = obedience.acknowledged(obedience.acts_read(view), signer.name)
+                    obedience.refuse_if_bound(home, party, hub, max(signed, obedience.held(home, party)))
                 read = replace(wired, monitor=view.monitor)
                 if keyname := settings.auditor:
                     find_auditor(view.latest(), keyname)  # refuse a mistyped name before weights are opened

@@ -19,18 +19,16 @@ VISITORS: Final = ("first",)
 
 
 def prepare_case(life: Life) -> dict[str, Any]:
-    """Start the directive service, create the example's people and keys, and return the hub's settings."""
+    """Create the example's people and keys, and return the hub's settings for them."""
     home = life.home
     folder = private_folder(home.path / "case")
-    life.service("directives", home.address("directives"), "directive", "serve", "--sign")
     write_atomic(folder / "persons.jsonl", person_lines(Instant.now(), VISITORS), mode=0o600)
     write_atomic(folder / "entities.jsonl", entity_lines(), mode=0o600)
     if not (folder / KEYS).exists():
         names = [person["id"] for person in DATA["people"]]
         keys = {name: life.command("serve-key", "new", "--name", name)["key"] for name in names}
         write_private(folder / KEYS, json.dumps(keys).encode())
-    files = {name: folder / f"{name}.jsonl" for name in ("persons", "entities")}
-    return {"directives": home.address("directives"), **files, "slots": 4}
+    return {name: folder / f"{name}.jsonl" for name in ("persons", "entities")}
 
 
 def show_case(life: Life, port: int) -> None:

@@ -12,7 +12,6 @@ from mythos._base.http import Peer
 from mythos.errors import HubError, NetworkError
 
 _ANSWER_TIMEOUT: Final = 120.0
-_RECEIPT_TIMEOUT: Final = 10.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,8 +24,8 @@ class Answer:
     first_token_s: float
 
 
-def ask(port: int, key: str, prompt: str, *, max_tokens: int) -> Answer:
-    """Ask over `/v1/chat/completions`, streamed.
+def ask(port: int, key: str, prompt: str, *, max_tokens: int, seconds: float = 0) -> Answer:
+    """Ask over `/v1/chat/completions`, streamed. A pause may last `seconds`, or two minutes.
 
     Raises:
         HubError: the hub refused or ended the stream with an error event.
@@ -41,7 +40,7 @@ def ask(port: int, key: str, prompt: str, *, max_tokens: int) -> Answer:
     }
     headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
     started = time.monotonic()
-    with _hub(port).stream(
+    with _hub(port, seconds).stream(
         "POST", "/v1/chat/completions", json.dumps(body).encode(), headers=headers
     ) as response:
         if response.status != 200:
@@ -61,8 +60,8 @@ def ask(port: int, key: str, prompt: str, *, max_tokens: int) -> Answer:
         return Answer("".join(parts), tokens, response.headers["x-mythos-receipt"], first)
 
 
-def _hub(port: int) -> Peer:
-    return Peer(f"http://127.0.0.1:{port}", timeout=_ANSWER_TIMEOUT)
+def _hub(port: int, seconds: float = 0) -> Peer:
+    return Peer(f"http://127.0.0.1:{port}", timeout=max(seconds, _ANSWER_TIMEOUT))
 
 
 def _events(response: Iterable[bytes]) -> Iterator[dict[str, Any]]:
@@ -72,13 +71,13 @@ def _events(response: Iterable[bytes]) -> Iterator[dict[str, Any]]:
             yield json.loads(data)
 
 
-def receipt(port: int, key: str, identifier: str) -> bytes:
+def receipt(port: int, key: str, identifier: str, seconds: float = 60) -> bytes:
     """Fetch a receipt, waiting until its batch is logged and witnessed.
 
     Raises:
         NetworkError: the receipt was not available in time.
     """
-    deadline = time.monotonic() + _RECEIPT_TIMEOUT
+    deadline = time.monotonic() + seconds
     status = 0
     with _hub(port) as hub:
         while time.monotonic() < deadline:

@@ -1,66 +1,189 @@
-"""Steps 5 and 6 of `mythos up`: seal the weights, and have their release approved."""
+"""Steps 5 and 6 of `mythos up`: seal the weights, and keep a grant for them.
+
+One machine holds the approvers' keys here, so `up` can approve by itself. It does so only to continue its own
+grant on the same terms, and never after a revocation: then a person has to ask.
+"""
 
 from __future__ import annotations
 
-from pathlib import Path
+import shlex
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from mythos._base.files import private_folder
+from mythos.custody import Follower, Record, Refused
+from mythos.custody.grant import check
 from mythos.errors import GrantError
+from mythos.evidence.predicates import Grant, GrantRequest
+from mythos.home.hubs import grant_in_use
+from mythos.home.names import short
+from mythos.hub.backends.lifecycle import GRANT_NOTICE
 from mythos.operations.up.journal import APPROVERS, GRANT_DAYS, Life, sealed_folder
-from mythos.units import Bytes, Instant
+from mythos.units import Bytes, Digest, Instant
 
 SOON: Final = 3600.0
 """A grant that ends within this many seconds is replaced instead of being started on."""
 
+_TAKE_SECONDS: Final = 20  # no dead service is restarted meanwhile; the next look asks again
 
-def seal_and_grant(life: Life, weights: str, *, new: bool = False) -> None:
-    """Steps 5 and 6: seal the weights for this hub, and have two organisations approve the release.
 
-    A grant that a former start got is used again while it lasts, unless a `new` one is asked for.
-    """
+def seal(life: Life, weights: str) -> None:
+    """Step 5: seal the weights for this hub."""
     serving, folder = life.facts["serving"], sealed_folder(life.home, weights)
     name, path = serving["name"], serving["path"]
     with life.step(5, "Seal") as fact:
         before = f"seal {weights}" in life.facts
-        seal = life.once(
+        sealed = life.once(
             f"seal {weights}", "seal", path, "--out", str(folder), "--weights", weights, "--name", name
         )
-        when = ", sealed before" if before else f" in {seal['seconds']:.1f} s"
-        fact(f"{Bytes(seal['bytes']).human} of ciphertext{when}; its keys stay with the owner")
-    with life.step(6, "Approve and grant") as fact:
-        grant, unless = life.facts.get(f"grant {weights}"), ", unless it was revoked since"
-        if grant is None or new or needs_new_grant(grant):
-            grant, unless = new_grant(life, weights, name, folder, new=grant is not None), ""
-        fact(f"{' and '.join(grant['organisations'])} approved; granted until {grant['notAfter']}{unless}")
+        when = ", sealed before" if before else f" in {sealed['seconds']:.1f} s"
+        fact(f"{Bytes(sealed['bytes']).human} of ciphertext{when}; its keys stay with the owner")
 
 
-def needs_new_grant(grant: dict[str, Any]) -> bool:
-    """Whether a grant ends soon, or is not valid yet because it was issued under a fast clock."""
-    left = Instant.parse(grant["notAfter"]).since(Instant.now())
-    return not SOON < left <= GRANT_DAYS * 86_400 + SOON
+@dataclass(frozen=True, slots=True)
+class _Held:
+    """The grant that the hub serves under, as the log has it.
+
+    Attributes:
+        obstacle: why `up` does not approve the next one by itself; empty if it does.
+    """
+
+    leaf: Digest
+    until: Instant
+    organisations: list[str]
+    is_due: bool
+    obstacle: str
 
 
-def new_grant(life: Life, weights: str, name: str, folder: Path, *, new: bool) -> dict[str, Any]:
-    """Request a grant, approve it for both organisations, and issue it."""
-    request = private_folder(life.home.party("owner") / "requests") / f"{weights[7:23]}.json"
-    life.command(
-        *("grant", "request", "--weights", weights, "--name", name, "--sealed", str(folder), "--hub", "host"),
-        *("--determination", str(life.facts["determination"]["index"]), "--days", str(GRANT_DAYS)),
-        *("--out", str(request), *(["--new"] if new else [])),
-    )
-    for approver in APPROVERS:
-        life.command("grant", "approve", str(request), "--as", approver, "--yes")
-    return life.keep(f"grant {weights}", life.command("grant", "issue", str(request)))
+@dataclass(slots=True)
+class Grants:
+    """The grants of one model in a home.
 
+    Attributes:
+        started_with: the grant on the hub's command line.
+    """
 
-def refuse_revoked(life: Life, grant: str) -> None:
-    """Raise `GrantError` with advice if the grant was revoked."""
-    status = life.command("grant", "show", grant)
-    if status.get("state") == "revoked":
-        raise GrantError(
-            f"the grant of this home was {status['reason']}",
-            found=grant,
-            advice=f"If it may serve again, ask for a new one: mythos up --home {life.home.path} --new-grant",
-            code="revoked",
+    life: Life
+    weights: str
+    view: Follower
+    started_with: Digest | None = None
+
+    @property
+    def _noted(self) -> dict[str, Any]:
+        return self.life.facts.get(f"grant {self.weights}", {})
+
+    def obtain(self, *, asked: bool) -> Digest:
+        """Step 6: go on under the home's grant while it lasts, unless a person `asked` for a new one.
+
+        Raises:
+            GrantError: there is none to go on with, and a person has to ask.
+        """
+        with self.life.step(6, "Approve and grant") as fact:
+            if asked:
+                self._approve(new=True)
+            elif not self._noted:
+                record = self.view.update()
+                for leaf in self._logged(record)[-1:]:  # the notes were lost
+                    self._refuse_revoked(record, leaf)
+                self._approve(new=False)
+            elif (held := self._held()).is_due and not held.obstacle:
+                self._approve(new=True, continues=held.leaf)
+            held = self._held()
+            if held.until <= Instant.now():
+                raise self._ask_a_person(f"the grant of this home ended, and {held.obstacle}", "expired")
+            fact(f"{' and '.join(held.organisations)} approved; granted until {held.until}")
+        self.started_with = held.leaf
+        return held.leaf
+
+    def keep_going(self, determine: Callable[[], object]) -> str:
+        """Replace a grant in its last hour while the hub serves on. Return a notice of its end, if near.
+
+        Raises:
+            MythosError: the grant was revoked, or the next one was not issued or not taken.
+        """
+        held = self._held()
+        if held.is_due and not held.obstacle:
+            determine()
+            self._approve(new=True, continues=held.leaf)
+            held = self._held()
+        if self.started_with and self._in_use(self.started_with) != held.leaf:
+            self.life.command("grant", "take", str(held.leaf), "--wait", str(_TAKE_SECONDS))
+            self.life.say(f"the hub serves on under the grant {short(held.leaf)}, until {held.until}")
+        if held.until.since(Instant.now()) > GRANT_NOTICE:
+            return ""
+        if held.obstacle:
+            return f"the grant ends at {held.until}, and {held.obstacle}. {self._advice}"
+        return f"the grant ends at {held.until}; the next one is approved here in its last hour"
+
+    def _held(self) -> _Held:
+        record, now = self.view.update(), Instant.now()
+        own = Digest.parse(self._noted["grant"])
+        leaf = self._in_use(own)
+        while later := record.replacement(leaf):
+            leaf = Digest(later.leaf)
+        self._refuse_revoked(record, leaf)
+        logged, first = record.act(leaf, Grant), record.act(own, Grant)
+        if logged is None or first is None:
+            raise self._ask_a_person("the log does not have the grant of this home", "not_witnessed")
+        request, verdict = logged[1].request, check(leaf, record, now)
+        until = request.not_after if isinstance(verdict, Refused) else verdict.not_after
+        if leaf == own:
+            until = min(until, Instant.parse(self._noted["notAfter"]))
+        obstacle = ""
+        if any(record.revocation(later) for later in self._logged(record, since=logged[0].index)):
+            obstacle = "a later grant was revoked"
+        elif _terms(request) != _terms(first[1].request):
+            obstacle = "it was given on other terms than those of `mythos up`"
+        is_early = request.not_before.since(now) > SOON  # it was issued under a fast clock
+        organisations = sorted({approval.organisation for approval in logged[1].approvals})
+        return _Held(leaf, until, organisations, is_early or until.since(now) <= SOON, obstacle)
+
+    def _in_use(self, grant: Digest) -> Digest:
+        return grant_in_use(self.life.home.party("host"), grant)
+
+    def _logged(self, record: Record, since: int = 0) -> list[Digest]:
+        """List the grants to serve these weights at this hub, oldest first."""
+        return [
+            Digest(entry.leaf)
+            for entry, act in record.all(Grant)
+            if (str(act.request.weights), act.request.hub.name, act.request.purpose)
+            == (self.weights, "host", "serve")
+            and entry.index >= since
+        ]
+
+    def _approve(self, *, new: bool, continues: Digest | None = None) -> None:
+        """Request a grant, approve it for both organisations, and issue it."""
+        life, weights = self.life, self.weights
+        name, sealed = life.facts["serving"]["name"], str(sealed_folder(life.home, weights))
+        request = str(private_folder(life.home.party("owner") / "requests") / f"{weights[7:23]}.json")
+        life.command(
+            *("grant", "request", "--weights", weights, "--name", name, "--sealed", sealed, "--hub", "host"),
+            *("--determination", str(life.facts["determination"]["index"]), "--days", str(GRANT_DAYS)),
+            *("--out", request, *(["--new"] if new else [])),
         )
+        for approver in APPROVERS:
+            life.command("grant", "approve", request, "--as", approver, "--yes")
+        if continues:  # these approvals would overrule a revocation that came just before them
+            self._refuse_revoked(self.view.update(), continues)
+        life.keep(f"grant {weights}", life.command("grant", "issue", request))
+
+    def _refuse_revoked(self, record: Record, leaf: Digest) -> None:
+        if revoked := record.revocation(leaf):
+            reason = revoked[1].reason
+            raise self._ask_a_person(f"the grant {short(leaf)} of this home was revoked: {reason}", "revoked")
+
+    @property
+    def _advice(self) -> str:
+        home = shlex.quote(str(self.life.home.path))
+        return f"If it may serve again, ask for a new one: mythos up --home {home} --new-grant"
+
+    def _ask_a_person(self, message: str, code: str) -> GrantError:
+        return GrantError(message, advice=self._advice, code=code)
+
+
+def _terms(request: GrantRequest) -> GrantRequest:
+    """Leave out of a request what differs from one grant to the next, but keep its length."""
+    length = Instant(request.not_after.micros - request.not_before.micros)
+    timeless = replace(request, not_before=Instant(0), not_after=length, determination=request.seal)
+    return replace(timeless, version=0, nonce="", replaces=None)

@@ -2,36 +2,75 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from mythos.errors import ProcessError
-from mythos.home.settings import TABLE, HomeSettings, read_values
+from mythos.errors import InputError
+from mythos.home.party import read_log
+from mythos.home.settings import FILE, TABLE, HomeSettings, read_values
+from mythos.operations.serve import obedience
 from mythos.operations.serve.embeddings import embedding_model
-from mythos.operations.up.grant import refuse_revoked
 from mythos.operations.up.journal import Life, sealed_folder
 
 _OWN: Final = frozenset({"model", "facts", "case", "patience", "replica", "port", "embeddings"})
 """Settings that `mythos up` acts on itself. The hub gets the others from the file, or as options."""
 
 _DRAIN_SECONDS: Final = 2.0  # Ctrl-C should end a first try at once
+_CASE_SLOTS: Final = 4  # the console streams several people's answers side by side
+
+
+def start_directives(life: Life, settings: HomeSettings, *, readmit: bool) -> dict[str, Any]:
+    """Start the directive service if the settings or the hub's past need it. Return the hub's settings.
+
+    Raises:
+        InputError: the hub was restored to before a directive that it acknowledged, and is not readmitted.
+    """
+    home = life.home
+    if settings.directives:
+        if readmit or settings.case:
+            raise InputError(
+                "--readmit and --case need the home's own directive service", found=settings.directives
+            )
+        return {}
+    held, signed = obedience.held(home, "host"), obedience.acknowledged(read_log(home, None).acts, "host")
+    is_bound = obedience.binds(home, "host", None, max(held, signed))
+    if not (settings.case or settings.scim or settings.persons or settings.signals or is_bound):
+        if signed:
+            life.say(
+                "warning: another hub of this home obeys directives; set `persons` for this one to do so"
+            )
+        return {}
+    if held < signed and not readmit:
+        raise InputError(
+            f"this hub has lost the directive at log entry {signed - 1}, which it acknowledged",
+            advice="If you restored it, and no other copy of it runs: "
+            f"mythos up --home {shlex.quote(str(home.path))} --readmit",
+            code="rolled_back",
+        )
+    options = ["--sign"] * bool(settings.case) + ["--readmit", "host"] * (held < signed)
+    life.service("directives", home.address("directives"), "directive", "serve", *options)
+    values: dict[str, Any] = {"directives": home.address("directives")}
+    if settings.case or (home.path / "case").exists():  # without its people the hub would know nobody
+        from mythos.operations.up.case import prepare_case  # the console is slow to import
+
+        values |= prepare_case(life)
+    elif not (settings.persons or settings.scim):
+        life.say(f"warning: the hub obeys directives, and knows nobody they spare: set persons in {FILE}")
+    return values
 
 
 def hub_options(
-    life: Life, settings: HomeSettings, given: Mapping[str, Any], replica: Path | None
+    life: Life,
+    settings: HomeSettings,
+    given: Mapping[str, Any],
+    replica: Path | None,
+    values: Mapping[str, Any],
 ) -> list[str]:
-    """Start the services that the hub needs beside it, and return the options of `mythos serve`."""
-    values: dict[str, Any] = {"drain": _DRAIN_SECONDS}
-    options: list[str] = []
-    if settings.case:
-        from mythos.operations.up.case import prepare_case  # the console is slow to import
-
-        options += ["--case", str(life.home.path / "case")]
-        values |= prepare_case(life)
-    elif settings.scim and not settings.directives:
-        life.service("directives", life.home.address("directives"), "directive", "serve")
-        values["directives"] = life.home.address("directives")
+    """Return the options of `mythos serve`: `values`, unless the file or `given` sets them, and `given`."""
+    options = ["--case", str(life.home.path / "case")] if settings.case else []
+    values = {"drain": _DRAIN_SECONDS, **values} | ({"slots": _CASE_SLOTS} if settings.case else {})
     in_file = read_values(life.home)
     values = {name: value for name, value in values.items() if name not in in_file}
     values |= {name: value for name, value in given.items() if name not in _OWN}
@@ -45,20 +84,14 @@ def hub_options(
     return options
 
 
-def start_hub(life: Life, weights: str, port: int, options: Sequence[str]) -> None:
+def start_hub(life: Life, weights: str, grant: str, port: int, options: Sequence[str]) -> None:
     """Step 7: the engine gets its shares and a lease, and opens the weights in memory."""
     life.keep("address", {"port": port})
     with life.step(7, "Release and lease") as fact:
-        grant = life.facts[f"grant {weights}"]["grant"]
-        try:
-            life.service(
-                "hub",
-                f"http://127.0.0.1:{port}/readyz",
-                *("serve", "--as", "host", "--grant", grant),
-                *("--sealed", str(sealed_folder(life.home, weights)), "--port", str(port), *options),
-            )
-        except ProcessError as error:
-            if error.exit_status == 1:
-                refuse_revoked(life, grant)
-            raise
+        life.service(
+            "hub",
+            f"http://127.0.0.1:{port}/readyz",
+            *("serve", "--as", "host", "--grant", grant),
+            *("--sealed", str(sealed_folder(life.home, weights)), "--port", str(port), *options),
+        )
         fact("both approvers released their shares; the engine decrypted the weights in memory only")

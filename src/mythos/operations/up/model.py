@@ -48,13 +48,20 @@ def register_model(life: Life, model: str, facts: Path | None) -> str:
             unknown = "unknown, and reported as such: see `mythos compute declare --help`"
             spent = f"{known['total']} FLOP, including the models that it was derived from"
             fact(spent if known["complete"] else unknown)
+    determine(life, model, facts)
+    return weights
+
+
+def determine(life: Life, model: str, facts: Path | None) -> None:
+    """Step 4: log which rules apply today to the model that the home serves."""
+    weights, name = life.facts["serving"]["weights"], life.facts["serving"]["name"]
     with life.step(4, "Determination") as fact:
         today = Instant.now().datetime.date().isoformat()
-        file = facts or _facts_of(life, model, details)
+        file = facts or _facts_of(life, model)
         subject = ("--weights", weights, "--name", name)
-        determine = ("regimes", "determine", str(file), "--on", today, "--append", *subject)
+        argv = ("regimes", "determine", str(file), "--on", today, "--append", *subject)
         stated = Digest.of(file.read_bytes())  # a file that was corrected is another question
-        law = life.once(f"determination {weights} {today} {stated}", *determine)
+        law = life.once(f"determination {weights} {today} {stated}", *argv)
         life.keep("determination", {"index": law["index"]})
         binding = [item["id"] for item in law["instruments"] if item["outcome"] == "applies"]
         route = (
@@ -65,7 +72,6 @@ def register_model(life: Life, model: str, facts: Path | None) -> str:
             f"applying: {', '.join(binding) or 'none'}"
             + "".join(f". {line}" for line in describe(Coverage(**e) for e in law.get("coverage", ())))
         )
-    return weights
 
 
 def _fetch(life: Life, model: str) -> dict[str, Any]:
@@ -126,11 +132,12 @@ def preset_file(model: str) -> Path:
     return path
 
 
-def _facts_of(life: Life, model: str, details: dict[str, Any]) -> Path:
+def _facts_of(life: Life, model: str) -> Path:
     path = preset_file(model)
     if model != TINY:
         return path
     counted = private_folder(life.home.party("owner") / "facts") / path.name
-    lines = f"  ops: {details['executed']}\n  flop: {details['executed']}\n"
+    executed = life.facts["model tiny"]["executed"]
+    lines = f"  ops: {executed}\n  flop: {executed}\n"
     write_atomic(counted, path.read_bytes() + lines.encode())
     return counted

@@ -5,64 +5,65 @@ from __future__ import annotations
 import contextlib
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
-from mythos.errors import GrantError, MythosError, ProcessError
+from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.supervisor import refusal
-from mythos.operations.up.grant import needs_new_grant, refuse_revoked
+from mythos.operations.up.grant import Grants
 from mythos.operations.up.journal import Life
 from mythos.operations.up.parties import witness_problems
 
-_CHECK_SECONDS: Final = 30.0  # seconds between two looks at the witnesses and the grant
+_CHECK_SECONDS: Final = 30.0  # between two looks at the witnesses, the hub and the grant
 
 
 @dataclass(slots=True)
 class Monitor:
-    """Monitors a serving home's processes, witnesses and grant."""
+    """Keeps a home serving, and says once what changes.
+
+    Attributes:
+        determine: logs today's determination, which a new grant needs.
+        hub: the address of the hub's readiness probe.
+    """
 
     life: Life
-    weights: str
-    renew: Callable[[], None]
+    grants: Grants
+    determine: Callable[[], object]
     hub: str
-    refusal: str = ""
-    problems: str = ""
-    checked_at: float = 0.0
+    _said: dict[str, str] = field(default_factory=dict[str, str])
+    _checked_at: float = -_CHECK_SECONDS
 
     def look(self) -> None:
         """Restart dead services, report problems, and replace a grant in its last hour."""
         self.life.supervisor.watch(self.life.say)
-        if time.monotonic() - self.checked_at > _CHECK_SECONDS:
-            self.checked_at = time.monotonic()
+        if time.monotonic() - self._checked_at > _CHECK_SECONDS:
+            self._checked_at = time.monotonic()
             self._witnesses()
+            self._grant()
             self._hub()
-            if needs_new_grant(self.life.facts[f"grant {self.weights}"]):
-                try:
-                    self.renew()
-                except ProcessError as error:
-                    self.life.say(f"no new grant yet: {error}")
+
+    def _tell(self, topic: str, text: str) -> bool:
+        """Say a text unless it is the last one on its topic. Return whether it was new."""
+        is_new = self._said.get(topic, "") != text
+        self._said[topic] = text
+        if is_new and text:
+            self.life.say(text)
+        return is_new
+
+    def _grant(self) -> None:
+        try:
+            self._tell("grant", self.grants.keep_going(self.determine))
+        except (MythosError, OSError) as error:
+            self._tell("grant", f"no new grant: {error}")
 
     def _hub(self) -> None:
-        """Report a change in the hub's readiness, with advice."""
-        previous, self.refusal = self.refusal, refusal(self.hub)
-        if previous == self.refusal:
-            return
-        if not self.refusal:
+        reason = refusal(self.hub)
+        if self._tell("hub", reason and f"the hub is refusing all requests: {reason}") and not reason:
             self.life.say("the hub is serving again")
-            return
-        self.life.say(f"the hub is refusing all requests: {self.refusal}")
-        try:
-            refuse_revoked(self.life, self.life.facts[f"grant {self.weights}"]["grant"])
-        except GrantError as error:
-            self.life.say(f"{error.advice}")
-        except ProcessError as error:
-            self.life.say(f"could not check the grant: {error}")
 
     def _witnesses(self) -> None:
         """Report a new witness problem: entries are not trusted until they are cosigned."""
         with contextlib.suppress(MythosError), LogClient(self.life.home.address("log"), timeout=5) as client:
             problems = witness_problems(client)
-            if problems and problems != self.problems:
-                self.life.say(f"the log is currently not witnessed: {problems}")
-            self.problems = problems
+            self._tell("witnesses", problems and f"the log is currently not witnessed: {problems}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 from typing import Final
 
@@ -89,12 +90,15 @@ def _await_witnesses(life: Life) -> None:
         LogError: they do not, and why.
     """
     with LogClient(life.home.address("log")) as client:
-        try:
-            client.wait(client.status()["acknowledged"], timeout=life.supervisor.patience)
-        except LogError as error:
-            raise LogError(
-                "the witnesses are not cosigning the log", found=witness_problems(client) or str(error)
-            ) from error
+        size, deadline = client.status()["acknowledged"], time.monotonic() + life.supervisor.patience
+        while True:  # the log ends each wait after a minute at most
+            try:
+                client.wait(size, timeout=max(0.0, deadline - time.monotonic()))
+                return
+            except LogError as error:
+                if error.code != "timeout" or time.monotonic() >= deadline:
+                    found = witness_problems(client) or str(error)
+                    raise LogError("the witnesses are not cosigning the log", found=found) from error
 
 
 def witness_problems(log: LogClient) -> str:

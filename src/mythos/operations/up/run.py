@@ -14,18 +14,21 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn
 
+from mythos.errors import MythosError
+from mythos.evidence.client import LogClient
 from mythos.home.clock import check_clock
 from mythos.home.layout import Home
+from mythos.home.party import follower
 from mythos.home.settings import FILE, HomeSettings, read_settings, remember
 from mythos.operations.up.checks import check_prerequisites, lock_home
 from mythos.operations.up.choose import choose_model
-from mythos.operations.up.grant import seal_and_grant
-from mythos.operations.up.hub import hub_options, start_hub
+from mythos.operations.up.grant import Grants, seal
+from mythos.operations.up.hub import hub_options, start_directives, start_hub
 from mythos.operations.up.journal import Life, Progress
-from mythos.operations.up.model import register_model
+from mythos.operations.up.model import determine, register_model
 from mythos.operations.up.monitor import Monitor
 from mythos.operations.up.parties import prepare
-from mythos.operations.up.selftest import api_key, ask_and_verify
+from mythos.operations.up.selftest import api_key, ask_and_verify, asking_key
 
 GREETING: Final = "Say hello."
 TOKENS: Final = 32
@@ -54,14 +57,21 @@ class Running:
     def ask(self, prompt: str | None = None) -> dict[str, Any]:
         """Ask one question and verify its receipt and the dossier. Then play the example, if there is one."""
         life, port = self.life, self.settings.port
-        key = api_key(life, "api.key", "first", "use")
         question, tokens = (GREETING, 8) if prompt is None else (prompt, TOKENS)
-        document = ask_and_verify(life, port, key, question, tokens) | {"ready_s": self.ready_s}
+        with asking_key(life) as key:
+            document = ask_and_verify(life, port, key, question, tokens) | {"ready_s": self.ready_s}
         if self.settings.case:
             from mythos.operations.up.case import show_case  # the console is slow to import
 
             show_case(life, port)
         return document
+
+    def test(self) -> None:
+        """Ask as `ask` does, but only warn of a failure: it must not stop a hub that serves its tenants."""
+        try:
+            self.ask()
+        except (MythosError, OSError, ValueError) as error:
+            self.life.say(f"warning: the self-test failed, and the hub stays up: {error}")
 
     def watch(self) -> NoReturn:
         """Keep the home serving until a signal or a service that cannot be restarted ends it."""
@@ -72,7 +82,12 @@ class Running:
 
 @contextmanager
 def running(
-    home: Home, given: Mapping[str, Any], progress: Progress, *, new_grant: bool = False
+    home: Home,
+    given: Mapping[str, Any],
+    progress: Progress,
+    *,
+    new_grant: bool = False,
+    readmit: bool = False,
 ) -> Generator[Running]:
     """Run steps 1 to 7, and stop every service when the block ends.
 
@@ -81,32 +96,32 @@ def running(
         given: settings that override the home's file. Once the hub serves with them, they are kept there.
         progress: receives what happens.
         new_grant: ask for a new grant, as after a revocation.
+        readmit: let a restored hub fetch the directives that it has lost.
     """
     settings = read_settings(home, given)
     life = Life.of(home, progress, patience=settings.patience)
     check_prerequisites(life, settings)
     started, home_lock = time.monotonic(), lock_home(home)
+    life.supervisor.grace += settings.drain
+    log = LogClient(home.address("log"))
     try:
         if gap := check_clock(home):
             life.say(gap)
         replica = prepare(life, settings.replica)
+        obeying = start_directives(life, settings, readmit=readmit)
         model = settings.model or choose_model(life)
         weights = register_model(life, model, settings.facts)
-        seal_and_grant(life, weights, new=new_grant)
+        seal(life, weights)
+        grants = Grants(life, weights, follower(home, log))
+        grant = grants.obtain(asked=new_grant)
         is_first = not (home.path / "tenant" / "api.key").exists()
         key = api_key(life, "api.key", "first", "use")
-        options = hub_options(life, settings, given, replica)
-        start_hub(life, weights, settings.port, options)
-        if fixed := remember(home, given):
-            life.say(f"The next start takes {', '.join(fixed)} from {home.path / FILE} again.")
-
-        def renew() -> None:
-            register_model(life, model, settings.facts)
-            seal_and_grant(life, weights)
-            life.supervisor.end("hub")
-            start_hub(life, weights, settings.port, options)
-
-        monitor = Monitor(life, weights, renew, f"http://127.0.0.1:{settings.port}/readyz")
+        start_hub(
+            life, weights, str(grant), settings.port, hub_options(life, settings, given, replica, obeying)
+        )
+        _remember(life, given)
+        probe = f"http://127.0.0.1:{settings.port}/readyz"
+        monitor = Monitor(life, grants, lambda: determine(life, model, settings.facts), probe)
         yield Running(
             life, settings, monitor, key if is_first else None, round(time.monotonic() - started, 3)
         )
@@ -114,6 +129,15 @@ def running(
         progress.heading("Stopping:", "the engine is wiped first, the log closes last.")
         raise
     finally:
+        log.close()
         life.supervisor.stop()
         shutil.rmtree(home.runtime, ignore_errors=True)
         os.close(home_lock)
+
+
+def _remember(life: Life, given: Mapping[str, Any]) -> None:
+    try:
+        if fixed := remember(life.home, given):
+            life.say(f"The next start takes {', '.join(fixed)} from {life.home.path / FILE} again.")
+    except (MythosError, OSError, UnicodeError) as error:
+        life.say(f"warning: repeat the options at the next start; {FILE} was not written: {error}")

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from contextlib import contextmanager
 from typing import Any
 
 from mythos._base.files import private_folder, read_private, write_atomic, write_private
+from mythos.hub.storage.store import open_store
 from mythos.operations.up.client import ask
 from mythos.operations.up.client import receipt as fetch_receipt
 from mythos.operations.up.journal import Life
@@ -20,10 +23,29 @@ def api_key(life: Life, file: str, name: str, scope: str) -> str:
     return key
 
 
+def is_valid(life: Life, key: str) -> bool:
+    """Whether the hub takes this key."""
+    with open_store(life.home.party("host"), exclusive=False) as store:
+        return store.caller(key.strip()) is not None
+
+
+@contextmanager
+def asking_key(life: Life) -> Generator[str]:
+    """Yield the first key. If that was revoked, make one that nobody sees and that ends with the block."""
+    if is_valid(life, key := api_key(life, "api.key", "first", "use")):
+        yield key.strip()
+        return
+    made = life.command("serve-key", "new", "--name", "first", "--days", "0.01")  # if `up` is killed
+    try:
+        yield made["key"]
+    finally:
+        life.command("serve-key", "revoke", made["id"])
+
+
 def ask_and_verify(life: Life, port: int, key: str, prompt: str, max_tokens: int) -> dict[str, Any]:
     """Steps 8 to 10: one question over HTTP, its receipt checked, the dossier exported and verified."""
     with life.step(8, "Serve") as fact:
-        answer = ask(port, key, prompt, max_tokens=max_tokens)
+        answer = ask(port, key, prompt, max_tokens=max_tokens, seconds=life.supervisor.patience)
         fact(
             f"{answer.tokens} tokens, the first after {answer.first_token_s:.2f} s: "
             f"{answer.text.strip()[:60]!r}"
@@ -31,7 +53,7 @@ def ask_and_verify(life: Life, port: int, key: str, prompt: str, max_tokens: int
     with life.step(9, "Receipt") as fact:
         folder = private_folder(life.home.path / "receipts")
         receipt, text = folder / f"{answer.receipt}.json", folder / f"{answer.receipt}.answer"
-        write_atomic(receipt, fetch_receipt(port, key, answer.receipt))
+        write_atomic(receipt, fetch_receipt(port, key, answer.receipt, life.supervisor.patience))
         write_atomic(text, answer.text.encode())
         checked = life.command("verify", str(receipt), "--answer", str(text))
         fact(f"the answer is the one committed, cosigned by {', '.join(checked['witnesses'])}")

@@ -1,0 +1,28 @@
+"""`mythos down`: stop what runs in a home."""
+
+from __future__ import annotations
+
+import click
+
+from mythos.cli._options import home_option, json_option
+from mythos.cli._output import emit
+from mythos.errors import HomeError
+from mythos.home.layout import Home
+from mythos.home.processes import stop_home
+from mythos.home.supervisor import answers
+
+_SECONDS = 600.0  # beyond any drain that a hub is likely to be given
+
+
+@click.command()
+@home_option
+@json_option
+def command(home: Home, as_json: bool) -> None:
+    """Stop `mythos up` and this home's hubs, and wait until their engines are wiped."""
+    if not home.path.is_dir():
+        raise HomeError(f"there is no Mythos home at {home.path}", advice="Check --home.")
+    stopped = stop_home(home, _SECONDS)
+    left = [path.stem for path in sorted(home.runtime.glob("*.sock")) if answers(f"unix:{path}")]
+    lines = [f"stopped: {', '.join(stopped)}" if stopped else "neither `mythos up` nor a hub is running"]
+    lines += [f"started by hand, and left running: {', '.join(left)}"] if left else []
+    emit({"stopped": stopped, "running": left}, as_json=as_json, line="\n".join(lines))

@@ -1,0 +1,67 @@
+"""Find and stop what runs in a home, by the locks that it holds. A file of process IDs could be stale."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import signal
+from pathlib import Path
+
+from mythos._base.files import lock
+from mythos._base.linux import open_process, signal_process
+from mythos.errors import ProcessError
+from mythos.home.layout import Home
+
+
+def is_locked(path: Path) -> bool:
+    """Whether a process holds the lock on this file."""
+    try:
+        os.close(lock(path, make=False))
+    except BlockingIOError:
+        return True
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    return False
+
+
+def stop_home(home: Home, seconds: float) -> list[str]:
+    """End `mythos up` and every hub of a home with SIGTERM, and wait for each. Return what was stopped.
+
+    Raises:
+        ProcessError: one is out of this user's reach, or has not ended after `seconds`.
+    """
+    hubs = sorted([*home.path.glob("*/hub.lock"), *home.path.glob("*/hubs/*/hub.lock")])
+    stopped: list[str] = []
+    for path in (home.path / "up.lock", *hubs):  # `up` first, or it would start its hub again
+        if is_locked(path):
+            name = "up" if path.name == "up.lock" else f"hub {path.parent.name}"
+            _stop(path, name, seconds)
+            stopped.append(name)
+    return stopped
+
+
+def _stop(path: Path, name: str, seconds: float) -> None:
+    pid = next((int(folder.name) for folder in Path("/proc").glob("[0-9]*") if _holds(folder, path)), None)
+    if pid is None:
+        if not is_locked(path):
+            return
+        advice = "Stop it as the user and in the container that started it."
+        raise ProcessError(f"{name} runs in a process that is out of reach from here", advice=advice)
+    with contextlib.suppress(ProcessLookupError), open(open_process(pid), "rb", buffering=0) as process:
+        if not _holds(Path("/proc", str(pid)), path):  # it ended, and the number may be another's
+            return
+        signal_process(process.fileno(), signal.SIGTERM)
+        if not select.select([process], [], [], seconds)[0]:
+            raise ProcessError(f"{name} (process {pid}) is still stopping after {seconds:g} s")
+
+
+def _holds(process: Path, path: Path) -> bool:
+    target = str(path.resolve())
+    with contextlib.suppress(OSError):
+        for descriptor in (process / "fd").iterdir():
+            with contextlib.suppress(OSError):
+                info = process / "fdinfo" / descriptor.name
+                if str(descriptor.readlink()) == target and b"\nlock:" in info.read_bytes():
+                    return True
+    return False
