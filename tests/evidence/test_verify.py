@@ -544,3 +544,21 @@ def test_an_editors_additions_are_ignored_in_a_receipt_and_named_in_an_answer(tm
     assert not check_path(path, policy, None, now=samples.NOW).verified
     [problem] = _verify(receipt.file, answer=before + receipt.answer + after).problems
     assert "differs only by line ends" in problem.message
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+def test_a_receipt_that_was_parsed_and_saved_again_verifies_and_only_for_its_request(
+    tmp_path, policy_file, encoding
+):
+    saved, asked = tmp_path / "receipt.json", tmp_path / "request"
+    text = (
+        json.dumps(dict(reversed(json.loads(RECEIPT.file).items())), indent=2).replace("\n", "\r\n") + "\r\n"
+    )
+    saved.write_bytes(text.encode(encoding))
+    for request, problems in ((b"{}", []), (b"{ }", ["request"])):
+        asked.write_bytes(request)
+        report = check_path(saved, policy_file, None, now=samples.NOW, request=asked)
+        assert [problem.where for problem in report.problems] == problems
+    saved.write_bytes(text.replace("{", '{"id": "another",', 1).encode(encoding))
+    assert not check_path(saved, policy_file, None, now=samples.NOW).verified
+    assert verify(SMALL, samples.POLICY, now=samples.NOW, request=b"x").problems[0].code == "input"

@@ -30,6 +30,11 @@ from mythos.home.layout import Home
     help="The answer to check against the receipt.",
 )
 @click.option(
+    "--request",
+    type=click.Path(path_type=Path, exists=True, dir_okay=False),
+    help="The exact body that was sent, to check against the receipt.",
+)
+@click.option(
     "--archive",
     type=click.Path(path_type=Path, dir_okay=False),
     help="Write mythos-verify.pyz, the verifier as one reproducible file, and print its digest.",
@@ -40,6 +45,7 @@ def command(
     policy: Path | None,
     home: Home,
     answer: Path | None,
+    request: Path | None,
     archive: Path | None,
     as_json: bool,
 ) -> None:
@@ -47,7 +53,7 @@ def command(
 
     \b
     mythos verify dossier.json --policy trust.policy
-    mythos verify receipt.json --answer answer.txt
+    mythos verify receipt.json --request request.json --answer answer.txt
     mythos verify --archive mythos-verify.pyz
     """
     if (path is None) is (archive is None):
@@ -62,11 +68,14 @@ def command(
     policy_path = policy or (home.policy if home.policy.exists() else None)
     if policy is None and policy_path is not None:
         say(f"using trust policy {policy_path}")  # exposes a policy that came with the evidence
-    report = check_path(path, policy_path, answer, now=int(time.time()))
+    report = check_path(path, policy_path, answer, now=int(time.time()), request=request)
     lines = [f"{p.where}: {p.message} [{p.code}]" for p in report.told]
     if report.verified:
         cosigners = f"cosigned by {', '.join(report.witnesses) or 'nobody'}"
         lines = [f"verified: {report.kind}, {report.acts} acts in a log of {report.size}, {cosigners}"]
+    if report.verified and report.kind == "receipt" and None in (request, answer):
+        unchecked = [name for name, file in (("--request", request), ("--answer", answer)) if file is None]
+        say(f"not checked: {' and '.join(unchecked)}")
     document = report.to_dict()
     if report.verified and report.kind == "receipt" and _is_unsealed(path):
         lines.append("no sealed weights were used for this answer")

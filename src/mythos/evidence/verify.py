@@ -4,6 +4,7 @@
     report = verify(Path("dossier.json").read_bytes(), policy, now=seconds)
 
 JSON is read in its one spelling (`statement.canonical`): any byte that differs after re-encoding is refused.
+Only a receipt's file is first brought back into that spelling, since programs parse it and save it again.
 A **dossier** holds every entry of a log that concerns a model.
 
     {"formatVersion":2, "kind":"dossier", "weights":"sha256:…",  the weights it is about
@@ -41,7 +42,7 @@ import json
 import re
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from pathlib import Path
@@ -77,6 +78,7 @@ from mythos.proof_errors import MalformedError, MythosError, NotIncludedError, N
 from mythos.units import Digest
 
 MAX_FILE: Final = 1 << 30
+_MAX_RECEIPT: Final = 16 << 20
 MAX_PROBLEMS: Final = 20
 FORMATS: Final = {"dossier": 2, "receipt": 1}
 """The newest format of each kind of file that is read here."""
@@ -148,11 +150,15 @@ class Report:
         return True
 
 
-def verify(data: bytes, policy: Policy | None, *, now: int, answer: bytes | None = None) -> Report:
+def verify(
+    data: bytes, policy: Policy | None, *, now: int, answer: bytes | None = None, request: bytes | None = None
+) -> Report:
     """Check the exact bytes of a dossier or a receipt at POSIX time `now`.
 
-    Without a policy nothing is believed (`no_trust`). `answer` is what a receipt is said to be for.
+    Without a policy nothing is believed (`no_trust`). `answer` and `request` are what a receipt is said to
+    be for.
     """
+    brought = {label: body for label, body in (("request", request), ("answer", answer)) if body is not None}
     report = Report("dossier")
     document: Json = {}
 
@@ -173,13 +179,13 @@ def verify(data: bytes, policy: Policy | None, *, now: int, answer: bytes | None
 
     if report.attempt("file", read):
         check = _dossier if report.kind == "dossier" else _receipt
-        report.attempt(report.kind, lambda: check(report, document, policy, now, answer))
+        report.attempt(report.kind, lambda: check(report, document, policy, now, brought))
     return report
 
 
-def _required(policy: Policy | None, answer: bytes | Path | None = None) -> Policy:
-    if answer is not None:
-        raise errors.InputError("--answer can only be used with a receipt")
+def _required(policy: Policy | None, brought: Collection[str] = ()) -> Policy:
+    if brought:
+        raise errors.InputError(f"--{' and --'.join(brought)} can only be used with a receipt")
     if policy is None or not policy.roots:
         raise errors.NoTrustError(
             "no policy to verify with" if policy is None else "the policy names no root key",
@@ -288,12 +294,14 @@ def _complete(report: Report, document: Json, head: Checkpoint, entries: dict[in
             )  # fmt: skip
 
 
-def _dossier(report: Report, document: Json, policy: Policy | None, now: int, answer: bytes | None) -> None:
+def _dossier(
+    report: Report, document: Json, policy: Policy | None, now: int, given: dict[str, bytes]
+) -> None:
     names = ("checkpoint", "documents", "entries", "formatVersion", "kind", "openings", "weights")
     part = ("index", "places", "proof") if document["formatVersion"] == 2 else ()
     fields(document, *names, *part, what="the dossier")
     note, head = _head(report, text(document["checkpoint"], what="checkpoint"))
-    policy = _required(policy, answer)
+    policy = _required(policy, given)
     entries = [binary(entry, what="entry") for entry in items(document["entries"], what="entries")]
     if part:
         places = [integer(place, what="a place") for place in items(document["places"], what="places")]
@@ -338,7 +346,9 @@ def _dossier(report: Report, document: Json, policy: Policy | None, now: int, an
         report.attempt(f"opening {i}", lambda o=opening: is_opened(o))
 
 
-def _receipt(report: Report, document: Json, policy: Policy | None, now: int, answer: bytes | None) -> None:
+def _receipt(
+    report: Report, document: Json, policy: Policy | None, now: int, given: dict[str, bytes]
+) -> None:
     names = ("batch", "checkpoint", "formatVersion", "id", "kind", "leaf", "openings", "path", "trust")
     fields(document, *names, what="the receipt")
     note, head = _head(report, text(document["checkpoint"], what="checkpoint"))
@@ -370,7 +380,7 @@ def _receipt(report: Report, document: Json, policy: Policy | None, now: int, an
             bare = re.sub(rb"\A\xef\xbb\xbf|\r?\n\Z", b"", brought)
             if committed in (commit(salt, label, one) for one in (bare, bare.replace(b"\r\n", b"\n"))):
                 raise NotIncludedError(
-                    "the answer differs only by line ends or a byte order mark",
+                    f"the {label} differs only by line ends or a byte order mark",
                     advice="Save its exact bytes, for example with `jq -j` or `printf %s`.",
                 )
         for data in known:
@@ -382,8 +392,8 @@ def _receipt(report: Report, document: Json, policy: Policy | None, now: int, an
     report.attempt("leaf", lambda: _in_batch(leaf, document["path"], batch))
     for name in openings:
         report.attempt(f"opening {name[:40]}", lambda label=name: is_opened(label))
-    if answer is not None:
-        report.attempt("answer", lambda: is_opened("answer", answer))
+    for name, body in given.items():
+        report.attempt(name, lambda label=name, data=body: is_opened(label, data))
 
 
 def _logged(value: Any, head: Checkpoint) -> tuple[int, bytes]:
@@ -411,8 +421,8 @@ def _same(expected: bytes, found: bytes, what: str) -> None:
         raise NotIncludedError(f"{what} is another", expected=expected.hex(), found=found.hex())
 
 
-def _directory(report: Report, folder: Path, policy: Policy | None, now: int, answer: Path | None) -> None:
-    policy = _required(policy, answer)
+def _directory(report: Report, folder: Path, policy: Policy | None, now: int, given: Collection[str]) -> None:
+    policy = _required(policy, given)
     note, head = _head(report, _read(folder / "checkpoint", MAX_NOTE))
     counted = [key for key in policy.witnesses.values() if any(s.id == key.id for s in note.signatures)]
     if not policy.met(counted) and (folder / "witnessed").exists():
@@ -459,18 +469,36 @@ def _read(path: Path, limit: int) -> bytes:
 
 def read_evidence(path: Path) -> bytes:
     """A receipt or dossier, without the byte order mark and line ends that editors and shells add."""
-    return _read(path, MAX_FILE).removeprefix(b"\xef\xbb\xbf").rstrip(b"\r\n")
+    return respelled(_read(path, MAX_FILE)).removeprefix(b"\xef\xbb\xbf").rstrip(b"\r\n")
 
 
-def check_path(path: Path, policy: Path | None, answer: Path | None, *, now: int) -> Report:
+def respelled(data: bytes) -> bytes:
+    """Return a receipt in its one spelling, however it was indented, ordered or encoded; else the data."""
+
+    def unique(pairs: list[tuple[str, Any]]) -> Json:
+        if len(document := dict(pairs)) < len(pairs):  # two readers could see two receipts
+            raise ValueError("a key stands twice")
+        return document
+
+    try:
+        document = json.loads(data, object_pairs_hook=unique) if len(data) <= _MAX_RECEIPT else None
+        return canonical(document) if mapping(document, what="the file").get("kind") == "receipt" else data
+    except (ValueError, RecursionError, MythosError):
+        return data
+
+
+def check_path(
+    path: Path, policy: Path | None, answer: Path | None, *, now: int, request: Path | None = None
+) -> Report:
     """Check a file or a log directory with the policy in a file, if there is one."""
     trusted = None if policy is None else Policy.parse(_read(policy, MAX_POLICY))
+    files = {label: file for label, file in (("request", request), ("answer", answer)) if file is not None}
     if path.is_dir():
         report = Report("log")
-        report.attempt("log", lambda: _directory(report, path, trusted, now, answer))
+        report.attempt("log", lambda: _directory(report, path, trusted, now, files))
         return report
-    answer_bytes = None if answer is None else _read(answer, MAX_FILE)
-    return verify(read_evidence(path), trusted, now=now, answer=answer_bytes)
+    given = {label: _read(file, MAX_FILE) for label, file in files.items()}
+    return verify(read_evidence(path), trusted, now=now, **given)
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -479,9 +507,12 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("path", type=Path, help="a dossier.json, a receipt, or a log directory")
     parser.add_argument("--policy", type=Path, help="the trust policy, obtained separately from the evidence")
     parser.add_argument("--answer", type=Path, help="the answer to check against a receipt")
+    parser.add_argument("--request", type=Path, help="the body that was sent, to check against a receipt")
     chosen = parser.parse_args(arguments)
     try:
-        report = check_path(chosen.path, chosen.policy, chosen.answer, now=int(time.time()))
+        report = check_path(
+            chosen.path, chosen.policy, chosen.answer, now=int(time.time()), request=chosen.request
+        )
     except (MythosError, OSError) as error:
         sys.stderr.write(f"mythos-verify: {error}\n")
         sys.exit(2)
