@@ -230,12 +230,22 @@ def instant(text: str) -> Instant:
     return Instant(micros) if _EARLIEST <= micros <= _LATEST else Instant.parse(text)
 
 
+def is_cleared(value: Any) -> bool:
+    """Whether a directory has emptied a fact. Entra ID sends no empty value, so a word stands for it."""
+    match value:
+        case str(text) | [str(text)]:
+            return text.strip().lower() in {"", "unknown"}
+        case _:
+            return False
+
+
 def time_field(value: Any, where: str, name: str) -> Instant:
     """Parse the time in a person's field `name`; raises `AccessError`."""
     if type(value) is not str:
         _reject(f"{where}: {name}", "RFC 3339 with a zone, or null", value)
     try:
-        return instant(value)
+        # .NET writes seven decimals; cutting them never lengthens a validity.
+        return instant(value if len(value) <= len("2027-03-31T00:00:00.000000Z") else _FINER.sub("", value))
     except InputError as error:
         raise AccessError(
             f"{where}: {name} is {error.message}",
@@ -269,6 +279,7 @@ def _pairs(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return document
 
 
+_FINER: Final = re.compile(r"(?<=\.\d{6})\d+")
 # One decoder for every JSON line: json.loads would look at the encoding of each line again.
 _SURROGATE: Final = re.compile(r"\\u[dD][89a-fA-F]")
 _decode: Final = json.JSONDecoder(object_pairs_hook=_pairs).raw_decode

@@ -72,7 +72,7 @@ def screen(
     if index.unread:
         keys = ", ".join(f"{entry.source} {entry.id}" for entry in index.unread)
         warnings.append(
-            f"{len(index.unread)} entries have no readable name and cannot be found: {keys[:300]}"
+            f"{len(index.unread)} entries have no readable name and are found only as spelt: {keys[:300]}"
         )
     if any(lacks_japanese_reading(name) for _, name in queries):
         warnings.append(f"kanji are read only as Chinese. For Japanese names, run: {install_command('ja')}")

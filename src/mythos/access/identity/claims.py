@@ -6,13 +6,15 @@ mapping says so. A table with an invalid cell is rejected as a whole.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from difflib import get_close_matches
 from typing import Any, Final, cast
 
 from mythos.access import tables
 from mythos.access.countries import COUNTRIES, nationality
-from mythos.access.people import NONE, Facts, Person, person
+from mythos.access.people import NONE, Facts, Person, is_cleared, person
 from mythos.errors import AccessError, InputError
 from mythos.units import Instant
 
@@ -174,6 +176,7 @@ def person_id(tenant: str, name: str) -> str:
 
 
 _CSV_LIMIT: Final = 64 << 20
+_LOG: Final = logging.getLogger(__name__)
 _COLUMNS: Final = ("id", *_LISTS, "entity", "located_in", "verified_until")
 
 
@@ -200,13 +203,16 @@ def read_csv(data: bytes, *, tenant: str, now: Instant, days: float) -> tuple[Pe
     if (table := tables.table(text, ("id",), "the table")) is None:
         raise tables.wrong_header(text, _COLUMNS, "the table")
     header = [name for name in table.header if name]
-    if set(header) - set(_COLUMNS) or len(set(header)) != len(header):
-        raise tables.wrong_header(", ".join(header), _COLUMNS, "the table")
+    if twice := [name for name in _COLUMNS if header.count(name) > 1]:
+        raise AccessError(f"the table has the column {twice[0]!r} twice")
+    if further := [name for name in header if name not in _COLUMNS]:
+        _check_spelling(further, [name for name in _COLUMNS if name not in header])
+        _LOG.warning("ignored columns of the table: %s", ", ".join(further))
     people: dict[str, Person] = {}
     for row, where in table.rows:
         if row.pop("", "").strip():
             raise AccessError(f"{where} has a value in a column without a title")
-        cells = {name: cell.strip() for name, cell in row.items()}
+        cells = {name: cell.strip() for name, cell in row.items() if name in _COLUMNS}
         parsed = person({name: _cell(name, cell) for name, cell in cells.items()}, where=where)
         if parsed.id in people:
             raise AccessError(f"{where}: {parsed.id!r} appears twice")
@@ -215,8 +221,15 @@ def read_csv(data: bytes, *, tenant: str, now: Instant, days: float) -> tuple[Pe
     return tuple(people.values())
 
 
+def _check_spelling(further: list[str], absent: list[str]) -> None:
+    """Refuse a near miss of a fact's column: ignoring `verified_untill` would lengthen the validity."""
+    for name in further:
+        for meant in get_close_matches(name, absent, n=1, cutoff=0.8):
+            raise AccessError(f"the table: the header is wrong in the column {name!r}", expected=meant)
+
+
 def _cell(name: str, cell: str) -> Any:
-    if not cell:
+    if not cell or (name not in {"id", "entity"} and is_cleared(cell)):
         return None
     if name in _LISTS:
         return [] if cell == NONE else cell.split()

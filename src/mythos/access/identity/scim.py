@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, cast
 
 from mythos.access.identity.claims import latest_of, person_id, resolve_nationality
-from mythos.access.people import NONE, UNKNOWN, Person, person
+from mythos.access.people import NONE, UNKNOWN, Person, is_cleared, person
 from mythos.errors import AccessError
 from mythos.units import Instant
 
@@ -106,7 +106,7 @@ def person_of(
             raise AccessError(f"{at}: unknown fact {name!r}", expected=", ".join(_FACTS))
         if name in facts:
             raise AccessError(f"{at}: {name} is set in both extensions")
-        facts[name] = _countries(value, urn) if name in _LISTS else None if value == "" else value
+        facts[name] = None if is_cleared(value) else _countries(value, urn) if name in _LISTS else value
     employer = _canonical(user.get(ENTERPRISE), at).get("organization")
     entity = entities.get(employer) if isinstance(employer, str) else None
     result = person({"id": identity, "entity": entity, **facts}, where=at)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import csv
 import re
 import unicodedata
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from mythos.access.screening.json_lists import consolidated_record
@@ -15,6 +15,9 @@ from mythos.errors import AccessError
 
 _OFAC_PRIMARY: Final = 12
 _OFAC_ALIAS: Final = 5
+_OFAC_COMMENT: Final = 2
+_OFAC_REMARKS: Final = 999
+"""OFAC cuts remarks at 1,000 characters, of which the last may be a lost space."""
 _JAPANESE_NAMES: Final = tuple(
     f"{kind}({language})"
     for kind in ("氏名", "別名・別称", "旧称", "確定に十分でない別名")
@@ -24,10 +27,10 @@ _JAPANESE_NAMES: Final = tuple(
 _ORIGINAL_SCRIPT: Final = re.compile(r"original scr?ipt ?:([^();]+)", re.IGNORECASE)
 
 
-def read_csv(text: str, where: str) -> Iterator[Record]:
-    """The records of a CSV list, whose format is recognised by its header."""
+def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Record]:
+    """The records of a CSV list, whose format is recognised by its header; `comments` are OFAC's, by id."""
     if ofac_part(text):
-        return (_ofac(cells, at) for cells, at in rows(text, ",", where))
+        return (_ofac(cells, at, comments) for cells, at in rows(text, ",", where))
     formats: dict[tuple[str, ...], Callable[[Row, str], Record]] = {
         ("source", "name"): _consolidated,
         ("id", "schema", "name", "aliases"): _opensanctions,
@@ -47,20 +50,36 @@ def read_csv(text: str, where: str) -> Iterator[Record]:
 
 
 def ofac_part(text: str) -> str | None:
-    """`primary` or `aliases` if this is one of OFAC's two CSV files, which have no header."""
+    """`primary`, `aliases` or `comments` if this is one of OFAC's CSV files, which have no header."""
     cells = next(csv.reader(text[: 1 << 16].lstrip().splitlines()), list[str]())
     if not (cells and cells[0].strip().isdigit()):
         return None
-    return {_OFAC_PRIMARY: "primary", _OFAC_ALIAS: "aliases"}.get(len(cells))
+    return {_OFAC_PRIMARY: "primary", _OFAC_ALIAS: "aliases", _OFAC_COMMENT: "comments"}.get(len(cells))
 
 
-def _ofac(cells: list[str], at: str) -> Record:
+def ofac_comments(text: str, where: str) -> dict[str, str]:
+    """Read how the remarks that OFAC has cut go on, by id."""
+    comments: dict[str, str] = {}
+    for cells, at in rows(text, ",", where):
+        if len(cells) != _OFAC_COMMENT:
+            raise AccessError(f"{at} is not a row of OFAC's SDN_COMMENTS.CSV", found=f"{len(cells)} cells")
+        comments[clean(cells[0])] = comments.get(clean(cells[0]), "") + cells[1]
+    return comments
+
+
+def ofac_cut(text: str, where: str) -> set[str]:
+    """Find the ids in OFAC's primary file whose remarks are cut."""
+    return {clean(cells[0]) for cells, _ in rows(text, ",", where) if len(cells[-1]) >= _OFAC_REMARKS}
+
+
+def _ofac(cells: list[str], at: str, comments: Mapping[str, str]) -> Record:
     values = ["" if cell.strip() == "-0-" else cell for cell in cells]
     if len(values) == _OFAC_ALIAS and values[1].strip().isdigit():
         return Record("OFAC", clean(values[0]), [values[3]], (), (), cells, partial=True)
     if len(values) != _OFAC_PRIMARY:
         raise AccessError(f"{at} is not a row of OFAC's SDN.CSV or ALT.CSV", found=f"{len(cells)} cells")
-    remarks = values[-1]
+    rest = comments.get(clean(values[0]), "")
+    remarks, cells = values[-1] + rest, [*cells, rest] if rest else cells
     weak_aliases = re.findall(r"\b[afn]\.k\.a\. '([^;]{1,350})'", remarks)
     countries = re.findall(r"\b(?:nationality|citizen) ([^;.]+)", remarks)
     born = re.findall(r"\bDOB ([^;.]+)", remarks)

@@ -8,19 +8,23 @@ those that contain the whole query. `similarity` scores these candidates. A scor
 from __future__ import annotations
 
 import math
+import re
+import unicodedata
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
 
+from mythos.access.screening.fields import aliases_in, parties_in, runs_in
 from mythos.access.screening.names import forms, is_arabic, rewritings, without_legal_form, without_titles
 from mythos.access.screening.similarity import Form, score
 from mythos.access.screening.watchlist import Entry, Watchlist
 
 THRESHOLD: Final = 84
 CANDIDATES: Final = 40
+_EXACT: Final = 100
 _MAX_PER_ENTRY: Final = 4
 """Limits the candidates from one entry, so that an entry with many names cannot crowd out others."""
 _SCAN_FACTOR: Final = 20
@@ -49,17 +53,17 @@ class Hit:
 class Screen:
     """An immutable search index over one list.
 
-    `unread` are the entries with no readable name, which no search can find.
+    `unread` are the entries with no readable name, which only their exact spelling finds.
     """
 
     def __init__(self, watchlist: Watchlist) -> None:
         self.watchlist = watchlist
-        self._forms = [
-            (number, name, form)
-            for number, entry in enumerate(watchlist.entries)
-            for name in entry.names
-            for form in _forms_of(name)
-        ]
+        self._forms: list[tuple[int, str, Form]] = []
+        self._spelt: defaultdict[str, dict[int, str]] = defaultdict(dict)
+        self._perhaps: defaultdict[str, dict[int, str]] = defaultdict(dict)
+        for number, entry in enumerate(watchlist.entries):
+            for name in entry.names:
+                self._add(number, name)
         readable = {entry for entry, _, _ in self._forms}
         self.unread = tuple(entry for number, entry in enumerate(watchlist.entries) if number not in readable)
         pieces: defaultdict[str, list[int]] = defaultdict(list)
@@ -77,10 +81,22 @@ class Screen:
             sizes[numbers] += self._weights[piece]
         self._sizes = np.sqrt(sizes)
 
+    def _add(self, number: int, field: str) -> None:
+        """Index a listed field. What may be only a note is found by nothing but its very words."""
+        aliases, maybe = aliases_in(field)
+        self._forms += [(number, field, form) for form in _forms_of(field)]
+        # A field of one name is compared whole; without its note it would only add chance hits.
+        for alias in (alias for alias in aliases if " " in alias and len(aliases) > 1):
+            self._forms += [(number, field, replace(form, rewritten=True)) for form in _forms_of(alias)]
+        for index, names in ((self._spelt, (field, *aliases)), (self._perhaps, maybe)):
+            for key in filter(None, map(_words_of, names)):
+                index[key].setdefault(number, field)
+
     def search(self, name: str, *, threshold: int = THRESHOLD) -> tuple[Hit, ...]:
         """The entries that a name may mean, the likeliest first; each once."""
         best: dict[int, Hit] = {}
-        spellings = dict.fromkeys((name, without_titles(name)))
+        parties = (name, *parties_in(name))
+        spellings = dict.fromkeys(text for party in parties for text in (party, without_titles(party)))
         for query in (form for spelling in spellings for form in _forms_of(spelling)):
             for number in sorted({*self._similar(query), *self._containing(query.folded.split())}):
                 entry, listed, form = self._forms[number]
@@ -88,6 +104,12 @@ class Screen:
                 if value >= threshold and (entry not in best or best[entry].score < value):
                     compared = getattr(query, by), getattr(form, by)
                     best[entry] = Hit(self.watchlist.entries[entry], value, listed, compared, by)
+        exact = [(self._perhaps, name), *((self._spelt, text) for text in (*parties, *runs_in(name)))]
+        for index, text in exact:
+            key = _words_of(text)
+            for entry, listed in index.get(key, {}).items():
+                if entry not in best or best[entry].score < _EXACT:
+                    best[entry] = Hit(self.watchlist.entries[entry], _EXACT, listed, (key, key), "spelled")
         return tuple(sorted(best.values(), key=lambda hit: (-hit.score, hit.entry.key)))
 
     def _containing(self, words: Sequence[str]) -> set[int]:
@@ -119,6 +141,11 @@ class Screen:
                 taken[entry] += 1
                 left -= 1
                 yield number
+
+
+def _words_of(name: str) -> str:
+    """Reduce a name to its words and numbers as spelt, in any script and any order."""
+    return " ".join(sorted(re.findall(r"[^\W_]+", unicodedata.normalize("NFKC", name).casefold())))
 
 
 def _forms_of(name: str) -> list[Form]:

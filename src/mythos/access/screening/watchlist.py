@@ -10,9 +10,10 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
-from mythos.access.screening.csv_lists import ofac_part, read_csv
+from mythos.access.screening.csv_lists import ofac_comments, ofac_cut, ofac_part, read_csv
 from mythos.access.screening.json_lists import read_json
 from mythos.access.screening.source import Record, clean, decode
 from mythos.access.screening.xml_lists import read_xml
@@ -68,12 +69,20 @@ def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
         AccessError: a file is too large, empty, damaged or in no supported format.
     """
     parts: dict[tuple[str, str], dict[Digest, Entry]] = {}
-    ofac: list[str | None] = []
     for where, data in files:
         check_size(len(data), where)
-        text = decode(data, where)
-        ofac.append(ofac_part(text))
-        read = {"{": read_json, "<": read_xml}.get(text[:4096].lstrip()[:1], read_csv)
+    texts = [(where, text := decode(data, where), ofac_part(text)) for where, data in files]
+    ofac = [part for _, _, part in texts]
+    comments: dict[str, str] = {}
+    for where, text, _ in (file for file in texts if file[2] == "comments"):
+        if "primary" not in ofac:
+            raise AccessError(
+                f"{where} continues a list that is missing", expected="OFAC's SDN.CSV beside it"
+            )
+        comments |= ofac_comments(text, where)
+    for where, text, _ in (file for file in texts if file[2] != "comments"):
+        readers = {"{": read_json, "<": read_xml}
+        read = readers.get(text[:4096].lstrip()[:1], partial(read_csv, comments=comments))
         number = 0
         for number, record in enumerate(read(text, where), 1):
             if not record.id:
@@ -86,14 +95,16 @@ def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
                 raise AccessError(f"{where}: two records are called {entry.id!r} in {entry.source!r}")
         if not number:
             raise AccessError(f"{where} contains no records")
-    unpaired = ofac.count("primary") != ofac.count("aliases")
-    return Watchlist(
-        tuple(_merged(list(versions.values())) for versions in parts.values()),
-        _combined(Digest.of(data) for _, data in files),
-        ("names are missing: OFAC's CSV needs both its files, such as SDN.CSV and ALT.CSV",)
-        if unpaired
-        else (),
-    )
+    warnings: list[str] = []
+    if ofac.count("primary") != ofac.count("aliases"):
+        warnings.append("names are missing: OFAC's CSV needs both its files, such as SDN.CSV and ALT.CSV")
+    cut = set[str]().union(*(ofac_cut(text, where) for where, text, part in texts if part == "primary"))
+    if cut := cut - comments.keys():
+        warnings.append(
+            f"aliases may be missing: the remarks of {len(cut)} entries go on in SDN_COMMENTS.CSV"
+        )
+    entries = tuple(_merged(list(versions.values())) for versions in parts.values())
+    return Watchlist(entries, _combined(Digest.of(data) for _, data in files), tuple(warnings))
 
 
 def check_size(size: int, where: str) -> None:
