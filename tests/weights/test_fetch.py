@@ -64,6 +64,7 @@ def test_an_environment_without_pip_uses_the_one_that_python_brings(monkeypatch:
     done = subprocess.run([*fetch._pip(), "--version"], capture_output=True, text=True)
     assert done.stdout.startswith("pip "), done.stderr
     monkeypatch.setattr(fetch, "find_spec", lambda name: None)
+    monkeypatch.setattr("sysconfig.get_config_var", lambda _: None)
     with pytest.raises(MachineError, match="has no pip"):
         fetch._pip()
 
@@ -144,3 +145,10 @@ def test_the_own_checkpoint_is_fetched_once_it_is_published(
     path = fetch_wheel_model(fetch.own_checkpoint(), tmp_path / "cache", pip=fake_pip(tmp_path, wheel))
     assert resolve("mythos", tmp_path / "cache") == path, "the second time without a package index"
     assert path.read_bytes() == DATA
+
+
+def test_debians_python_keeps_its_pip_in_a_folder_of_the_system(tmp_path, monkeypatch):
+    (tmp_path / "pip-23.0.1-py3-none-any.whl").touch()
+    monkeypatch.setattr("mythos.weights.fetch.find_spec", lambda _: None)
+    monkeypatch.setattr("sysconfig.get_config_var", lambda _: str(tmp_path))
+    assert fetch._pip()[1] == f"{tmp_path}/pip-23.0.1-py3-none-any.whl/pip"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import struct
 from dataclasses import replace
-from itertools import chain, repeat
+from itertools import chain, pairwise, repeat
 from math import prod
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -148,13 +148,32 @@ def read_tokens(path: Path) -> list[tuple[str, int]]:
     return list(zip(words, chain(kinds, repeat(0)), strict=False))
 
 
+def read_entries(path: Path) -> tuple[dict[str, bytes], list[bytes]]:
+    """Return the bytes of each metadata entry by its key, and those of each tensor's description."""
+    with open(path, "rb") as file:
+        reader = _Reader(file, min(path.stat().st_size, HEADER_LIMIT), path.name)
+        reader.take(8)
+        tensor_count, key_count = reader.count("tensors"), reader.count("metadata keys")
+        keys, ends = list[str](), [reader.position]
+        for number in range(key_count + tensor_count):
+            if number < key_count:
+                keys.append(reader.text(KEY_LIMIT))
+                reader.value()
+            else:
+                reader.tensor()
+            ends.append(reader.position)
+        file.seek(ends[0])
+        entries = [file.read(end - start) for start, end in pairwise(ends)]
+    return dict(zip(keys, entries, strict=False)), entries[key_count:]
+
+
 def _placed(described: list[Tensor], data: int, alignment: int, size: int, where: str) -> tuple[Tensor, ...]:
     """Check that aligned tensors lie in the file and apart from each other; offsets become absolute."""
     names: set[str] = set()
     end = 0
     placed = {tensor.name: tensor for tensor in described}
     ordered = sorted(described, key=lambda t: t.offset)
-    for tensor, following in zip(ordered, [*(t.offset for t in ordered[1:]), size - data], strict=True):
+    for tensor, following in zip(ordered, [*(t.offset for t in ordered[1:]), size - data], strict=False):
         if tensor.name in names:
             raise FormatError(f"{where}: the tensor {tensor.name!r} appears twice")
         names.add(tensor.name)
@@ -167,7 +186,7 @@ def _placed(described: list[Tensor], data: int, alignment: int, size: int, where
         if not tensor.size:
             placed[tensor.name] = tensor = replace(tensor, size=Bytes(max(1, following - tensor.offset)))
         end = tensor.offset + tensor.size
-    if data + end > size:
+    if described and data + end > size:  # the first part of a split model may hold metadata alone
         raise WeightsError(f"{where} is cut short", expected=f"{data + end} bytes", found=f"{size}")
     return tuple(replace(tensor, offset=data + tensor.offset) for tensor in placed.values())
 

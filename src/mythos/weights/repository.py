@@ -1,36 +1,43 @@
 """Fetch a model from the Hugging Face Hub, or from a mirror that HF_ENDPOINT names.
 
-Of a repository with GGUF files one file is fetched, since an engine serves one; of any other the whole
-repository. Nobody knows a digest beforehand: what came is named by its own, and the next call takes what lies
-in the cache under it, whatever the repository has become. A download goes on where its connection broke off.
+Of a repository with GGUF files one model is fetched, since an engine serves one; of any other, one form of
+the weights with all that accompanies it. Nobody knows a digest beforehand: what came is named by its own, and
+the next call takes what lies in the cache under it, whatever the repository has become.
 """
 
 from __future__ import annotations
 
-import importlib
-import os
+import re
 import shutil
 import threading
-from collections.abc import Generator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from http import HTTPStatus
-from pathlib import Path
-from typing import Any, Final, Self
+from pathlib import Path, PurePosixPath
+from typing import Final, Self
 
 from mythos._base.files import private_folder, sync_folder
-from mythos.errors import DigestError, InputError, MachineError, NetworkError
+from mythos.errors import DigestError, InputError, MachineError
 from mythos.units import Bytes, Digest
+from mythos.weights.download import ANSWERS_IN, RemoteFile, download, fill_sizes, list_files
+from mythos.weights.gguf_parts import join_parts
 from mythos.weights.manifest import Progress, check_names, file_digest, identify
 
-ANSWERS_IN: Final = 5.0
-"""Seconds in which the Hub must have answered what it holds."""
-
 _PREFERRED: Final = ("Q4_K_M", "Q8_0")
-_QUIET: Final = {
-    "HF_HUB_DISABLE_TELEMETRY": "1",
-    "HF_HUB_DISABLE_PROGRESS_BARS": "1",
-}
+_PART: Final = re.compile(r"-\d{5}-of-(\d{5})(?=\.gguf\Z)", re.IGNORECASE)
+_FORMS: Final = tuple(
+    re.compile(rf"(?:{pattern})(\.index\.json)?", re.IGNORECASE)
+    for pattern in (
+        r"model(-\d+-of-\d+)?\.safetensors|model\.safetensors-\d+-of-\d+\.safetensors",
+        r"consolidated.*\.safetensors|model\.(fp16|bf16|fp32).*\.safetensors",
+        r"pytorch_model.*\.bin",
+        r".*\.(pth|pt|ckpt|nemo)",
+        r".*\.(h5|msgpack|ot|onnx|onnx_data|onnx\.data|tflite)|openvino_model.*",
+    )
+)
+"""The names of files that hold the same weights, the form that is served first."""
+_EXPORTS: Final = ("coreml/", "metal/", "mlx/", "onnx/", "openvino/", "original/")
+"""Folders that hold the weights once more, for other programs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +63,7 @@ class Source:
                 expected="hf:ORGANISATION/NAME[:FILE][@REVISION]",
                 found=f"hf:{text}"[:200],
             )
-        check_names([one for one in (repository, file, revision) if one])
+        check_names([part for part in (repository, file, revision) if part])
         return cls(repository, file, revision)
 
     @property
@@ -83,25 +90,26 @@ def fetch_repository(name: str, cache: Path, *, progress: Progress | None = None
     note = private_folder(cache) / source.note
     if note.is_file() and (known := cache / note.read_text(encoding="utf-8").strip()).exists():
         return known
-    _prepare(cache / "fetch-xet")
-    with _hub_errors(source):
-        commit, sizes = _list_files(source)
-    chosen = choose_files(source, sizes)
-    total = sum(sizes[file] for file in chosen)
+    commit, files = list_files(source.repository, source.revision)
+    chosen = {name: files[name] for name in _choose(source, commit, files)}
     arriving = private_folder(cache / f"fetch-{source.note}-{commit[:12]}")
-    _check_disk_space(arriving, total)
-    local = arriving / source.repository.rsplit("/", 1)[-1]
-    with _hub_errors(source), _reporting_progress(local, total, progress):
-        _download(source, commit, chosen, local)
-    one = local / chosen[0] if chosen[0] in _gguf(sizes) else local
-    shutil.rmtree(local / ".cache", ignore_errors=True)
-    target = private_folder(cache / identify(one).root.hex) / one.name
+    local, first = arriving / source.repository.rsplit("/", 1)[-1], next(iter(chosen))
+    total, is_split = (
+        sum(file.size for file in chosen.values()),
+        bool(_PART.search(first)) and len(chosen) > 1,
+    )
+    _check_disk_space(arriving, total * (2 if is_split else 1) - _size_of(local))  # the parts, and their join
+    with _reporting_progress(local, total, progress):
+        download(source.repository, commit, chosen, local)
+    model = local / first if first.lower().endswith(".gguf") else local
+    if is_split:
+        model = join_parts([local / name for name in chosen], arriving / _PART.sub("", model.name))
+    target = private_folder(cache / identify(model).root.hex) / model.name
     if not target.exists():
-        one.replace(target)
+        model.replace(target)
     sync_folder(target.parent)
     note.write_text(f"{target.relative_to(cache)}\n", encoding="utf-8")
-    for folder in (arriving, cache / "fetch-xet"):
-        shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(arriving, ignore_errors=True)
     return target
 
 
@@ -112,10 +120,7 @@ def fetch_files(repository: str, files: Mapping[str, Digest], folder: Path) -> N
         NetworkError: a file could not be fetched.
         DigestError: one is not the file expected.
     """
-    source = Source(repository)
-    _prepare(folder / ".xet")
-    with _hub_errors(source):
-        _download(source, "main", tuple(files), folder)
+    download(repository, "main", dict.fromkeys(files, RemoteFile()), folder)
     for name, expected in files.items():
         if (actual := file_digest(folder / name)) != expected:
             raise DigestError(
@@ -124,46 +129,84 @@ def fetch_files(repository: str, files: Mapping[str, Digest], folder: Path) -> N
 
 
 def offered(name: str) -> tuple[str, Bytes]:
-    """The name and size of what `fetch_repository` would fetch; asks the Hub, for five seconds at most.
+    """The name and size of what `fetch_repository` would fetch; waits for the Hub for a few seconds only.
 
     Raises:
         InputError, NetworkError: as `fetch_repository`.
     """
     source = Source.parse(name)
-    with _hub_errors(source):
-        _, sizes = _list_files(source)
-    chosen = choose_files(source, sizes)
+    commit, files = list_files(source.repository, source.revision, patience=ANSWERS_IN)
+    chosen = _choose(source, commit, files)
     called = chosen[0] if len(chosen) == 1 else source.repository
-    return called, Bytes(sum(sizes[file] for file in chosen))
+    return called, Bytes(sum(files[name].size for name in chosen))
+
+
+def _choose(source: Source, commit: str, files: dict[str, RemoteFile]) -> list[str]:
+    """Choose among a listing's files, and complete their sizes, which a mirror may leave out."""
+    chosen = choose_files(source, {name: file.size for name, file in files.items()})
+    check_names(chosen)  # they become paths here
+    files |= fill_sizes(source.repository, commit, {name: files[name] for name in chosen})
+    return chosen
 
 
 def choose_files(source: Source, sizes: dict[str, int]) -> list[str]:
-    """The files to fetch: one GGUF file where there are any, else all.
+    """Return the files to fetch: those of one GGUF model where there is any, else one form of the weights.
 
     Raises:
-        InputError: no file is the one named, several are, or none stands out.
+        InputError: no model is the one named, several are, or none stands out; or a part is missing.
     """
-    files = _gguf(sizes)
+    if not sizes:
+        raise InputError(f"hf:{source.repository} has no files")
     if not source.file and not any(file.lower().endswith(".gguf") for file in sizes):
-        return sorted(sizes)
-    named = [file for file in files if _matches_name(file, source.file)] if source.file else files
+        return _one_form(sorted(sizes))
+    models = _gguf_models(sizes)
+    named = [name for name in models if not source.file or _matches_name(name, _PART.sub("", source.file))]
     if len(named) > 1 and not source.file:
-        preferred = ([file for file in files if _matches_name(file, tag)] for tag in _PREFERRED)
+        preferred = ([name for name in models if _matches_name(name, tag)] for tag in _PREFERRED)
         named = next((matches for matches in preferred if len(matches) == 1), named)
     if len(named) != 1:
-        listed = ", ".join(f"{file} ({Bytes(sizes[file]).human})" for file in (named or files)[:12])
+        sized = {
+            name: Bytes(sum(sizes[file] for file in models[name])) for name in (named or list(models))[:12]
+        }
         raise InputError(
             f"which file of hf:{source.repository}?",
             expected=f"one GGUF file by its name or quantisation, as in hf:{source.repository}:Q8_0",
-            found=listed or "no whole GGUF file",
+            found=", ".join(f"{name} ({size.human})" for name, size in sized.items()) or "no whole GGUF file",
         )
-    return named
+    files = models[named[0]]
+    if (part := _PART.search(files[0])) and len(files) != int(part[1]):
+        raise InputError(f"hf:{source.repository} lacks parts of {files[0]}", found=f"{len(files)} of them")
+    return files
 
 
-def _gguf(files: dict[str, int]) -> list[str]:
-    """Return the complete GGUF models, without split parts and image projectors."""
-    ggufs = [file for file in sorted(files) if file.lower().endswith(".gguf")]
-    return [file for file in ggufs if "-of-" not in file and "mmproj" not in file.lower()]
+def _gguf_models(files: Iterable[str]) -> dict[str, list[str]]:
+    """Map each GGUF model to its whole file, or else to its parts. Image projectors are no models."""
+    models: dict[str, list[str]] = {}
+    for file in sorted(files):
+        if file.lower().endswith(".gguf") and "mmproj" not in file.lower():
+            models.setdefault(_PART.sub("", file), []).append(file)
+    return {name: [name] if name in parts else parts for name, parts in models.items()}
+
+
+def _one_form(files: list[str]) -> list[str]:
+    """Leave out the files that hold a folder's weights a second time."""
+    forms = {
+        file: next(
+            (rank for rank, form in enumerate(_FORMS) if form.fullmatch(PurePosixPath(file).name)), None
+        )
+        for file in files
+    }
+    best: dict[str, int] = {}
+    for file, rank in forms.items():
+        if rank is not None and not file.endswith(".json"):
+            folder = file.rpartition("/")[0]
+            best[folder] = min(rank, best.get(folder, rank))
+    return [
+        file
+        for file, rank in forms.items()
+        if (rank is None or rank <= best.get(file.rpartition("/")[0], rank))
+        and not ("" in best and file.startswith(_EXPORTS))
+    ]
 
 
 def _matches_name(file: str, name: str) -> bool:
@@ -171,66 +214,12 @@ def _matches_name(file: str, name: str) -> bool:
     return file.lower() == name or stem == name or stem.endswith((f"-{name}", f".{name}", f"_{name}"))
 
 
-def _prepare(cache: Path) -> None:
-    """Silence the Hub client and put its chunk cache where it is removed after the download."""
-    os.environ.update(_QUIET, HF_XET_CACHE=str(private_folder(cache)))
-
-
-def _list_files(source: Source) -> tuple[str, dict[str, int]]:
-    """The commit that the revision stands for now, and its files with their sizes."""
-    from huggingface_hub import HfApi
-
-    about = HfApi(endpoint=os.environ.get("HF_ENDPOINT")).model_info(
-        source.repository, revision=source.revision or None, files_metadata=True, timeout=ANSWERS_IN
-    )
-    return about.sha or "main", {one.rfilename: one.size or 0 for one in about.siblings or ()}
-
-
-def _download(source: Source, commit: str, files: Sequence[str], folder: Path) -> None:
-    hub: Any = importlib.import_module("huggingface_hub")
-    for file in files:
-        hub.hf_hub_download(
-            source.repository,
-            file,
-            revision=commit,
-            local_dir=folder,
-            etag_timeout=ANSWERS_IN,
-            endpoint=os.environ.get("HF_ENDPOINT"),
-        )
-
-
-@contextmanager
-def _hub_errors(source: Source) -> Generator[None]:
-    """Translate the Hub client's errors into ours."""
-    errors: Any = importlib.import_module("huggingface_hub.errors")
-    try:
-        yield
-    except errors.GatedRepoError as error:
-        raise InputError(
-            f"hf:{source.repository} is gated: its terms must be accepted first",
-            advice="Accept them on its page, and set HF_TOKEN.",
-        ) from error
-    except (errors.RevisionNotFoundError, errors.RepositoryNotFoundError) as error:
-        raise InputError(
-            f"the Hugging Face Hub has no {source.repository}"
-            + (f" at {source.revision}" if source.revision else ""),
-            advice="Check the name; for a private repository set HF_TOKEN.",
-        ) from error
-    except (errors.HTTPError, OSError, ValueError) as error:
-        if isinstance(error, OSError) and error.errno is not None and error.filename is not None:
-            raise
-        if getattr(getattr(error, "response", None), "status_code", None) == HTTPStatus.FORBIDDEN:
-            raise NetworkError(
-                f"the Hugging Face Hub, or a proxy, denied access to hf:{source.repository} (HTTP 403)",
-                advice="Check HF_TOKEN, name a mirror in HF_ENDPOINT, or use a local file.",
-            ) from error
-        found = str(error).splitlines()[0][:300] if str(error) else type(error).__name__
-        raise NetworkError(
-            f"could not fetch hf:{source.repository}",
-            expected="the Hugging Face Hub to answer",
-            found=found,
-            advice="Connect this machine, name a mirror in HF_ENDPOINT, or use a local file.",
-        ) from error
+def _size_of(folder: Path) -> int:
+    size = 0
+    for path in folder.rglob("*"):
+        with suppress(OSError):  # renamed meanwhile
+            size += path.stat().st_size if path.is_file() else 0
+    return size
 
 
 def _check_disk_space(folder: Path, total: int) -> None:
@@ -253,13 +242,7 @@ def _reporting_progress(folder: Path, total: int, progress: Progress | None) -> 
 
     def watch() -> None:
         while not stop.wait(0.2):
-            arrived = 0
-            for path in folder.rglob("*"):
-                try:
-                    arrived += path.stat().st_size if path.is_file() else 0
-                except OSError:  # renamed meanwhile
-                    continue
-            progress(min(arrived, total), total)
+            progress(min(_size_of(folder), total), total)
 
     progress(0, total)
     watcher = threading.Thread(target=watch, daemon=True)
