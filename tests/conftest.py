@@ -28,6 +28,9 @@ SHARED = ROOT.parent / "shared"
 STATE = tempfile.mkdtemp(prefix="mythos-tests-")  # instead of the person's own
 os.environ["XDG_STATE_HOME"] = STATE
 atexit.register(shutil.rmtree, STATE, ignore_errors=True)
+os.environ["no_proxy"] = ",".join(
+    ["127.0.0.1", "localhost", os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))]
+)
 os.environ["OMP_NUM_THREADS"] = "1"  # tests run side by side, each on one core
 PASSED = "mythos/passed"  # in pytest's cache, for --rest
 ALLOWED_SKIPS = tuple(

@@ -9,11 +9,12 @@ from typing import Any
 
 import httpx
 import pytest
+from tests import network
 from tests.console.axe import axe, judge
 from tests.console.browser import CHROMIUM, Browser
 from tests.estate import POLICY_TEXT, served
 
-from mythos.console import console
+from mythos.console import console, routes
 from mythos.units import Instant
 
 browser = pytest.mark.skipif(CHROMIUM is None, reason="browser missing: no chromium to look at the page with")
@@ -165,3 +166,78 @@ def test_a_session_opens_what_its_key_opens_and_ends(see: See) -> None:
             assert "no trusted act" in client.get("/console/life").text, "this log tells of no model"
 
     see(seen)
+
+
+def test_below_a_prefix_no_link_redirect_or_cookie_leaves_it(see):
+    def seen(url, keys):
+        with httpx.Client(base_url=url, headers={"x-forwarded-prefix": "/a/llm/", "origin": url}) as client:
+            signed = client.post("/console/sign-in?next=/console/chat", data={"key": keys["operate"]})
+            assert signed.headers["location"] == "/a/llm/console/chat"
+            assert "; Path=/a/llm;" in signed.headers["set-cookie"]
+            client.headers["cookie"] = signed.headers["set-cookie"].partition(";")[0]
+            waiting, visited = {"/", "/console/"}, set()
+            while waiting and len(visited) < 40:
+                visited.add(path := min(waiting, key=len))
+                reply = client.get(path)
+                links = re.findall(
+                    r'(?:href|src|action)="(/[^"?#]*)',
+                    reply.text if "html" in reply.headers.get("content-type", "") else "",
+                )
+                links += [reply.headers["location"].partition("?")[0]] if reply.is_redirect else []
+                assert all(link.startswith("/a/llm/") for link in links), (path, links)
+                waiting = (waiting | {link.removeprefix("/a/llm") for link in links}) - visited
+            assert {"/console/operation", "/console/chat.js"} <= visited
+            assert f"{url}/a/llm/v1" in client.get("/console/chat").text
+        for wrong in ("//evil.example", "llm", '/"><b', "/a/../..", "/a; Domain=x"):
+            assert httpx.get(url, headers={"x-forwarded-prefix": wrong}).status_code == 400
+
+    see(seen)
+
+
+@browser
+@pytest.mark.slow
+def test_a_browser_chats_and_checks_a_receipt_behind_a_proxy_with_a_prefix(see, tmp_path):
+    def seen(url, keys):
+        class Stripping(network.Quiet):
+            def do_GET(self):
+                self.server.requests.append(self.path)
+                body = self.rfile.read(int(self.headers["content-length"] or 0))
+                headers = [*self.headers.items(), ("x-forwarded-prefix", "/llm")]
+                reply = httpx.request(
+                    self.command,
+                    url + self.path.removeprefix("/llm"),
+                    headers=headers,
+                    content=body,
+                    timeout=None,
+                )
+                kept = {
+                    name: value
+                    for name, value in reply.headers.items()
+                    if name not in {"content-length", "transfer-encoding"}
+                }
+                self.answer(reply.status_code, reply.content, **kept)
+
+            do_POST = do_GET  # noqa: N815
+
+        with network.serving(Stripping) as proxy, Browser(tmp_path) as page:
+            page.call(
+                "Page.navigate", url=f"{proxy.address}/llm/console/sign-in?next=/console/chat#{keys['use']}"
+            )
+            page.until("!!document.querySelector('#model option')")
+            page.type("Say hello.")
+            page.press("Enter", 13)
+            page.until(
+                "document.querySelectorAll('.assistant .words').length && !document.getElementById('send').disabled"
+            )
+            told = "document.querySelector('.assistant [role=status]').textContent.startsWith('Checked')"
+            page.until(
+                f"(document.querySelector('.assistant button').click(), new Promise(done => setTimeout(done, 300))).then(() => {told})"
+            )
+        assert all(path.startswith("/llm/") for path in proxy.requests)
+
+    see(seen)
+
+
+def test_scripts_name_no_path_from_the_root():
+    for script in (Path(routes.__file__).parent / "static").glob("*.js"):
+        assert not re.search(r"""(fetch\(|assign\(|href: )["'`]/""", script.read_text()), script.name

@@ -7,7 +7,9 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 pytest.importorskip("sqlglot", reason="extra missing: pip install 'mythos-hub[synthesis]'")
-from mythos.synthesis.readers.endpoint import endpoint
+from tests.network import origin
+
+from mythos.synthesis.readers.endpoint import endpoint, first_model
 
 
 def test_an_option_that_is_refused_by_name_is_dropped() -> None:
@@ -31,3 +33,18 @@ def test_an_option_that_is_refused_by_name_is_dropped() -> None:
         finally:
             server.shutdown()
     assert heard[-1] == {"messages", "model", "response_format"}
+
+
+@pytest.mark.parametrize(
+    ("base", "path"),
+    [
+        ("", "/v1"),
+        ("/v1/", "/v1"),
+        ("/v1beta/openai/", "/v1beta/openai"),
+        ("/llm", "/llm/v1"),
+        ("/llm/v1", "/llm/v1"),
+    ],
+)
+def test_a_base_url_is_taken_as_openais_client_takes_it_and_a_hubs_may_lack_v1(base, path):
+    with origin({f"{path}/models": b'{"data": [{"id": "m"}]}'}) as server:
+        assert first_model(server.address + base) == "m"

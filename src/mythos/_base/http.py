@@ -12,6 +12,7 @@ import http.client
 import ipaddress
 import logging
 import socket
+import ssl
 import threading
 import time
 from collections.abc import Generator, Mapping
@@ -21,6 +22,7 @@ from types import MappingProxyType, TracebackType
 from typing import Final, Self
 from urllib.parse import SplitResult, urlsplit
 
+from mythos._base.proxy import Proxy, ProxyRefusedError, authority, proxy_for
 from mythos.errors import InputError, NetworkError
 
 MAX_ANSWER: Final = 1 << 25
@@ -72,7 +74,45 @@ def is_local(url: SplitResult) -> bool:
         return url.hostname == "localhost"
 
 
-def connection(address: str, timeout: float) -> tuple[http.client.HTTPConnection, str]:
+class _ProxiedConnection(http.client.HTTPConnection):
+    """Plain HTTP through a proxy, which is asked for the whole address."""
+
+    def __init__(self, proxy: Proxy, url: SplitResult, timeout: float) -> None:
+        super().__init__(proxy.host, proxy.port, timeout=timeout)
+        self._proxy, self._origin = proxy, f"http://{authority(url.hostname or '', url.port)}"
+
+    def putrequest(
+        self, method: str, url: str, skip_host: bool = False, skip_accept_encoding: bool = False
+    ) -> None:
+        super().putrequest(method, self._origin + url, skip_host, skip_accept_encoding)
+        for name, value in self._proxy.headers.items():
+            self.putheader(name, value)
+
+    def getresponse(self) -> http.client.HTTPResponse:
+        response = super().getresponse()
+        if response.status == http.HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
+            response.close()
+            raise ProxyRefusedError(response.status)
+        return response
+
+
+class _TunnelConnection(http.client.HTTPConnection):
+    """HTTPS through a proxy. `set_tunnel` is not used: before Python 3.12 it sends no Host header."""
+
+    default_port = 443
+
+    def __init__(self, proxy: Proxy, url: SplitResult, timeout: float) -> None:
+        super().__init__(url.hostname or "", url.port or 443, timeout=timeout)
+        self._proxy = proxy
+
+    def connect(self) -> None:
+        with self._proxy.tunnel(self.host, self.port, self.timeout) as plain:
+            self.sock = ssl.create_default_context().wrap_socket(plain, server_hostname=self.host)
+
+
+def connection(
+    address: str, timeout: float, proxy: Proxy | None = None
+) -> tuple[http.client.HTTPConnection, str]:
     """Return an unopened connection to an address, and the address's path prefix.
 
     Raises:
@@ -80,9 +120,12 @@ def connection(address: str, timeout: float) -> tuple[http.client.HTTPConnection
     """
     if address.startswith("unix:"):
         return _UnixConnection(address.removeprefix("unix:"), timeout), ""
-    parts = where(address)
-    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
-    return kind(parts.hostname or "", parts.port, timeout=timeout), parts.path.rstrip("/")
+    url = where(address)
+    prefix, secure = url.path.rstrip("/"), url.scheme == "https"
+    if proxy:
+        return (_TunnelConnection if secure else _ProxiedConnection)(proxy, url, timeout), prefix
+    kind = http.client.HTTPSConnection if secure else http.client.HTTPConnection
+    return kind(url.hostname or "", url.port or kind.default_port, timeout=timeout), prefix
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,13 +138,17 @@ class Reply:
 
 
 class Peer:
-    """One kept-alive connection to another party; safe to share between threads."""
+    """One kept-alive connection to another party; safe to share between threads.
 
-    def __init__(self, address: str, *, timeout: float = 30.0) -> None:
+    It uses the environment's proxy, unless it is `direct`: to a service that Mythos itself started.
+    """
+
+    def __init__(self, address: str, *, timeout: float = 30.0, direct: bool = False) -> None:
         self.address = address
         self._timeout = timeout
         self._lock = threading.Lock()
-        self._connection, self._prefix = connection(address, timeout)
+        self._proxy = None if direct or address.startswith("unix:") else proxy_for(where(address))
+        self._connection, self._prefix = connection(address, timeout, self._proxy)
 
     def request(
         self,
@@ -126,7 +173,7 @@ class Peer:
                 except (OSError, http.client.HTTPException) as error:
                     self._connection.close()
                     if fresh or attempt or isinstance(error, TimeoutError):
-                        raise _unanswered(self.address, error) from error
+                        raise unanswered(self.address, error, self._proxy) from error
         raise NetworkError(f"no answer from {self.address}")
 
     def _exchange(
@@ -154,11 +201,11 @@ class Peer:
         Raises:
             NetworkError: there was no response, or it was interrupted.
         """
-        link, _ = connection(self.address, self._timeout)
+        link, _ = connection(self.address, self._timeout, self._proxy)
         try:
             yield self._send(link, method, path, body, headers)
         except (OSError, http.client.HTTPException) as error:
-            raise _unanswered(self.address, error) from error
+            raise unanswered(self.address, error, self._proxy) from error
         finally:
             link.close()
 
@@ -184,7 +231,7 @@ class Peer:
 
     def another(self) -> Self:
         """Return a second connection to the same party, for long polls."""
-        return type(self)(self.address, timeout=self._timeout)
+        return type(self)(self.address, timeout=self._timeout, direct=self._proxy is None)
 
     def close(self) -> None:
         """Close the connection; the next request opens another."""
@@ -200,8 +247,16 @@ class Peer:
         self.close()
 
 
-def _unanswered(address: str, error: Exception) -> NetworkError:
+def unanswered(address: str, error: Exception, proxy: Proxy | None = None) -> NetworkError:
+    """Return the error for a request that got no response, with advice that fits the cause."""
     advice = "Check that the service runs and that the address is right."
     if isinstance(error, FileNotFoundError):  # no socket: usually a home that is not running
         advice += " `mythos up` starts the services of a home."
-    return NetworkError(f"no answer from {address}", found=str(error) or type(error).__name__, advice=advice)
+    elif isinstance(error, ssl.SSLCertVerificationError):
+        advice = "If a private CA signed its certificate, name a PEM file with that CA in SSL_CERT_FILE."
+    elif proxy:
+        advice += " Check the proxy's address and password, or put the host into NO_PROXY."
+    through = f" through the proxy {proxy}" if proxy else ""
+    return NetworkError(
+        f"no answer from {address}{through}", found=str(error) or type(error).__name__, advice=advice
+    )

@@ -11,13 +11,15 @@ import contextlib
 import ssl
 import time
 from collections.abc import AsyncGenerator, Mapping
+from http import HTTPStatus
 from typing import Final, cast
 from urllib.parse import quote
 
 import httptools
 
 from mythos import __version__
-from mythos._base.http import where
+from mythos._base.http import unanswered, where
+from mythos._base.proxy import ProxyRefusedError, authority, proxy_for
 from mythos.errors import NetworkError
 
 _CONNECT: Final = 30.0
@@ -135,12 +137,17 @@ class AsyncPeer:
         self._url = url = where("http://localhost" if address.startswith("unix:") else address)
         self._tls = ssl.create_default_context() if url.scheme == "https" else None
         self._prefix = quote(url.path.rstrip("/"), safe="/%:+,;=")
+        self._proxy = None if address.startswith("unix:") else proxy_for(url)
+        self._forwarded = self._proxy is not None and not self._tls  # else it is direct, or a tunnel
+        if self._forwarded:
+            self._prefix = f"http://{authority(url.hostname or '', url.port)}{self._prefix}"
         fields = {
-            "host": url.netloc if url.netloc.isascii() else url.netloc.encode("idna").decode(),
+            "host": authority(url.hostname or "", url.port),
             "user-agent": f"mythos/{__version__}",
             "accept": "*/*",
             "accept-encoding": "identity",
             **(headers or {}),
+            **(self._proxy.headers if self._proxy and self._forwarded else {}),
         }
         self._headers = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         self._idle: list[tuple[_Connection, float]] = []
@@ -167,9 +174,11 @@ class AsyncPeer:
                         return await exchange()
                 return await exchange()
         except OSError as error:
-            raise NetworkError(
-                f"no answer from {self.address}", found=str(error) or type(error).__name__
-            ) from error
+            raise self.unanswered(error) from error
+
+    def unanswered(self, error: OSError) -> NetworkError:
+        """Explain an error of `stream`."""
+        return unanswered(self.address, error, self._proxy)
 
     @contextlib.asynccontextmanager
     async def stream(self, method: str, path: str, body: bytes = b"") -> AsyncGenerator[Response]:
@@ -187,6 +196,8 @@ class AsyncPeer:
             connection.transport.write(head.encode() + body)
             while not response.status:
                 await response.wait()
+            if self._forwarded and response.status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
+                raise ProxyRefusedError(response.status)
             yield response
         finally:
             connection.response = None
@@ -209,7 +220,14 @@ class AsyncPeer:
                 )
             else:
                 host, port = url.hostname or "", url.port or (443 if self._tls else 80)
-                _, connection = await loop.create_connection(_Connection, host, port, ssl=self._tls)
+                if self._proxy and self._tls:
+                    with await asyncio.to_thread(self._proxy.tunnel, host, port, _CONNECT) as sock:
+                        _, connection = await loop.create_connection(
+                            _Connection, sock=sock.dup(), ssl=self._tls, server_hostname=host
+                        )
+                else:
+                    host, port = (self._proxy.host, self._proxy.port) if self._proxy else (host, port)
+                    _, connection = await loop.create_connection(_Connection, host, port, ssl=self._tls)
         return connection
 
     async def close(self) -> None:

@@ -10,15 +10,17 @@ import click
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.home.doctor import examine, make_private
-from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.layout import Home
 
 
 @click.command()
 @home_option
-@click.option("--port", default=DEFAULT_PORT, show_default=True, help="The port the hub would use.")
+@click.option(
+    "--port", type=click.IntRange(0, 65535), help="The hub's port. Default: the one in the home's settings."
+)
 @click.option("--fix", is_flag=True, help="Make the home's folders and keys private to you.")
 @json_option
-def command(home: Home, port: int, fix: bool, as_json: bool) -> None:
+def command(home: Home, port: int | None, fix: bool, as_json: bool) -> None:
     r"""Check this machine, and the home if there is one. Exits with status 1 if a requirement is not met.
 
     \b

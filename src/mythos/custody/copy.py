@@ -98,7 +98,11 @@ def open_source(address: str) -> Source:
         import fsspec  # pyright: ignore[reportMissingTypeStubs]
 
         library: Any = fsspec
-        system, path = library.core.url_to_fs(address)
+        # aiohttp obeys the proxy variables only when it is told to.
+        options = (
+            {"client_kwargs": {"trust_env": True}} if address.startswith(("http://", "https://")) else {}
+        )
+        system, path = library.core.url_to_fs(address, **options)
     except ImportError as error:
         raise MachineError(
             "this kind of address is not supported by this installation",

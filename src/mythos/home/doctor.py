@@ -15,17 +15,19 @@ from datetime import UTC, date, datetime
 from importlib import metadata
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlsplit
 
-from mythos._base import extras
+from mythos._base import extras, proxy
 from mythos._base.resources import read_setting
 from mythos.engines import machine
 from mythos.engines.machine import Finding
 from mythos.engines.platforms import is_at_least
-from mythos.errors import ClockError, HomeError, MythosError
+from mythos.errors import ClockError, HomeError, InputError, MythosError
 from mythos.home.clock import check_clock
 from mythos.home.layout import PARTIES, Home
 from mythos.home.replicas import COPY_OF, original_of
 from mythos.home.restore import STAGING
+from mythos.home.settings import DEFAULTS, read_settings
 from mythos.regimes import shipped
 from mythos.regimes.instrument import STALE_AFTER_DAYS
 
@@ -40,16 +42,23 @@ _LISTENING: Final = "0A"
 """The state of a listening socket in /proc/net/tcp."""
 
 
-def examine(home: Home, port: int) -> list[Finding]:
-    """Run all checks, for a hub that listens on `port` or is to do so."""
-    findings = machine.examine(home.path, port)
-    if any(finding.verdict == "lacking" for finding in findings) and _serves(home, port):
+def examine(home: Home, port: int | None = None) -> list[Finding]:
+    """Run all checks, for a hub that listens on `port` or is to do so. Default: the home's own."""
+    settings, findings = DEFAULTS, list[Finding]()
+    try:
+        settings = read_settings(home)
+    except (MythosError, OSError) as error:
+        findings.append(Finding("settings", "lacking", str(error)))
+    port = settings.port if port is None else port
+    findings += machine.examine(home.path, port)
+    if _serves(home, port):
         findings = [_while_serving(finding, port) for finding in findings]
     return [
         *findings,
         *examine_home(home),
         _clock(home),
         examine_law(datetime.now(UTC).date()),
+        _network(),
         _packages(),
         _extras(),
     ]
@@ -76,7 +85,9 @@ def _serves(home: Home, port: int) -> bool:
     }
     paths = [home.path / "up.lock", *home.path.glob("*/hub.lock"), *home.path.glob("*/hubs/*/hub.lock")]
     locks = {str(path.resolve()) for path in paths}
-    return any(held & sockets and held & locks for held in map(_open_files, Path("/proc").glob("[0-9]*")))
+    return bool(sockets) and any(
+        held & sockets and held & locks for held in map(_open_files, Path("/proc").glob("[0-9]*"))
+    )
 
 
 def _open_files(process: Path) -> set[str]:
@@ -165,6 +176,17 @@ def examine_law(today: date) -> Finding:
         summary,
         "List them with `mythos regimes list`, and read their sources before you rely on them.",
     )
+
+
+def _network() -> Finding:
+    if (bundle := os.environ.get("SSL_CERT_FILE")) and not os.access(bundle, os.R_OK):
+        return Finding("network", "weaker", f"SSL_CERT_FILE names {bundle}, which cannot be read")
+    try:
+        for scheme in ("http", "https"):
+            proxy.proxy_for(urlsplit(f"{scheme}://"))
+    except InputError as error:
+        return Finding("network", "weaker", str(error))
+    return Finding("network", "ok", proxy.notice() or "no proxy")
 
 
 def _packages() -> Finding:

@@ -40,6 +40,7 @@ from mythos.hub.http.audit import Auditor, AuditRoute
 from mythos.hub.http.auth import Callers
 from mythos.hub.http.connections import Connection
 from mythos.hub.http.egress import Counted
+from mythos.hub.http.prefix import prefixed
 from mythos.hub.monitoring.metrics import Metrics
 from mythos.hub.monitoring.observation import Observed, Observer
 from mythos.hub.policy.directives import Enforcement
@@ -242,7 +243,7 @@ async def serve(
             background(counting, stop),
             background(watching, stop),
             background(embedding, stop),
-            _answering(app, sock, stop, settings.tls),
+            _answering(prefixed(app), sock, stop, settings.tls),
         ):
             opening = asyncio.create_task(keeper.open())
             stopping = asyncio.create_task(stop.wait())

@@ -9,12 +9,15 @@ without a socket, and commands run it with uvicorn on a Unix socket or a loopbac
 from __future__ import annotations
 
 import asyncio
+import logging
 import socket as sockets
 from collections.abc import Coroutine
 from typing import Any, TypeVar
 
 from starlette.applications import Starlette
 from starlette.requests import Request
+
+from mythos._base import proxy
 
 __all__ = ["serve", "while_serving"]
 
@@ -67,4 +70,6 @@ def serve(app: Starlette, address: str) -> None:
         loop="asyncio",
         timeout_graceful_shutdown=5,
     )
+    if proxies := proxy.notice():
+        logging.getLogger(__name__).warning("%s", proxies)
     Server(config).run()

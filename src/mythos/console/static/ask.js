@@ -25,7 +25,7 @@ function status(word) {
 async function call(path, options = {}) {
   const by = EXAMPLES ? {} : { authorization: `Bearer ${at("key").value.trim()}` };
   const credentials = EXAMPLES ? "same-origin" : "omit";
-  return fetch(path, { cache: "no-store", credentials, redirect: "error", ...options, headers: { ...by, ...options.headers } });
+  return fetch(ROOT + path, { cache: "no-store", credentials, redirect: "error", ...options, headers: { ...by, ...options.headers } });
 }
 
 function offer() {

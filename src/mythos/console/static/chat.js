@@ -45,7 +45,7 @@ function draw(turn) {
   const box = make("div", "", { class: `turn ${turn.role}` });
   box.append(make("h2", turn.role === "user" ? say.you : turn.model), make("p", turn.content, { class: "words", dir: "auto" }));
   if (turn.note) box.append(make("p", turn.note, { class: "note" }));
-  if (turn.ordered) box.append(make("a", say.why, { href: "/console/directives" }));
+  if (turn.ordered) box.append(make("a", say.why, { href: `${ROOT}/console/directives` }));
   if (turn.receipt) {
     const [result, button] = [make("p", "", { class: "note", role: "status" }), make("button", say.check, { type: "button" })];
     button.addEventListener("click", () => showReceipt(turn.receipt, turn.content, result, say));
@@ -77,7 +77,7 @@ async function send(event) {
   const words = at("turns").lastChild.querySelector(".words");
   [running, at("send").disabled, at("stop").hidden, at("status").textContent] = [new AbortController(), true, false, say.writing];
   try {
-    const reply = await fetch("/v1/chat/completions", {
+    const reply = await fetch(`${ROOT}/v1/chat/completions`, {
       method: "POST", signal: running.signal, headers: { "content-type": "application/json" },
       body: JSON.stringify({ model: turn.model, messages, stream: true, temperature: 0.2, top_p: 0.9, frequency_penalty: 0.6, max_tokens: 600 }),
     });
@@ -111,7 +111,7 @@ async function read(body, turn, words) {
 }
 
 async function models() {
-  const reply = await fetch("/v1/models");
+  const reply = await fetch(`${ROOT}/v1/models`);
   const payload = await reply.json();
   if (!reply.ok) return void (at("status").textContent = payload.error.message);
   at("model").replaceChildren(...payload.data.filter((one) => !one.mythos.embeddings).map((one) => make("option", one.id, { value: one.id })));

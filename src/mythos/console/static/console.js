@@ -1,5 +1,7 @@
 // What all pages share.
 "use strict";
+/** The path below which a proxy serves this hub; usually empty. */
+const ROOT = new URL("..", document.currentScript.src).pathname.slice(0, -1);
 // Submit a form as soon as a control changes. Without scripts, a button does it.
 for (const form of document.querySelectorAll("form[method=get]")) {
   // A date field reports a change after every digit, so a typed date waits for Enter or for leaving the field.
@@ -24,7 +26,7 @@ sessionStorage.removeItem("mythos-focus");
 
 /** The name under which this browser stores something for the tenant who is signed in. */
 function storageKey(name) {
-  return `${name}:${document.getElementById("content").dataset.tenant}`;
+  return `${ROOT}${name}:${document.getElementById("content").dataset.tenant}`;
 }
 /** The data of each server-sent event of a response. Safari cannot iterate over a stream itself. */
 async function* serverEvents(body) {
@@ -47,7 +49,7 @@ if (signIn && location.hash.length > 1) {
 }
 /** Sessions do not survive a hub restart: go to the sign-in page, then return here. */
 function signInAgain() {
-  location.assign(`/console/sign-in?next=${encodeURIComponent(location.pathname)}`);
+  location.assign(`${ROOT}/console/sign-in?next=${encodeURIComponent(location.pathname.slice(ROOT.length))}`);
 }
 for (const command of document.querySelectorAll(".command")) {
   const [button, { copy, copied }] = [document.createElement("button"), document.getElementById("content").dataset];

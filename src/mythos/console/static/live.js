@@ -36,7 +36,7 @@ async function ask(person, key) {
 
 async function answer(cell, key) {
   const messages = [{ role: "user", content: "Tell a long story about a ship." }];
-  const reply = await fetch("/v1/chat/completions", {
+  const reply = await fetch(`${ROOT}/v1/chat/completions`, {
     method: "POST", headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
     body: JSON.stringify({ messages, stream: true, max_tokens: 120 }),
   });
@@ -63,13 +63,13 @@ async function follow(body, cell) {
 
 document.getElementById("let-ask").addEventListener("click", async (event) => {
   event.target.disabled = asking = true;
-  const keys = await (await fetch("/console/case/people")).json();
+  const keys = await (await fetch(`${ROOT}/console/case/people`)).json();
   for (const person of Object.keys(cells)) ask(person, keys[person]);
 });
 
 async function order(name, done) {
   orderedAt = name ? performance.now() : 0;
-  const reply = await fetch(`/console/case/order?order=${name}`, { method: "POST" });
+  const reply = await fetch(`${ROOT}/console/case/order?order=${name}`, { method: "POST" });
   const answer = await reply.json();
   statusLine.textContent = reply.ok ? done.replace("{index}", answer.index) : answer.error.message;
 }

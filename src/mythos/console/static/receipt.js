@@ -77,7 +77,7 @@ async function checkReceipt(receipt, answer, policy) {
 /** A receipt is witnessed a second or two after its answer, so this waits for up to five. */
 async function fetchReceipt(name) {
   for (let tries = 0; ; tries += 1) {
-    const response = await fetch(`/v1/receipts/${name}`);
+    const response = await fetch(`${ROOT}/v1/receipts/${name}`);
     if (response.status !== 202 || tries === 10) return response;
     await new Promise((resolve) => setTimeout(resolve, 500));
   }
@@ -89,7 +89,7 @@ async function showReceipt(name, answer, output, say) {
   output.textContent = say.checking;
   let receipt, policy;
   try {
-    const [response, trust] = await Promise.all([fetchReceipt(name), fetch("/console/trust.policy")]);
+    const [response, trust] = await Promise.all([fetchReceipt(name), fetch(`${ROOT}/console/trust.policy`)]);
     if (response.status === 202) return void (output.textContent = say.soon);
     if (!response.ok) return void (output.textContent = (await response.json()).error.message);
     if (!trust.ok) return void (output.textContent = say.unfetched);

@@ -86,7 +86,7 @@ def _is_served(port: int, key: str) -> bool:
     """Send a short prompt. Return False if a directive refuses it (HTTP 451)."""
     body = json.dumps({"messages": [{"role": "user", "content": "Hello"}], "max_tokens": 1}).encode()
     headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
-    with Peer(f"http://127.0.0.1:{port}", timeout=60) as hub:
+    with Peer(f"http://127.0.0.1:{port}", timeout=60, direct=True) as hub:
         reply = hub.request("POST", "/v1/chat/completions", body, headers=headers)
     if reply.status not in {200, 451}:
         raise NetworkError("the hub did not answer", found=reply.body.decode(errors="replace")[:200])

@@ -61,7 +61,7 @@ def ask(port: int, key: str, prompt: str, *, max_tokens: int, seconds: float = 0
 
 
 def _hub(port: int, seconds: float = 0) -> Peer:
-    return Peer(f"http://127.0.0.1:{port}", timeout=max(seconds, _ANSWER_TIMEOUT))
+    return Peer(f"http://127.0.0.1:{port}", timeout=max(seconds, _ANSWER_TIMEOUT), direct=True)
 
 
 def _events(response: Iterable[bytes]) -> Iterator[dict[str, Any]]:

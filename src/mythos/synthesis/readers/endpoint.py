@@ -6,6 +6,7 @@ import json
 import os
 from collections.abc import Callable
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from mythos.errors import NetworkError
 from mythos.synthesis.readers.prompt import MAX_TOKENS
@@ -22,7 +23,7 @@ def endpoint(address: str, model: str | None = None) -> Complete:
     """The chat completions of an endpoint, with the key in `MYTHOS_API_KEY`.
 
     Args:
-        address: `http://HOST:PORT`, with or without `/v1`.
+        address: a base URL as OpenAI's client takes it; a hub's `/v1` may be left out.
         model: its name there. Default: the first that the endpoint lists, where it lists any.
     """
     named: list[str | None] = [model]
@@ -63,14 +64,20 @@ def _call(
     if key := os.environ.get(KEY):
         headers["Authorization"] = f"Bearer {key}"
     method, sent = ("GET", b"") if body is None else ("POST", json.dumps(body | options).encode())
+    is_socket = address.startswith("unix:")
     try:
-        with Peer(address.rstrip("/").removesuffix("/v1"), timeout=_PATIENCE) as peer:
-            answer = peer.request(method, f"/v1/{route}", sent, headers=headers)
+        with Peer(address.removesuffix("/v1") if is_socket else address, timeout=_PATIENCE) as peer:
+            has_path = not is_socket and urlsplit(address).path.strip("/")
+            answer = peer.request(method, f"/{route}" if has_path else f"/v1/{route}", sent, headers=headers)
+            if (
+                answer.status == 404 and has_path and not address.rstrip("/").endswith("/v1")
+            ):  # a hub below a prefix
+                answer = peer.request(method, f"/v1/{route}", sent, headers=headers)
         payload = None if answer.status != 200 else json.loads(answer.body)
     except (NetworkError, ValueError) as error:
         raise NetworkError(
             "the model's endpoint did not answer",
-            found=str(error)[:200],
+            found=str(error)[:500],
             advice=f"Check the address {address}.",
         ) from error
     kept = {name: value for name, value in options.items() if name.encode() not in answer.body}
