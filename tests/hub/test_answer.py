@@ -16,9 +16,9 @@ from mythos.errors import EngineError
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.monitoring.metrics import Metrics
 from mythos.hub.protocol.anthropic import Messages
-from mythos.hub.protocol.openai_replies import Call, Choice, Completions, Usage
+from mythos.hub.protocol.openai_replies import Call, Choice, Usage
 from mythos.hub.protocol.openai_requests import Request, read_request
-from mythos.hub.serving.accumulator import Draft
+from mythos.hub.serving.accumulator import Accumulator
 from mythos.hub.serving.admission import Admission, allow
 from mythos.hub.serving.answer import Answer, Limits, Parts
 from mythos.hub.storage.quotas import Quota
@@ -170,14 +170,14 @@ def test_a_failure_inside_the_engine_tells_nothing_of_it(tmp_path: Path) -> None
 
 
 def test_unfinished_choices_count_their_tokens_and_their_prompt_once() -> None:
-    draft = Draft(read_request("text", b'{"prompt": "Hi", "n": 2}'), Completions("text", "r", "m", 0))
-    draft.read({"kind": "started", "promptTokens": 1})
+    draft = Accumulator(read_request("text", b'{"prompt": "Hi", "n": 2}'), None)
+    draft.start({"kind": "started", "promptTokens": 1})
     assert draft.usage == Usage(1, 0)
-    draft.take({"kind": "delta", "text": "東", "generated": 2})
+    draft.add({"kind": "delta", "text": "東", "generated": 2})
     assert draft.usage == Usage(1, 2)
-    draft.take(DONE)
-    draft.read({"kind": "started", "promptTokens": 1, "choice": 1})
-    draft.take({"kind": "delta", "text": "京", "generated": 3, "choice": 1})
+    draft.end(DONE)
+    draft.start({"kind": "started", "promptTokens": 1})
+    draft.add({"kind": "delta", "text": "京", "generated": 3})
     assert (draft.usage, draft.estimated) == (Usage(1, 5), False)
 
 
@@ -210,6 +210,6 @@ def test_an_aborted_answer_counts_for_usage_and_for_the_keys_limit(start_hub: An
 
 
 def test_a_tool_call_that_max_tokens_cuts_short_is_still_a_message() -> None:
-    choice = Choice(calls=[Call("c", "weather", '{"city": "To')], finish="length")
+    choice = Choice(blocks=[Call("c", "weather", '{"city": "To', cut=True)], finish="length")
     message = Messages("r", "m").whole([choice], Usage(1, 9))
     assert (message["stop_reason"], message["content"][0]["input"]) == ("max_tokens", {})

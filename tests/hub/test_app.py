@@ -246,7 +246,7 @@ def test_another_host_header_is_refused(runner: asyncio.Runner, hub: Any, host: 
 
 
 def test_a_body_over_the_limit_is_refused_while_it_arrives(runner: asyncio.Runner, hub: Any) -> None:
-    response = runner.run(hub.client.post("/v1/chat/completions", content=b"x" * (1 << 20) + b"x"))
+    response = runner.run(hub.client.post("/v1/chat/completions", content=b"x" * (32 << 20) + b"x"))
     assert response.status_code == 413
 
 

@@ -53,8 +53,10 @@ def test_texts_and_tokens_become_vectors_in_their_order(runner: asyncio.Runner, 
         assert sum(value * value for value in alone) == pytest.approx(1, abs=1e-5)
     packed = vector(runner.run(ask(input=texts[0], encoding_format="base64", dimensions=WIDTH)))
     assert struct.unpack(f"<{WIDTH}f", base64.b64decode(packed)) == pytest.approx(vector(many), abs=1e-3)
-    by_tokens = runner.run(ask(input=[[5, 6, 7], [8]]))
+    by_tokens = runner.run(ask(input=[[0, 5, 6, 2], [0, 8, 2]]))
     assert len(by_tokens["data"]) == 2
+    foreign = runner.run(hub.client.post("/v1/embeddings", json={"input": [[5, 6]]}))
+    assert "check_embedding_ctx_length=False" in foreign.json()["error"]["message"]
 
 
 def test_a_mark_of_the_tokenizer_in_a_text_is_text(runner: asyncio.Runner, hub: Any) -> None:

@@ -313,10 +313,10 @@ def length(vector: Any) -> float:
         ["a " * 28, "b " * 29, "c " * 30, "d " * 31],
         "",
         "text",
-        [12, 3, 5],
+        [0, 12, 2],
         ["one", "two"],
-        ["one", [12, 3, 5]],
-        [[12, 3, 5], [12, 3, 5]],
+        ["one", [0, 12, 2]],
+        [[0, 12, 2], [0, 12, 2]],
     ],
 )
 def test_embeddings_of(post: Any, given: Any) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from mythos._base.bucket import TokenBucket
 from mythos.access.decide import Decision
 from mythos.access.follow import DirectiveSet
 from mythos.access.people import UNKNOWN, Entities, Person
@@ -16,7 +17,6 @@ from mythos.access.record import Record, minute_root, split_minutes
 from mythos.evidence.predicates import DecisionRoot
 from mythos.hub.policy.people import DecisionLog
 from mythos.hub.storage import receipts
-from mythos.hub.storage.pace import Pace
 from mythos.units import Instant
 
 DAY = 86_400
@@ -25,12 +25,13 @@ NOW = Instant.parse("2026-06-12T00:00:00Z")
 
 def day(seconds_between: float) -> tuple[int, int, float]:
     """The answers of a day, the batches they came in, and the longest that one waited for its own."""
-    pace, answers, batches, longest = Pace(receipts.EVERY, receipts.SAVED), 0, 0, 0.0
+    pace, answers, batches, longest = TokenBucket(receipts.SAVED, receipts.EVERY), 0, 0, 0.0
     now, due = 0.0, -1.0  # when the batch is made that this answer belongs to
     while now < DAY:
         if now > due:
-            due = now + pace.rest(now)
-            pace, batches, longest = pace.spent(due), batches + 1, max(longest, due - now)
+            due = now + pace.wait_time(now)
+            pace.take(due)
+            batches, longest = batches + 1, max(longest, due - now)
         answers += 1
         now += seconds_between
     return answers, batches, longest
@@ -66,15 +67,15 @@ def test_no_rate_of_answers_writes_more_than_the_pace() -> None:
 
 
 def test_after_a_busy_hour_a_quiet_one_saves_up_again() -> None:
-    pace = Pace(45, 60)
+    pace = TokenBucket(60, 45)
     for _ in range(60):
-        assert pace.rest(0.0) == 0.0
-        pace = pace.spent(0.0)
-    assert pace.rest(0.0) == 45.0
-    assert pace.rest(45.0) == 0.0
-    later = pace.spent(45.0)
-    assert later.rest(45.0) == 45.0
-    assert [later.rest(45.0 + 45 * n) for n in (1, 60, 6000)] == [0.0] * 3
+        assert pace.wait_time(0.0) == 0.0
+        pace.take(0.0)
+    assert pace.wait_time(0.0) == 45.0
+    assert pace.wait_time(45.0) == 0.0
+    pace.take(45.0)
+    assert pace.wait_time(45.0) == 45.0
+    assert [pace.wait_time(45.0 + 45 * n) for n in (1, 60, 6000)] == [0.0] * 3
 
 
 class Posts:

@@ -10,7 +10,8 @@ import pytest
 from click.testing import CliRunner
 
 from mythos.cli import cli
-from mythos.hub.storage.quotas import OverError, Quota, Quotas
+from mythos.hub.protocol.errors import ApiError
+from mythos.hub.storage.quotas import Quota, Quotas
 from mythos.hub.storage.store import Store
 from mythos.units import Instant
 
@@ -28,13 +29,13 @@ def test_requests_come_back_steadily_and_each_key_has_its_own() -> None:
     for key in ("a", "a", "b"):
         with quotas.request(key, two):
             pass
-    with pytest.raises(OverError) as over, quotas.request("a", two):
+    with pytest.raises(ApiError) as over, quotas.request("a", two):
         pass
     assert (over.value.problem.status, over.value.problem.retry) == (429, 30)
     clock.now += 30
     with quotas.request("a", two):
         pass
-    with pytest.raises(OverError), quotas.request("a", two):
+    with pytest.raises(ApiError), quotas.request("a", two):
         pass
 
 
@@ -43,7 +44,7 @@ def test_tokens_are_counted_at_the_end_and_waited_for_before_the_next() -> None:
     quotas, quota = Quotas(clock), Quota(tokens=600)
     with quotas.request("a", quota):
         quotas.spend("a", 1199)
-    with pytest.raises(OverError) as over, quotas.request("a", quota):
+    with pytest.raises(ApiError) as over, quotas.request("a", quota):
         pass
     assert over.value.problem.retry == 60
     clock.now += 60
@@ -54,7 +55,7 @@ def test_tokens_are_counted_at_the_end_and_waited_for_before_the_next() -> None:
 def test_answers_at_once() -> None:
     quotas, one = Quotas(), Quota(at_once=1)
     with quotas.request("a", one):
-        with pytest.raises(OverError), quotas.request("a", one):
+        with pytest.raises(ApiError), quotas.request("a", one):
             pass
         with quotas.request("b", one):
             pass

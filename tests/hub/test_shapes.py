@@ -4,13 +4,13 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from tests.hub.reading import read_messages, read_response
 
 from mythos.engines.frames import encode
-from mythos.hub.protocol.anthropic import read_messages
+from mythos.hub.protocol.dialects import reread
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.protocol.openai_replies import Choice, Completions, Usage
 from mythos.hub.protocol.openai_requests import Request, read_request
-from mythos.hub.protocol.openai_responses import read_response
 
 KNOWN = [
     "model", "messages", "prompt", "stream", "stream_options", "stop", "seed", "max_tokens", "n", "best_of",
@@ -62,7 +62,7 @@ def test_messages_are_made_plain() -> None:
     messages = [{"role": "developer", "content": "x"}, {"role": "user", "content": parts, "name": "n"}]
     assert read(messages=messages).body["messages"] == [
         {"role": "system", "content": "x"},
-        {"role": "user", "content": "ab"},
+        {"role": "user", "content": "n:\na\nb"},
     ]
 
 
@@ -184,3 +184,21 @@ def test_a_conversation_that_began_with_a_thinking_model_goes_on() -> None:
     found = read_messages(json.dumps(body).encode())
     assert isinstance(found, Request)
     assert [message["content"] for message in found.body["messages"]] == ["Hi", "Hello", "Hi"]
+
+
+@pytest.mark.parametrize(
+    ("receipt", "fitted", "contents"),
+    [
+        ("chatcmpl-1", None, ["1234", "56"]),
+        ("chatcmpl-1", [], ["12\n34\n56"]),
+        ("msg_1", None, ["12\n34", "56"]),
+    ],
+)
+def test_an_answered_request_is_read_again_by_the_rules_of_its_release(receipt, fitted, contents):
+    parts = [{"type": "text", "text": "12"}, {"type": "text", "text": "34"}]
+    messages = [{"role": "user", "content": parts}, {"role": "user", "content": "56"}]
+    raw = json.dumps(
+        {"model": "m", "max_tokens": 1, "messages": messages, "reasoning_effort": "low"}
+    ).encode()
+    body = reread(receipt, raw, fitted).body
+    assert body == {"max_tokens": 1, "messages": [{"role": "user", "content": text} for text in contents]}

@@ -8,14 +8,22 @@ from hypothesis import given
 from hypothesis import strategies as st
 from llguidance import LLMatcher, LLTokenizer
 
-from mythos.hub.protocol.fields import WrongError
-from mythos.hub.protocol.tools import CallReader, called, read_tools
+from mythos.hub.protocol.errors import ApiError
+from mythos.hub.protocol.fields import Intake
+from mythos.hub.protocol.offers import Offers
+from mythos.hub.protocol.tools import CallReader, called
 
 WEATHER = {
     "name": "get_weather",
     "parameters": {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]},
 }
 TOOLS = [{"type": "function", "function": WEATHER}]
+
+
+def read_tools(document):
+    offers = Offers(Intake())
+    offers.add_openai(document.get("tools"), "tools")
+    return offers.chosen_openai(document)
 
 
 def read(pieces: list[str]) -> list[tuple[str, str]]:
@@ -45,6 +53,11 @@ def test_calls_are_told_from_text_wherever_the_pieces_end(said: str, calls: list
     pieces = [whole[a:b] for a, b in zip([0, *cuts], [*cuts, len(whole)], strict=True)]
     expected = [("text", said), *(pair for one in given_ for pair in (("call", "f"), ("arguments", one)))]
     assert read(pieces) == expected
+
+
+@given(st.lists(st.sampled_from([" ", "\n", "a", "<", "<tool_call>", called("f", "{}")]), max_size=8))
+def test_white_space_does_not_depend_on_where_the_pieces_end(parts):
+    assert read(list(whole := "".join(parts))) == read([whole])
 
 
 @pytest.mark.parametrize(
@@ -99,7 +112,7 @@ def test_arguments_are_an_object_and_look_around_is_left_to_the_model() -> None:
 @pytest.mark.parametrize(
     ("document", "param"),
     [
-        ({"tools": [{"type": "web_search"}]}, "tools[0]"),
+        ({"tools": [{"type": "local_shell"}]}, "tools[0]"),
         ({"tools": TOOLS * 2}, "tools"),
         ({"tools": [{"type": "function", "function": {"name": "no spaces"}}]}, "tools[0]"),
         ({"tools": TOOLS, "tool_choice": {"type": "function", "function": {"name": "other"}}}, "tool_choice"),
@@ -109,7 +122,7 @@ def test_arguments_are_an_object_and_look_around_is_left_to_the_model() -> None:
     ],
 )
 def test_wrong_tools_are_named(document: dict, param: str) -> None:
-    with pytest.raises(WrongError) as wrong:
+    with pytest.raises(ApiError) as wrong:
         read_tools(document)
     assert wrong.value.problem.param == param
 

@@ -6,7 +6,7 @@ import contextlib
 import pytest
 from tests.waiting import without_waiting
 
-from mythos.hub.serving.fair_queue import FullError, Turns
+from mythos.hub.serving.fair_queue import FairQueue, QueueFullError
 
 
 def order(slots: int, asked: list[tuple[str, str]]) -> list[tuple[str, str]]:
@@ -14,7 +14,7 @@ def order(slots: int, asked: list[tuple[str, str]]) -> list[tuple[str, str]]:
     begun: list[tuple[str, str]] = []
 
     async def scenario() -> None:
-        turns = Turns(slots, queue=100)
+        turns = FairQueue(slots, queue=100)
 
         async def work(tenant: str, key: str) -> None:
             async with turns.take(tenant, key, 60):
@@ -44,11 +44,11 @@ def test_one_alone_is_served_in_the_order_of_asking() -> None:
 
 def test_who_leaves_or_waits_too_long_holds_no_turn() -> None:
     async def scenario() -> None:
-        turns = Turns(1, queue=1)
+        turns = FairQueue(1, queue=1)
         async with turns.take("a", "1", 60):
             left = asyncio.create_task(turns.take("a", "1", 60).__aenter__())
             await asyncio.sleep(0)
-            with pytest.raises(FullError):
+            with pytest.raises(QueueFullError):
                 await turns.take("a", "1", 60).__aenter__()
             left.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -60,3 +60,34 @@ def test_who_leaves_or_waits_too_long_holds_no_turn() -> None:
             pass
 
     without_waiting(scenario())
+
+
+@pytest.mark.parametrize(
+    ("slots", "share", "tenants", "asked", "held"),
+    [
+        (2, 0.75, "a", "aaa", "aa"),
+        (2, 0.75, "ab", "aaab", "ab"),
+        (2, 1, "ab", "aab", "aa"),
+        (1, 0.75, "ab", "ab", "a"),
+        (8, 0.75, "ab", "a" * 9 + "bbb", "a" * 6 + "bb"),
+        (8, 0.75, "abc", "a" * 9 + "bbbc", "a" * 6 + "bc"),
+    ],
+)
+def test_long_answers_leave_room_for_the_other_tenants(slots, share, tenants, asked, held):
+    begun = []
+
+    async def scenario():
+        turns = FairQueue(slots, 100, share, lambda: tenants)
+
+        async def work(tenant):
+            async with turns.take(tenant, "1", 10_000):
+                begun.append(tenant)
+                await asyncio.sleep(600)
+
+        working = asyncio.gather(*map(work, asked))
+        await asyncio.sleep(1)
+        assert "".join(begun) == held
+        await working
+
+    without_waiting(scenario())
+    assert sorted(begun) == sorted(asked)

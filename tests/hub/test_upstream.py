@@ -17,9 +17,6 @@ from mythos.engines.openai_wire import StreamDecoder, request_body
 from mythos.errors import InputError, NetworkError
 from mythos.hub import open_store
 from mythos.hub.backends.upstream import Upstream
-from mythos.hub.protocol.anthropic import read_messages
-from mythos.hub.protocol.openai_requests import read_request
-from mythos.hub.protocol.openai_responses import read_response
 from mythos.hub.storage.quotas import Quota
 from mythos.units import Instant
 
@@ -78,31 +75,6 @@ def test_parallel_tool_calls_pass_through(hub, server):
     assert [message["role"] for message in sent["messages"]] == ["user"]
 
 
-def test_the_tool_history_of_every_api_reaches_the_server_in_its_own_shape():
-    call = {"id": "c", "type": "function", "function": {"name": "f", "arguments": "{}"}}
-    chat = [
-        {"role": "assistant", "content": "so", "tool_calls": [call]},
-        {"role": "tool", "tool_call_id": "c", "content": "7"},
-    ]
-    blocks = [{"type": "text", "text": "so"}, {"type": "tool_use", "id": "c", "name": "f", "input": {}}]
-    messages = [
-        {"role": "assistant", "content": blocks},
-        {"role": "user", "content": [{"type": "tool_result", "tool_use_id": "c", "content": "7"}]},
-    ]
-    items = [
-        {"role": "assistant", "content": "so"},
-        {"type": "function_call", "call_id": "c", **call["function"]},
-        {"type": "function_call_output", "call_id": "c", "output": "7"},
-    ]
-    for request in (
-        read_request("chat", json.dumps({"messages": chat}).encode()),
-        read_messages(json.dumps({"messages": messages, "model": "m", "max_tokens": 1}).encode()),
-        read_response(json.dumps({"input": items}).encode()),
-    ):
-        assert request.native["messages"] == chat
-        assert all(message.keys() == {"role", "content"} for message in request.body["messages"])
-
-
 @pytest.mark.parametrize(
     ("reply", "status", "code"),
     [
@@ -131,7 +103,7 @@ def test_a_client_that_leaves_disconnects_the_server(hub, server):
         assert any("first" in line for line in answer.iter_lines())
     server.disconnected.wait()
     engine = opening(hub.receipt(answer), "engine")
-    assert (engine["promptTokens"], engine["completionTokens"], engine["tokensEstimated"]) == (9, 1, True)
+    assert (engine["promptTokens"], engine["completionTokens"], engine["tokensEstimated"]) == (15, 1, True)
 
 
 def test_counting_tokens_is_subject_to_the_keys_limits(hub):
@@ -160,6 +132,8 @@ def test_tenants_do_not_share_the_servers_prompt_cache():
     )
     assert first == again != other
     assert request_body("chat", {"tenant": "a"}, "m", "llamacpp")["cache_prompt"] is False
+    sglang = request_body("chat", {"tenant": "a", "top_k": 0}, "m", "sglang")
+    assert (sglang["cache_salt"], sglang["top_k"]) == (first, -1)
 
 
 @pytest.mark.parametrize(

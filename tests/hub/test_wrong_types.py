@@ -4,12 +4,10 @@ import json
 from functools import partial
 
 import pytest
+from tests.hub.reading import read_as, read_messages, read_response
 
-from mythos.hub.protocol.anthropic import read_messages
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.protocol.openai_requests import Request, read_request
-from mythos.hub.protocol.openai_responses import read_response
-from mythos.hub.serving.embeddings import read_embeddings
 
 FUNCTION = {"name": "f", "arguments": "{}", "parameters": {"$ref": "#/$defs/a", "$defs": {"a": {}}}}
 TOOL = {"type": "function", "function": FUNCTION}
@@ -22,6 +20,36 @@ CHAT = {
     "temperature": 1,
 }
 MESSAGES = {"model": "m", "max_tokens": 1, "messages": [USER]}
+ABLE = dict.fromkeys(("tools", "reasoning", "images", "documents"), True)
+THINKING = {"thinking": {"type": "enabled", "budget_tokens": 1}, "reasoning": {"effort": "low"}}
+PARTS = [
+    {"type": "image_url", "image_url": {"url": "data:image/png;base64,AAAA", "detail": "low"}},
+    {"type": "file", "file": {"file_data": "data:text/plain;base64,AAAA", "filename": "a"}},
+]
+IMAGE = {"type": "image", "source": {"type": "base64", "media_type": "image/png", "data": "AAAA"}}
+DOCUMENT = {"type": "document", "title": "a", "source": {"type": "content", "content": [IMAGE]}}
+TURNS = [
+    {
+        "role": "assistant",
+        "content": [
+            {"type": "thinking", "thinking": "a"},
+            {"type": "tool_use", "id": "a", "name": "f", "input": {}},
+        ],
+    },
+    {"role": "user", "content": [{"type": "tool_result", "tool_use_id": "a", "content": [DOCUMENT]}]},
+]
+CUSTOM = {"type": "custom", "name": "f", "format": {"type": "grammar", "syntax": "lark", "definition": "a"}}
+GROUP = {"type": "namespace", "name": "g", "description": "a", "tools": [CUSTOM]}
+ALLOWED = {
+    "type": "allowed_tools",
+    "mode": "auto",
+    "tools": [{"type": "custom", "name": "f", "namespace": "g"}],
+}
+ITEMS = [
+    {"type": "reasoning", "summary": [{"text": "a"}], "encrypted_content": "plain:"},
+    {"type": "custom_tool_call", "call_id": "a", "name": "f", "namespace": "g", "input": "a"},
+    {"type": "custom_tool_call_output", "call_id": "a", "output": "a"},
+]
 REQUESTS = [
     (partial(read_request, "chat"), CHAT),
     (partial(read_request, "text"), {"prompt": [[1], "a"], "stop": ["a"], "logit_bias": {"1": 1}}),
@@ -35,12 +63,18 @@ REQUESTS = [
         },
     ),
     (read_response, {"input": [USER], "text": {"format": SCHEMA}}),
-    (read_embeddings, {"input": ["a"], "encoding_format": "float"}),
+    (partial(read_as, "embeddings"), {"input": ["a"], "encoding_format": "float"}),
+    (
+        partial(read_as, "chat", **ABLE),
+        {"messages": [{"role": "user", "content": PARTS, "name": "n"}], **THINKING},
+    ),
+    (partial(read_as, "messages", **ABLE), MESSAGES | {"messages": TURNS, "system": USER["content"]}),
+    (partial(read_as, "responses", **ABLE), {"input": ITEMS, "tools": [GROUP], "tool_choice": ALLOWED}),
 ]
 
 
 def variants(value):
-    yield from (None, True, 5, 10**400, "x", [1], {"9" * 5000: 1})
+    yield from (None, True, 5, 10**400, "x", "\ud800", [1], {"9" * 5000: 1})
     if isinstance(value, dict | list):
         for key in value if isinstance(value, dict) else range(len(value)):
             for other in variants(value[key]):
@@ -55,6 +89,7 @@ def test_no_value_crashes_a_reader(read, body):
     for variant in variants(body):
         result = read(json.dumps(variant).encode())
         assert isinstance(result, Request) or result.status == 400
+        json.dumps(getattr(result, "body", None), ensure_ascii=False, allow_nan=False).encode()
 
 
 @pytest.mark.parametrize(

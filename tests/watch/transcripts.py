@@ -10,13 +10,13 @@ from tests.estate import WEIGHTS
 from mythos.engines import process
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.seeds import SeededAnswer
-from mythos.hub.protocol.openai_replies import Completions
-from mythos.hub.serving.accumulator import Draft
+from mythos.hub.serving.accumulator import Accumulator
 from mythos.units import Instant
 from mythos.watch.answers import Checker, request_of
 from mythos.watch.folder import seed_key
 from mythos.watch.hub_client import Transcript
 
+FITTED = {"fitted": ["reasoning"]}
 EPOCH = 5
 
 
@@ -31,7 +31,7 @@ def checker(reference):
 def answer(engine, *, name="chatcmpl-1", epoch=EPOCH, secretly=None, frames=None, **asked):
     """Ask as a client does. The engine also gets `secretly`; the client leaves after so many `frames`."""
     raw, events, ends = json.dumps(asked).encode(), [], []
-    request = request_of(Transcript(name, raw, b"", b"", b""))
+    request = request_of(Transcript(name, raw, b"", b"", canonical(FITTED)))
 
     def generate_and_watch(kind, body, emit):
         ends.append(
@@ -51,20 +51,20 @@ def answer(engine, *, name="chatcmpl-1", epoch=EPOCH, secretly=None, frames=None
     seeded = SeededAnswer(
         serving, SimpleNamespace(get=key), request, name, Instant(0).plus(3600 * epoch + 99)
     )
-    draft = Draft(request, Completions("chat", name, "m", 0))
+    draft = Accumulator(request, None)
 
     async def relay():
         taken = 0
         async for frame in seeded.generate("chat", request.body):
             assert frame["kind"] != "failed", frame
             if frame["kind"] != "started":
-                draft.take(frame)
+                (draft.add if frame["kind"] == "delta" else draft.end)(frame)
                 taken += 1
             if taken == frames:
                 return
 
     asyncio.run(relay())
-    facts = canonical({"finish": ends[0].reason, **seeded.facts})
+    facts = canonical({"finish": ends[0].reason, **FITTED, **seeded.facts})
     return SimpleNamespace(
         transcript=Transcript(name, raw, draft.answer, str(WEIGHTS).encode(), facts),
         text="".join(getattr(event, "text", "") for event in events),

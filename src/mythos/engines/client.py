@@ -24,10 +24,10 @@ import signal
 import socket
 from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, Protocol, Self
+from typing import Final, Protocol, Self, cast
 
 from mythos._base import child, linux
-from mythos.engines.frames import FRESH, Abilities, Decoder, Frame, encode, join_deltas
+from mythos.engines.frames import FRESH, Abilities, AnswerFrame, Body, Decoder, Frame, encode, join_deltas
 from mythos.engines.huge_pages import TUNABLES
 from mythos.errors import EngineError
 
@@ -199,12 +199,12 @@ class Engine:
             self._write({"kind": "here"})
             await asyncio.sleep(ALONE / 6)
 
-    def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+    def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """Ask for one answer: `started`, `delta` frames, then one `done` or `failed`; or `failed` alone.
 
         As `ask_for`.
         """
-        return self.ask_for("generate", {"api": api, "body": body})
+        return cast("AsyncGenerator[AnswerFrame]", self.ask_for("generate", {"api": api, "body": body}))
 
     async def ask_for(self, kind: str, message: Frame) -> AsyncGenerator[Frame]:
         """Ask for something that comes in frames, the last one `done` or `failed`.

@@ -94,6 +94,7 @@ class Body(Sampling, total=False):
     input: list[str | list[int]]
     tenant: str  # whose prompts may share what was computed
     contract_seed: str
+    time: int  # what a chat template's clock shows, where an auditor must see the same
     logprobs: bool | int  # chat: whether; text: how many
     top_logprobs: int
     json_object: bool

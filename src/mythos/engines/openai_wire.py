@@ -65,7 +65,7 @@ def path_of(api: str) -> str:
 def request_body(api: str, body: Body, model: str, vendor: str) -> Json:
     """Write the request for a server. `vendor` is the model's `owned_by`: vllm, sglang, llamacpp, ..."""
     given: Mapping[str, Any] = body
-    request = {name: given[name] for name in _PASSED if name in given}
+    request: Json = {name: given[name] for name in _PASSED if name in given}
     request |= {"model": model, "stream": True, "stream_options": {"include_usage": True}}
     if api == "count":  # the API has no other way to count a prompt
         request["max_tokens"] = 1
@@ -214,7 +214,11 @@ class StreamDecoder:
         before = self._generated
         try:
             for line in lines:
-                if line.startswith(b"data:") and (payload := line[5:].strip()) and payload != b"[DONE]":
+                if (
+                    line.startswith(b"data:")
+                    and (payload := bytes(line[5:]).strip())
+                    and payload != b"[DONE]"
+                ):
                     self._read(json.loads(payload), scores)
             frame = self._release()
         except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
@@ -327,7 +331,7 @@ class StreamDecoder:
                     events.append(("call", first.name))
                     usable = _CALL_ID.fullmatch(first.about.get("id", ""))
                     calls.append(first.about if usable else first.about | {"id": None})
-                events += [("arguments", piece) for piece in first.arguments[first.sent :]]
+                events.extend(("arguments", piece) for piece in first.arguments[first.sent :])
                 first.sent = len(first.arguments)
                 first.closed = first.closed or ended or (len(waiting) > 1 and first.is_whole())
                 if not first.closed:

@@ -14,15 +14,12 @@ from mythos.engines.generation import Delta
 from mythos.errors import InputError, MalformedError
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import parse_canonical
-from mythos.hub.asking.requests import ASK, read_question
+from mythos.hub.asking.requests import ASK
 from mythos.hub.backends.seeds import CONTRACT, FIRST_CONTRACT, prompt_time, seed_of
-from mythos.hub.protocol.anthropic import read_messages
-from mythos.hub.protocol.fields import Problem
-from mythos.hub.protocol.openai_replies import Completions
-from mythos.hub.protocol.openai_requests import Request, read_request
-from mythos.hub.protocol.openai_responses import read_response
-from mythos.hub.serving.accumulator import Draft
-from mythos.hub.serving.embeddings import read_embeddings
+from mythos.hub.protocol.conversation import Request
+from mythos.hub.protocol.dialects import reread
+from mythos.hub.protocol.errors import ApiError
+from mythos.hub.serving.accumulator import Accumulator
 from mythos.units import Digest
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled, score
@@ -38,15 +35,6 @@ _EARLIER_RELEASE: Final = (
 )
 _COUNTER_BITS: Final = 5 * 32
 """The token counts and the finish reason of a choice that is not re-checked."""
-
-_READERS: Final[dict[str, Callable[[bytes], Request | Problem]]] = {  # by the beginning of a receipt's id
-    "chatcmpl-": lambda raw: read_request("chat", raw),
-    "cmpl-": lambda raw: read_request("text", raw),
-    "msg_": read_messages,
-    "resp_": read_response,
-    "ask-": read_question,
-    "embd-": read_embeddings,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +76,13 @@ class _Facts(Record):
     sampler: _Sampler | None
     token_ids: tuple[tuple[int, ...], ...] | None
     seed_epoch: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class _Fitting(Record):
+    OPEN: ClassVar[bool] = True
+
+    fitted: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -231,31 +226,26 @@ class Checker:
 
 def _committed(request: Request, replays: Sequence[_Replay], *, flushed: bool) -> bytes:
     """Write the answer as a hub's front does. `flushed` releases what a choice that was cut held back."""
-    draft = Draft(request, Completions("chat", "", "", 0))
-    for number, replay in enumerate(replays):
+    written = Accumulator(request, None)
+    for replay in replays:
         rest = [replay.rest] if replay.rest is not None and (replay.finish or flushed) else []
         deltas = [*replay.deltas, *rest]
         text, reasoning = (
             "".join(delta.text for delta in deltas),
             "".join(delta.reasoning for delta in deltas),
         )
-        draft.take({"kind": "delta", "choice": number, "text": text, "reasoning": reasoning})
-        if replay.finish is not None:
-            draft.take(
-                {
-                    "kind": "done",
-                    "choice": number,
-                    "finish": replay.finish,
-                    "promptTokens": 0,
-                    "completionTokens": 0,
-                }
-            )
-    return draft.answer
+        written.add({"kind": "delta", "text": text, "reasoning": reasoning})
+        if replay.finish is None:
+            break  # no choice follows one that was cut
+        finish = "stop" if replay.finish == "stop" else "length"
+        written.end({"kind": "done", "finish": finish, "promptTokens": 0, "completionTokens": 0})
+    return written.answer
 
 
 def request_of(transcript: Transcript) -> Request:
     """The request as the hub read it; raises `MalformedError` if no hub would have."""
-    for prefix, read in _READERS.items():
-        if transcript.id.startswith(prefix) and isinstance(request := read(transcript.request), Request):
-            return request
-    raise MalformedError("not a request that a hub answers")
+    fitted = _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).fitted
+    try:
+        return reread(transcript.id, transcript.request, fitted)
+    except ApiError:
+        raise MalformedError("not a request that a hub answers") from None

@@ -28,15 +28,16 @@ from pathlib import Path
 from typing import Any, Final, Self, cast
 
 from mythos._base.files import private_folder
-from mythos.engines import Frame
+from mythos.engines.frames import AnswerFrame
 from mythos.errors import EngineError, InputError, MythosError
 from mythos.evidence.statement import canonical
 from mythos.hub.asking.process import completion, end, for_databases, places, said, start, word
 from mythos.hub.asking.requests import written_out
 from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.protocol.errors import ApiError
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.protocol.openai_requests import Asked
-from mythos.hub.serving.admission import Admission, Refused
+from mythos.hub.serving.admission import Admission
 from mythos.units import Digest
 
 __all__ = ["Data", "Desk", "sweep"]
@@ -139,12 +140,12 @@ class Desk:
         """Wait for a slot: one question at a time per person, and at most `turns` in total.
 
         Raises:
-            Refused: too many wait already, or the turn did not come in time.
+            ApiError: too many wait already, or the turn did not come in time.
         """
         entry = self._persons.get(person)
         full = self._turns.locked() and self._waiting >= self._queue
         if full or (entry is not None and len(entry[1]) > _MAX_WAITING):
-            raise Refused(_busy(429, "rate_limit_exceeded", "Too many questions wait."))
+            raise ApiError(_busy(429, "rate_limit_exceeded", "Too many questions wait."))
         lock, waiting = self._persons.setdefault(person, (asyncio.Lock(), []))
         waiting.append(None)
         try:
@@ -155,7 +156,7 @@ class Desk:
                         await stack.enter_async_context(lock)
                         await stack.enter_async_context(self._turns)
                 except TimeoutError:
-                    raise Refused(
+                    raise ApiError(
                         _busy(503, "overloaded", "No turn for the question came in time.")
                     ) from None
                 finally:
@@ -268,11 +269,11 @@ class DataAnswer:
     def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
         return self.desk.turn(self.person)
 
-    async def frames(self, serving: Serving, /) -> AsyncGenerator[Frame]:
+    async def frames(self, serving: Serving, /) -> AsyncGenerator[AnswerFrame]:
         """The answer as one piece.
 
         Raises:
-            Refused: the data cannot be read, or it took too long.
+            ApiError: the data cannot be read, or it took too long.
             EngineError: the engine ended while it planned.
         """
         yield {"kind": "started"}
@@ -281,7 +282,7 @@ class DataAnswer:
                 document = await self._run_worker(serving)
         except TimeoutError:
             message = f"The question took over {self.desk.seconds:.0f} s."
-            raise Refused(Problem(504, message, "time_limit", kind="service_unavailable")) from None
+            raise ApiError(Problem(504, message, "time_limit", kind="service_unavailable")) from None
         if document["kind"] == "answer":
             document["planned_by"] = serving.model if document.get("read_by") == "model" else None
         self._document = Digest.of(canonical(document))
@@ -328,16 +329,16 @@ class DataAnswer:
                 return cast("dict[str, Any]", document)
             case {"failed": "changed"}:
                 again = "What may be seen of this data changed while the question was answered; ask again."
-                raise Refused(Problem(503, again, "data_changed", kind="service_unavailable", retry=1))
+                raise ApiError(Problem(503, again, "data_changed", kind="service_unavailable", retry=1))
             case {"failed": "not_read"}:
                 unread = "This question was not answered lately, or not in so many ways; ask it first."
-                raise Refused(Problem(409, unread, "not_read", param="yes"))
+                raise ApiError(Problem(409, unread, "not_read", param="yes"))
             case {"failed": code}:
                 raise self._unreadable(word(code))
             case _:
                 _LOG.warning("the process of a question ended with %s", process.returncode)
                 gone = "The process of this question ended; it may have taken too much memory."
-                raise Refused(Problem(503, gone, "question_ended", kind="service_unavailable", retry=2))
+                raise ApiError(Problem(503, gone, "question_ended", kind="service_unavailable", retry=2))
 
     async def _rights(self) -> Mapping[str, Sequence[str]] | None:
         try:
@@ -345,10 +346,10 @@ class DataAnswer:
         except MythosError as error:
             raise self._unreadable(error.code) from None
 
-    def _unreadable(self, code: str) -> Refused:
+    def _unreadable(self, code: str) -> ApiError:
         _LOG.warning("data %s could not be read: %s", self.data.name, code)
         message = f"The data could not be read ({code}); its operator sees why with `mythos ask`."
-        return Refused(Problem(503, message, "data_unreadable", kind="service_unavailable"))
+        return ApiError(Problem(503, message, "data_unreadable", kind="service_unavailable"))
 
     async def _plan(self, serving: Serving, request: object) -> dict[str, Any]:
         """Run one completion for the worker and count its tokens."""

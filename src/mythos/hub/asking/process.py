@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 from mythos._base import child
+from mythos.engines.frames import Body
 from mythos.errors import HubError
 from mythos.hub.protocol.fields import Json, Problem
 from mythos.hub.protocol.openai_requests import read_request
@@ -88,7 +89,7 @@ async def end(process: Process) -> None:
             await process.communicate()
 
 
-def completion(asked: object) -> Json | None:
+def completion(asked: object) -> Body | None:
     """Validate a worker's completion request like any client's; return its body, or None if invalid."""
     data = json.dumps(asked).encode()
     request = None if len(data) > _MAX_REQUEST_BYTES else read_request("chat", data)

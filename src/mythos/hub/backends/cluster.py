@@ -15,7 +15,8 @@ from collections.abc import AsyncGenerator, Callable, Generator
 from dataclasses import replace
 from typing import Any, Final
 
-from mythos.engines import Ended, Frame
+from mythos.engines import Ended
+from mythos.engines.frames import AnswerFrame, Body
 from mythos.errors import EngineError, InputError, NetworkError
 from mythos.hub.backends.cluster_node import NAMESPACE, EngineReplica, Node, Registry, Status
 from mythos.hub.backends.lifecycle import Serving
@@ -180,7 +181,7 @@ class _Replicas:
         self._handle, self._remove = handle, remove
         self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
 
-    async def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+    async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """Stream an answer from a free replica. One that has lost its engine passes the request back."""
         started = False
         while not started and not self.ended.done():
@@ -196,7 +197,7 @@ class _Replicas:
             await asyncio.sleep(_RETRY)
         raise EngineError("the engine has ended", code="engine_ended")
 
-    async def _next(self, response: Any) -> Frame | None:
+    async def _next(self, response: Any) -> AnswerFrame | None:
         """The next frame. Serve would keep a request waiting for a replica even after the last is gone."""
         reading: asyncio.Future[Any] = asyncio.ensure_future(anext(response, None))
         try:

@@ -18,7 +18,8 @@ from typing import Any, Final
 
 from mythos._base.files import private_folder
 from mythos.custody import Follower
-from mythos.engines import Ended, Frame
+from mythos.engines import Ended
+from mythos.engines.frames import AnswerFrame, Body
 from mythos.errors import EngineError, HubError, MythosError
 from mythos.evidence.note import SigningKey
 from mythos.hub.backends.lifecycle import Keeper, Serving
@@ -142,7 +143,7 @@ class EngineReplica:
         if isinstance(self._keeper.state, Serving) and not self._keeping.cancelling():
             self._keeping.cancel()
 
-    async def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+    async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """This engine's lease, then the frames of an answer; nothing at all if the engine is gone."""
         serving = self._keeper.state
         if not isinstance(serving, Serving) or serving.engine.ended.done():

@@ -13,7 +13,8 @@ from collections.abc import AsyncGenerator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol, cast
 
-from mythos.engines import Ended, Engine, Frame
+from mythos.engines import Ended, Engine
+from mythos.engines.frames import Abilities, AnswerFrame, Body
 from mythos.errors import CustodyError, MythosError
 from mythos.hub.protocol.fields import Problem
 from mythos.units import Digest, Instant
@@ -34,7 +35,7 @@ class Backend(Protocol):
 
     ended: asyncio.Future[Ended]
 
-    def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+    def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """The frames of one answer, as `Engine.generate` yields them."""
         ...
 
@@ -71,6 +72,11 @@ class Serving:
     egress: int | None = None
     native_tools: bool = False
     grant_until: Instant | None = field(default=None, kw_only=True)
+
+    @property
+    def abilities(self) -> Abilities:
+        """What the engine says it can do. One that says nothing knows only text."""
+        return getattr(self.engine, "abilities", None) or Abilities(tools=self.native_tools)
 
     @property
     def sealed(self) -> bool:

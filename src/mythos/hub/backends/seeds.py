@@ -15,7 +15,7 @@ from typing import Any, Final, cast
 
 from mythos._base.files import read_private, write_private
 from mythos.engines import Frame
-from mythos.engines.frames import DeltaFrame, pieces_of
+from mythos.engines.frames import AnswerFrame, Body, DeltaFrame, pieces_of
 from mythos.errors import EngineError, HubError
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.lifecycle import Serving
@@ -102,7 +102,7 @@ class SeededAnswer:
         self._tokens.clear()
         self._choices.clear()
 
-    async def generate(self, kind: str, body: Frame) -> AsyncGenerator[Frame]:
+    async def generate(self, kind: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """The frames of the next choice. `facts` is up to date after each, since an answer can be cut."""
         if self._key is not None:
             seed = seed_of(
@@ -112,7 +112,8 @@ class SeededAnswer:
             self._tokens.append([])
             self._choices.append({"finish": None, "promptTokens": None})
         async with contextlib.aclosing(self._serving.engine.generate(kind, body)) as frames:
-            async for frame in frames:
+            async for typed in frames:
+                frame = cast("Frame", typed)  # nothing of an audited engine is taken on trust
                 _check_counters(frame)
                 for name in frame.keys() & {"logprobs", "message", "code", "param", "retry", "mythos"}:
                     self._sampler["otherBytes"] += len(json.dumps(frame[name]))
@@ -121,7 +122,7 @@ class SeededAnswer:
                 if self._key is not None:
                     self._record(frame)
                 if frame["kind"] != "delta" or _is_shown(frame):
-                    yield frame
+                    yield typed
 
     def _record(self, frame: Frame) -> None:
         tokens, choice = self._tokens[-1], self._choices[-1]

@@ -11,11 +11,12 @@ import json
 import logging
 from collections.abc import AsyncGenerator
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from mythos._base.http import where
 from mythos._base.http_async import AsyncPeer, Response
-from mythos.engines import Ended, Frame
+from mythos.engines import Ended
+from mythos.engines.frames import Abilities, AnswerFrame, Body, FailedFrame
 from mythos.engines.openai_wire import StreamDecoder, path_of, refusal, request_body
 from mythos.errors import InputError, NetworkError
 from mythos.evidence.statement import canonical
@@ -26,6 +27,8 @@ _LOG: Final = logging.getLogger("mythos.hub")
 _YEAR: Final = 366 * 86_400.0
 _CONNECT: Final = 30.0
 _DOCUMENT: Final = 8 << 20
+_REQUEST: Final = 256 << 20
+_CONTEXT: Final = ("max_model_len", "context_length", "max_context_length", "context_window")
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,8 +83,8 @@ class Upstream:
             native_tools=True,
         )
 
-    async def _models(self, client: AsyncPeer) -> dict[str, str]:
-        """The server's models, each with its `owned_by`."""
+    async def _models(self, client: AsyncPeer) -> dict[str, dict[str, Any]]:
+        """Read what the server says of each of its models."""
         try:
             async with asyncio.timeout(_CONNECT), client.stream("GET", "/models") as response:
                 status, body = response.status, await _read(response)
@@ -92,12 +95,19 @@ class Upstream:
         if status >= 500 or status == 429:
             raise NetworkError(f"{self.url} is not ready", found=f"HTTP {status}")
         try:
-            return {str(one["id"]): str(one.get("owned_by")) for one in json.loads(body)["data"]}
+            listed: Any = json.loads(body)
+            if not body.lstrip().startswith(b"["):  # Together's is a bare list
+                listed = listed["data"]
+            return {str(entry["id"]): entry for entry in cast("list[dict[str, Any]]", listed)}
         except (ValueError, LookupError, TypeError) as error:
+            if self.model:
+                _LOG.warning("%s lists no models, so neither the address nor the model is checked", self.url)
+                return {self.model: {}}
             raise InputError(
                 f"{self.url} does not list its models at /models",
                 found=f"HTTP {status}",
-                advice="Give the base URL of the API; it usually ends in /v1.",
+                advice="Give the base URL of the API; it usually ends in /v1. If the server has no list, "
+                "name the model with --upstream-model.",
             ) from error
 
     def _choose(self, models: list[str]) -> str:
@@ -123,11 +133,16 @@ class Upstream:
 
 
 class _RemoteEngine:
-    def __init__(self, client: AsyncPeer, model: str, vendor: str) -> None:
-        self._client, self._model, self._vendor = client, model, vendor
+    def __init__(self, client: AsyncPeer, model: str, about: dict[str, Any]) -> None:
+        self._client, self._model, self._vendor = client, model, str(about.get("owned_by"))
+        context = next((about[name] for name in _CONTEXT if type(about.get(name)) is int), None)
+        # No server says what its model can do. It gets everything, and what it refuses is passed on.
+        self.abilities = Abilities(
+            tools=True, reasoning=True, images=True, documents=True, request_bytes=_REQUEST, context=context
+        )
         self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
 
-    async def generate(self, api: str, body: Frame) -> AsyncGenerator[Frame]:
+    async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """Stream one answer. Leaving early closes the connection, which stops the server's work."""
         request = request_body(api, body, self._model, self._vendor)
         try:
@@ -140,9 +155,8 @@ class _RemoteEngine:
                             yield frame
                     last = decoder.finish()
                 else:
-                    last = refusal(response.status, await _read(response)) or _failure(
-                        f"HTTP {response.status}"
-                    )
+                    refused = refusal(response.status, await _read(response), request)
+                    last = refused or _failure(f"HTTP {response.status}")
         except OSError as error:
             last = _failure(type(error).__name__)
         except NetworkError as error:
@@ -163,6 +177,6 @@ async def _read(response: Response) -> bytes:
     return bytes(body)
 
 
-def _failure(cause: str) -> dict[str, Any]:
+def _failure(cause: str) -> FailedFrame:
     _LOG.warning("the upstream server failed: %s", cause)
     return {"kind": "failed", "code": "upstream_failed", "message": cause}

@@ -7,55 +7,40 @@ person visits could speak to a hub on their own machine (DNS rebinding). Nothing
 from __future__ import annotations
 
 import asyncio
-import json
 import logging
-import secrets
 import time
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from importlib.resources import files
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from starlette.applications import Starlette
-from starlette.requests import ClientDisconnect
 from starlette.requests import Request as HttpRequest
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from mythos._base.http_body import read_body
-from mythos.errors import HubError, QuotaError
-from mythos.hub.asking.requests import ASK, question_of, read_question, tool
+from mythos.errors import HubError
+from mythos.hub.asking.requests import ASK, as_question, tool
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.http.auth import Callers
-from mythos.hub.protocol.anthropic import error_of, read_messages
-from mythos.hub.protocol.fields import Json, Problem
-from mythos.hub.protocol.openai_requests import Api, Request, read_request
-from mythos.hub.protocol.openai_responses import read_response
-from mythos.hub.serving.admission import Refused
-from mythos.hub.serving.answer import Answer, Parts, count_tokens, send_problem
-from mythos.hub.serving.embeddings import read_embeddings
-from mythos.hub.storage.quotas import OverError
+from mythos.hub.protocol.anthropic import read_count
+from mythos.hub.protocol.conversation import Asked, Request
+from mythos.hub.protocol.dialects import DIALECTS, Dialect, dialect_at
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.protocol.fields import Intake, Json, parse_json
+from mythos.hub.protocol.fitting import fit
+from mythos.hub.serving.answer import CLIENT_LEFT, Answer, Parts, count_tokens, send_problem
+from mythos.hub.serving.outlet import left_out_header
 from mythos.hub.storage.receipts import Erased, Pending
 from mythos.hub.storage.store import Caller, Store
 from mythos.units import Instant
 
 __all__ = ["create_app"]
 
-_READERS: Final[dict[Api, Callable[[bytes], Request | Problem]]] = {
-    "chat": lambda raw: read_request("chat", raw),
-    "text": lambda raw: read_request("text", raw),
-    "messages": read_messages,
-    "responses": read_response,
-}
-_PREFIXES: Final[dict[Api, str]] = {
-    "chat": "chatcmpl-",
-    "text": "cmpl-",
-    "ask": "ask-",
-    "messages": "msg_",
-    "responses": "resp_",
-    "embeddings": "embd-",
-}
+_ARRIVING: Final = 8
+"""So many of the largest bodies of one tenant may be on their way at once."""
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _NO_EMBEDDINGS: Final = Problem(
@@ -98,14 +83,9 @@ def create_app(
     """
     front = _Front(parts, callers or Callers(store))
     routes = [
-        Route("/v1/chat/completions", front.chat, methods=["POST"]),
-        Route("/v1/completions", front.text, methods=["POST"]),
-        Route("/v1/ask", front.ask, methods=["POST"]),
-        Route("/v1/ask", front.tools, methods=["GET"]),
-        Route("/v1/embeddings", front.embeddings, methods=["POST"]),
-        Route("/v1/messages", front.messages, methods=["POST"]),
+        *(Route(dialect.path, front.answering(dialect), methods=["POST"]) for dialect in DIALECTS.values()),
         Route("/v1/messages/count_tokens", front.count, methods=["POST"]),
-        Route("/v1/responses", front.responses, methods=["POST"]),
+        Route("/v1/ask", front.tools, methods=["GET"]),
         Route("/v1/models", front.models),
         Route("/v1/models/{name:path}", front.model),
         Route("/v1/receipts/{name}", front.receipt),
@@ -115,12 +95,8 @@ def create_app(
         Route("/metrics", front.metrics),
         *more,
     ]
-    return _guard(
-        Starlette(
-            routes=routes, exception_handlers={404: _not_found, 405: _not_found, Exception: _server_error}
-        ),
-        hosts,
-    )
+    handlers: Any = {404: _not_found, 405: _not_found, ApiError: _refused, Exception: _server_error}
+    return _guard(Starlette(routes=routes, exception_handlers=handlers), hosts)
 
 
 def _guard(app: ASGIApp, hosts: frozenset[str]) -> ASGIApp:
@@ -155,18 +131,31 @@ def _error_location(error: BaseException) -> str:
     return "?" if trace is None else f"{trace.tb_frame.f_code.co_qualname}:{trace.tb_lineno}"
 
 
-async def _not_found(request: HttpRequest, error: Exception) -> Response:
+async def _not_found(request: HttpRequest, error: Exception) -> ASGIApp:
     status = getattr(error, "status_code", 404)
     message = "There is nothing here for this method and path."
     if status == 404 and request.scope["path"].count("/v1") != 1:
         message += " The base URL ends in /v1 for OpenAI's clients, and has no /v1 for Anthropic's."
-    return _problem(Problem(status, message, "not_found"))
+    return _refusal(request, Problem(status, message, "not_found"))
 
 
-async def _server_error(_request: HttpRequest, error: Exception) -> Response:
+async def _refused(request: HttpRequest, error: ApiError) -> ASGIApp:
+    return _refusal(request, error.problem)
+
+
+async def _server_error(request: HttpRequest, error: Exception) -> ASGIApp:
     if isinstance(error, HubError) and error.code == "disk_full":
-        return _problem(_DISK_FULL)
-    return _problem(Problem(500, "The hub failed.", "internal_error", kind="server_error"))
+        return _refusal(request, _DISK_FULL)
+    return _refusal(request, Problem(500, "The hub failed.", "internal_error", kind="server_error"))
+
+
+def _refusal(request: HttpRequest, problem: Problem) -> ASGIApp:
+    """Say no in the dialect of the request's path."""
+
+    async def respond(_scope: Scope, _receive: Receive, send: Send) -> None:
+        await send_problem(problem, send, dialect_at(request.scope["path"]))
+
+    return respond
 
 
 async def _openapi(_request: HttpRequest) -> Response:
@@ -174,184 +163,148 @@ async def _openapi(_request: HttpRequest) -> Response:
     return Response(files("mythos.hub").joinpath("openapi.json").read_bytes(), media_type="application/json")
 
 
-def _problem(problem: Problem, serialise: Callable[[Problem], Json] = Problem.to_dict) -> Response:
-    headers = {"retry-after": str(problem.retry)} if problem.retry is not None else {}
-    if problem.status == 401:
-        headers["www-authenticate"] = "Bearer"
-    if problem.status == 501:  # the official clients would otherwise ask twice more
-        headers["x-should-retry"] = "false"
-    return JSONResponse(serialise(problem), problem.status, headers)
-
-
-def _anthropic(problem: Problem) -> Response:
-    """An error response in Anthropic's format."""
-    return _problem(problem, error_of)
-
-
-def _answer_id(api: Api) -> str:
-    """A new id for an answer and its receipt, with the prefix that the API's clients expect."""
-    return f"{_PREFIXES[api]}{secrets.token_hex(12)}"
-
-
 class _Front:
+    """The routes. Each step raises `ApiError`, and one handler says that in the client's dialect."""
+
     def __init__(self, parts: Parts, callers: Callers) -> None:
         self._parts = parts
         self._callers = callers
         self._since = int(time.time())
+        self._arriving: Counter[str] = Counter()
 
-    async def chat(self, http: HttpRequest) -> Any:
-        return await self._complete("chat", http)
+    def answering(self, dialect: Dialect) -> Callable[[HttpRequest], Awaitable[Answer]]:
+        async def answer(http: HttpRequest) -> Answer:
+            caller = await self._callers.require(http, "use")
+            intake = await self._intake(http, caller)
+            if dialect.api == "embeddings":
+                return self._embed(caller, intake, dialect)
+            request = dialect.parse(intake)
+            if dialect.api == "chat" and (request.model or "").startswith(ASK):
+                request = as_question(request)
+            if request.ask is not None:
+                return self._ask(caller, request, request.ask, dialect.new_id())
+            serving = _serving(self._parts.keeper.state, request.model)
+            return Answer(
+                self._parts, caller, fit(request, serving.abilities), serving.model, dialect.new_id()
+            )
 
-    async def text(self, http: HttpRequest) -> Any:
-        return await self._complete("text", http)
+        return answer
 
-    async def messages(self, http: HttpRequest) -> Any:
-        return await self._complete("messages", http)
-
-    async def responses(self, http: HttpRequest) -> Any:
-        return await self._complete("responses", http)
-
-    async def _complete(self, api: Api, http: HttpRequest) -> Any:
-        error_response = _anthropic if api == "messages" else _problem
-        caller, request = await self._request(http, _READERS[api])
-        if isinstance(caller, Problem):
-            return error_response(caller)
-        if isinstance(request, Problem):
-            return error_response(request)
-        if api == "chat" and request.model is not None and request.model.startswith(ASK):
-            return self._answer_from_data(caller, question_of(request))
-        serving = self._serving(request.model)
-        if isinstance(serving, Problem):
-            return error_response(serving)
-        return Answer(self._parts, caller, request, serving.model, _answer_id(api))
-
-    async def _request(
-        self, http: HttpRequest, read: Callable[[bytes], Request | Problem]
-    ) -> tuple[Caller | Problem, Request | Problem]:
-        caller = await self._callers.find(http, "use")
-        if isinstance(caller, Problem):
-            return caller, caller
-        raw = await _body(http, self._parts.limits.body, self._parts.limits.body_seconds)
-        return caller, raw if isinstance(raw, Problem) else read(raw)
-
-    def _serving(self, model: str | None) -> Serving | Problem:
-        """What serves the model that was asked for."""
-        return _match_model(self._parts.keeper.state, model)
+    async def _intake(self, http: HttpRequest, caller: Caller) -> Intake:
+        """Read the body. Bytes are counted as they arrive, because `Content-Length` may be absent."""
+        limits, arriving, chunks, size = self._parts.limits, self._arriving, list[bytes](), 0
+        try:
+            async with asyncio.timeout(limits.body_seconds):
+                while True:
+                    message = await http.receive()
+                    if message["type"] == "http.disconnect":
+                        raise ApiError(CLIENT_LEFT)
+                    chunks.append(chunk := message.get("body", b""))
+                    size += len(chunk)
+                    arriving[caller.tenant] += len(chunk)
+                    _check_size(size, arriving[caller.tenant], limits.body)
+                    if not message.get("more_body"):
+                        return Intake(b"".join(chunks), limits.messages, limits.tools)
+        except TimeoutError:
+            message = f"The body did not arrive within {limits.body_seconds:g} s."
+            raise ApiError(Problem(408, message, "body_timeout")) from None
+        finally:
+            arriving[caller.tenant] -= size
 
     async def count(self, http: HttpRequest) -> Response:
-        """How many tokens a message would have."""
-        caller, request = await self._request(http, lambda raw: read_messages(raw, count=True))
-        if isinstance(caller, Problem) or isinstance(request, Problem):
-            return _anthropic(caller if isinstance(caller, Problem) else cast("Problem", request))
-        serving = self._serving(request.model)
-        if isinstance(serving, Problem):
-            return _anthropic(serving)
-        try:
-            return JSONResponse({"input_tokens": await count_tokens(self._parts, caller, request, serving)})
-        except (Refused, OverError) as refused:
-            return _anthropic(refused.problem)
-
-    async def ask(self, http: HttpRequest) -> Any:
-        caller = await self._callers.find(http, "use")
-        if isinstance(caller, Problem):
-            return _problem(caller)
-        raw = await _body(http, self._parts.limits.body, self._parts.limits.body_seconds)
-        return self._answer_from_data(caller, raw if isinstance(raw, Problem) else read_question(raw))
+        """Say how many tokens a message would have."""
+        caller = await self._callers.require(http, "use")
+        intake = await self._intake(http, caller)
+        request = read_count(parse_json(intake.raw), intake)
+        serving = _serving(self._parts.keeper.state, request.model)
+        request = fit(request, serving.abilities)
+        response = JSONResponse({"input_tokens": await count_tokens(self._parts, caller, request, serving)})
+        response.raw_headers += left_out_header(request.left_out)
+        return response
 
     async def tools(self, http: HttpRequest) -> Response:
-        """The tool definition with which a model can call `POST /v1/ask`."""
-        caller, desk = await self._callers.find(http, "use"), self._parts.desk
-        if isinstance(caller, Problem) or desk is None:
-            return _problem(caller if isinstance(caller, Problem) else _NO_DATA)
-        return JSONResponse({"tools": [tool(desk.data)]}, headers={"cache-control": "no-store"})
+        """Give the tool definition with which a model can call `POST /v1/ask`."""
+        await self._callers.require(http, "use")
+        if self._parts.desk is None:
+            raise ApiError(_NO_DATA)
+        return JSONResponse({"tools": [tool(self._parts.desk.data)]}, headers={"cache-control": "no-store"})
 
-    def _answer_from_data(self, caller: Caller, request: Request | Problem) -> Any:
+    def _ask(self, caller: Caller, request: Request, question: Asked, receipt: str) -> Answer:
         """Answer a question to data; the person is the caller."""
-        if isinstance(request, Problem) or request.ask is None:
-            return _problem(request if isinstance(request, Problem) else _NO_DATA)
-        desk, question, serving = self._parts.desk, request.ask, self._parts.keeper.state
-        if desk is None:
-            return _problem(_NO_DATA)
-        if isinstance(serving, Problem):
-            return _problem(serving)
+        if (desk := self._parts.desk) is None:
+            raise ApiError(_NO_DATA)
+        serving, words = _serving(self._parts.keeper.state), request.api == "chat"
         name = question.data if question.data is not None or len(desk.data) > 1 else next(iter(desk.data))
         data = desk.data.get(name or "")
         if data is None:
             message = f"There is no data {name[:100]!r} here." if name else "Say which data to use."
-            param = "model" if request.api == "chat" else "data"
             message += f" There is: {', '.join(desk.data)}."
-            return _problem(Problem(404 if name else 400, message, "data_not_found", param=param))
-        words = request.api == "chat"
+            param = "model" if words else "data"
+            raise ApiError(Problem(404 if name else 400, message, "data_not_found", param=param))
         source = desk.source(data, question, caller.tenant, self._parts.admission, words=words)
-        return Answer(self._parts, caller, request, serving.model, _answer_id(request.api), source)
+        return Answer(self._parts, caller, request, serving.model, receipt, source)
 
-    async def embeddings(self, http: HttpRequest) -> Any:
-        embedder = self._parts.embedder
-        caller, request = await self._request(http, read_embeddings)
-        if isinstance(caller, Problem) or embedder is None:
-            return _problem(caller if isinstance(caller, Problem) else _NO_EMBEDDINGS)
-        if isinstance(request, Problem):
-            return _problem(request)
-        serving = _match_model(embedder.keeper.state, request.model)
-        if isinstance(serving, Problem):
-            return _problem(serving)
-        parts, name = replace(self._parts, keeper=embedder.keeper), _answer_id("embeddings")
-        return Answer(parts, caller, request, serving.model, name, embedder.source(request, caller))
+    def _embed(self, caller: Caller, intake: Intake, dialect: Dialect) -> Answer:
+        if (embedder := self._parts.embedder) is None:
+            raise ApiError(_NO_EMBEDDINGS)
+        request = dialect.parse(intake)
+        serving = _serving(embedder.keeper.state, request.model)
+        request, parts = fit(request, serving.abilities), replace(self._parts, keeper=embedder.keeper)
+        return Answer(
+            parts, caller, request, serving.model, dialect.new_id(), embedder.source(request, caller)
+        )
 
     async def models(self, http: HttpRequest) -> Response:
-        caller = await self._callers.find(http, "use")
-        serving = self._parts.keeper.state
-        if isinstance(caller, Problem):
-            return _problem(caller)
-        if isinstance(serving, Problem):
-            return _problem(serving)
+        listed = await self._models(http)
+        page = {"has_more": False, "first_id": listed[0]["id"], "last_id": listed[-1]["id"]}
+        return JSONResponse({"object": "list", "data": listed, **(page if "type" in listed[0] else {})})
+
+    async def model(self, http: HttpRequest) -> Response:
+        name = http.path_params["name"]
+        for entry in await self._models(http):
+            if entry["id"] == name:
+                return JSONResponse(entry)
+        raise ApiError(
+            Problem(404, f"There is no model {name[:100]!r} here.", "model_not_found", param="model")
+        )
+
+    async def _models(self, http: HttpRequest) -> list[Json]:
+        """List the models, with Anthropic's further members where its client asks."""
+        await self._callers.require(http, "use")
+        serving, embedder, desk = _serving(self._parts.keeper.state), self._parts.embedder, self._parts.desk
         extra = {
             "weights": str(serving.weights),
             "lease_until": _lease_end(serving),
             "sealed": serving.sealed,
         }
         about = {"object": "model", "created": self._since, "owned_by": "mythos"}
-        data = () if self._parts.desk is None else self._parts.desk.data
-        listed = [{"id": serving.model, **about, "mythos": extra}]
-        embedder = self._parts.embedder
+        context = {"context_length": serving.abilities.context} if serving.abilities.context else {}
+        listed: list[Json] = [{"id": serving.model, **about, **context, "mythos": extra}]
         if embedder is not None and isinstance(public := embedder.keeper.state, Serving):
             listed.append(
                 {"id": public.model, **about, "mythos": {"weights": str(public.weights), "embeddings": True}}
             )
-        listed += [{"id": ASK + name, **about, "mythos": {"data": name}} for name in data]
+        listed += [
+            {"id": ASK + name, **about, "mythos": {"data": name}} for name in (desk.data if desk else ())
+        ]
         if "anthropic-version" not in http.headers:
-            return JSONResponse({"object": "list", "data": listed})
-        created = str(Instant(self._since * 1_000_000))
-        named = [{**one, "type": "model", "display_name": one["id"], "created_at": created} for one in listed]
-        page = {"has_more": False, "first_id": listed[0]["id"], "last_id": listed[-1]["id"]}
-        return JSONResponse({"object": "list", "data": named, **page})
-
-    async def model(self, http: HttpRequest) -> Response:
-        """One entry of the list of models."""
-        listed = await self.models(http)
-        if listed.status_code != 200:
             return listed
-        name = http.path_params["name"]
-        for one in json.loads(bytes(listed.body))["data"]:
-            if name == one["id"]:
-                return JSONResponse(one)
-        message = f"There is no model {name[:100]!r} here."
-        return _problem(Problem(404, message, "model_not_found", param="model"))
+        created = str(Instant(self._since * 1_000_000))
+        return [
+            {**entry, "type": "model", "display_name": entry["id"], "created_at": created} for entry in listed
+        ]
 
     async def receipt(self, http: HttpRequest) -> Response:
-        caller = await self._callers.find(http, "use")
-        if isinstance(caller, Problem):
-            return _problem(caller)
-        name = http.path_params["name"]
+        caller, name = await self._callers.require(http, "use"), http.path_params["name"]
         receipt = await self._parts.receipts.fetch(name, caller.tenant)
         match receipt:
             case None:
-                return _problem(Problem(404, "You have no such receipt.", "receipt_not_found"))
+                raise ApiError(Problem(404, "You have no such receipt.", "receipt_not_found"))
             case Pending(seconds):
                 return JSONResponse({"id": name, "state": "pending"}, 202, {"retry-after": str(seconds)})
             case Erased():
                 message = "The openings of this receipt are erased; its leaf still stands in the log."
-                return _problem(Problem(410, message, "receipt_erased"))
+                raise ApiError(Problem(410, message, "receipt_erased"))
             case _:
                 return Response(receipt, media_type="application/json")
 
@@ -359,15 +312,11 @@ class _Front:
         return JSONResponse({"status": "ok"})
 
     async def ready(self, _http: HttpRequest) -> Response:
-        serving = self._parts.keeper.state
-        if isinstance(serving, Problem):
-            return _problem(serving)
+        serving = _serving(self._parts.keeper.state)
         return JSONResponse({"status": "ready", "model": serving.model, "lease_until": _lease_end(serving)})
 
     async def metrics(self, http: HttpRequest) -> Response:
-        caller = await self._callers.find(http, "metrics")
-        if isinstance(caller, Problem):
-            return _problem(caller)
+        await self._callers.require(http, "metrics")
         admission, serving = self._parts.admission, self._parts.keeper.state
         gauges = {
             "mythos_serving": float(not isinstance(serving, Problem)),
@@ -385,21 +334,19 @@ def _lease_end(serving: Serving) -> str | None:
     return str(serving.until) if serving.sealed else None
 
 
-def _match_model(serving: Serving | Problem, model: str | None) -> Serving | Problem:
-    if isinstance(serving, Serving) and model not in {None, serving.model, str(serving.weights)}:
-        message = f"There is no model {str(model)[:100]!r} here; there is {serving.model!r}."
-        return Problem(404, message, "model_not_found", param="model")
-    return serving
+def _serving(state: Serving | Problem, model: str | None = None) -> Serving:
+    """Return what serves the model that was asked for."""
+    if isinstance(state, Problem):
+        raise ApiError(state)
+    if model not in (None, state.model) and model != str(state.weights):
+        message = f"There is no model {str(model)[:100]!r} here; there is {state.model!r}."
+        raise ApiError(Problem(404, message, "model_not_found", param="model"))
+    return state
 
 
-async def _body(http: HttpRequest, limit: int, seconds: float) -> bytes | Problem:
-    """Read the body, buffering at most `limit` bytes, or return the problem."""
-    try:
-        async with asyncio.timeout(seconds):
-            return await read_body(http, limit)
-    except QuotaError:
-        return Problem(413, f"The body is over {limit} bytes.", "body_too_large")
-    except TimeoutError:
-        return Problem(408, "The body did not arrive in time.", "body_timeout")
-    except ClientDisconnect:
-        return Problem(499, "The client left.", "client_left")
+def _check_size(size: int, of_tenant: int, limit: int) -> None:
+    if size > limit:
+        raise ApiError(Problem(413, f"The body is over {limit} bytes.", "body_too_large"))
+    if of_tenant > _ARRIVING * limit:
+        message = f"Over {_ARRIVING * limit} bytes of your requests are on their way at once."
+        raise ApiError(Problem(429, message, "rate_limit_exceeded", kind="server_busy", retry=2))

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from mythos.hub.http.egress import TENANT
 from mythos.hub.http.sessions import Sessions
 from mythos.hub.monitoring.observation import KEY
-from mythos.hub.protocol.fields import Problem
+from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.storage.store import Caller, KeyRow, Scope, Store
 from mythos.hub.storage.usage import Used
 from mythos.units import Instant
@@ -34,6 +34,12 @@ class Callers:
         self._store, self._refusal = store, refusal
         self.sessions = Sessions()
         self._just_read: dict[bytes, Caller | None] = {}
+
+    async def require(self, request: Request, scope: Scope) -> Caller:
+        """Do as `find`, but raise `ApiError`."""
+        if isinstance(caller := await self.find(request, scope), Problem):
+            raise ApiError(caller)
+        return caller
 
     async def find(self, request: Request, scope: Scope) -> Caller | Problem:
         """The caller, if their key opens this; an operator's key opens everything."""

@@ -13,7 +13,7 @@ from typing import Final
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from mythos.hub.monitoring.observation import STATUS
-from mythos.hub.serving.admission import Refused
+from mythos.hub.protocol.errors import ApiError
 from mythos.hub.serving.answer import send_problem
 from mythos.hub.storage.usage import UsageRecord
 
@@ -51,7 +51,7 @@ class Counted:
                 and not (refused and size + announced <= _LAST_WORD)
             ):
                 refused = True
-                raise Refused(self.usage.refusal(keyed=bool(tenant)))
+                raise ApiError(self.usage.refusal(keyed=bool(tenant)))
             self.usage.add(tenant, sent=size)
             if not started:
                 started, scope[STATUS] = True, message["status"]
@@ -59,7 +59,7 @@ class Counted:
 
         try:
             await self.app(scope, receive, counted)
-        except Refused as error:
+        except ApiError as error:
             if not started:
                 await send_problem(error.problem, counted)
 

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, Protocol, cast
 
+from mythos._base.bucket import TokenBucket
 from mythos._base.files import append_line, private_folder
 from mythos.access.identity.directory import Member
 from mythos.access.identity.signals import email_subject, forget
@@ -24,7 +25,6 @@ from mythos.access.record import Record, join_minutes, minute_of, minute_root, r
 from mythos.errors import AccessError
 from mythos.evidence.policy import Policy
 from mythos.evidence.statement import Statement, Subject
-from mythos.hub.storage.pace import Pace
 from mythos.units import Instant
 
 __all__ = ["DecisionLog", "Minutes", "Orders", "People", "Posts"]
@@ -178,7 +178,7 @@ class DecisionLog:
         self._folder = private_folder(folder / "decisions")
         self._pending: list[Record] = []
         self._unlogged = {Instant(int(path.stem)) for path in self._folder.glob("*.records")}
-        self._pace = Pace(EVERY, SAVED)
+        self._pace = TokenBucket(SAVED, EVERY)
 
     def add(self, record: Record) -> None:
         """Queue a decision for writing."""
@@ -222,13 +222,13 @@ class DecisionLog:
             :_MAX_MINUTES
         ]
         seconds = now.micros / 1_000_000
-        if not finished or self._pace.rest(seconds):
+        if not finished or self._pace.wait_time(seconds):
             return 0
         if roots := [minute_root(records) for minute in finished if (records := self.read(minute))]:
             act = join_minutes(roots)
             statement = act.statement(Subject(f"{act.hub} {act.from_}", act.root))
             await posts.post([statement], **{_LOGGED: str(finished[-1].micros).encode()})
-            self._pace = self._pace.spent(seconds)
+            self._pace.take(seconds)
         return len(roots)
 
     def _path(self, minute: Instant) -> Path:

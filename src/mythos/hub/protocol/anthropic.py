@@ -1,4 +1,4 @@
-"""Anthropic's Messages API over the same engine: what its clients send, and what they get.
+"""Anthropic's Messages API: what its clients send, and what they get.
 
 Source: the public reference of the Messages API, version 2023-06-01, as its official client reads it.
 """
@@ -7,33 +7,52 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from typing import Any, Final, cast
+from dataclasses import dataclass
+from typing import Any, Final, Literal
 
+from mythos.hub.protocol.conversation import (
+    ROLES,
+    Block,
+    Content,
+    Reasoning,
+    Request,
+    ToolCall,
+    ToolResult,
+    Turn,
+    file_of,
+    image_of,
+    titled,
+)
+from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
 from mythos.hub.protocol.fields import (
+    Intake,
     Json,
-    Problem,
-    WrongError,
     boolean,
-    integer,
+    kind_of,
     list_of,
     object_of,
-    read_json,
+    one_of,
+    options,
     schema,
+    switch,
     text,
+    written,
 )
-from mythos.hub.protocol.openai_replies import Call, Choice, Event, Usage
-from mythos.hub.protocol.openai_requests import (
-    MESSAGES,
-    Request,
-    content_of,
-    prepared,
-    refuse_fields,
+from mythos.hub.protocol.offers import Offers
+from mythos.hub.protocol.openai_replies import Call, Choice, Event, Passage, Usage, split_id
+from mythos.hub.protocol.openai_requests import call_id
+from mythos.hub.protocol.sampling import (
+    REFUSED,
+    SAMPLING,
+    THINKING,
+    answer_format,
     sampling,
     stop_sequences,
+    thinking,
 )
-from mythos.hub.protocol.tools import Tools, call_part, function_of, result_part, turn
+from mythos.hub.protocol.tools import Tools
 
+PING: Final[Event] = ("ping", {"type": "ping"})
 _KINDS: Final = {
     400: "invalid_request_error",
     401: "authentication_error",
@@ -44,207 +63,257 @@ _KINDS: Final = {
     451: "permission_error",
     503: "overloaded_error",
 }
-_STOPS: Final = {"stop": "end_turn", "length": "max_tokens", "tool_calls": "tool_use"}
-_UNSUPPORTED: Final = ("mcp_servers", "container")
+_STOPS: Final = {"stop": "end_turn", "tool_calls": "tool_use", "content_filter": "refusal"}
+_READ: Final = SAMPLING | THINKING | {
+    "max_tokens", "messages", "system", "stop_sequences", "tools", "tool_choice", "output_config",
+    "output_format", "context_management",
+}  # fmt: skip
+_REFUSED: Final = REFUSED | dict.fromkeys(("mcp_servers", "container", "compaction", "thread")) | {
+    "inference_geo": "global"
+}  # fmt: skip
+_SIGNATURE: Final = "unsigned"
+"""Clients send back only thinking that has a signature. What vouches for it here is the receipt."""
 
 
-def read_messages(raw: bytes, *, count: bool = False) -> Request | Problem:
-    """Check the body of `/v1/messages`, or of its counting of tokens."""
-    document = read_json(raw)
-    if isinstance(document, Problem):
-        return document
-    try:
-        return _request(document, raw, count=count)
-    except WrongError as error:
-        return error.problem
+def read_messages(document: Json, intake: Intake) -> Request:
+    """Check the body of `/v1/messages`."""
+    if document.get("max_tokens") is None:
+        raise invalid("max_tokens", "'max_tokens' is needed.", "missing_field")
+    return read_count(document, intake)
 
 
-def _request(document: Json, raw: bytes, *, count: bool) -> Request:
-    refuse_fields(document, _UNSUPPORTED)
-    if not _only_clears_thinking(document.get("context_management")):
-        refuse_fields(document, ("context_management",))
-    if object_of(document.get("thinking") or {}, "thinking").get("type") == "enabled":
-        raise WrongError("thinking", "This hub does not support extended thinking.", "unsupported_parameter")
-    body = sampling(document)
-    most = integer(document, "max_tokens", 1, 1 << 20)
-    if most is None and not count:
-        raise WrongError("max_tokens", "'max_tokens' is needed.", "missing_field")
-    body |= {} if most is None else {"max_tokens": most}
+def read_count(document: Json, intake: Intake) -> Request:
+    """Check the body of `/v1/messages/count_tokens`."""
+    intake.rest(document, "", _READ, _REFUSED)
+    match document.get("context_management"):
+        case {"edits": [{"type": str(kind)}]} if kind.startswith("clear_thinking_"):  # chat templates do that
+            intake.leave_out("context_management")
+        case management if management and management != {"edits": []}:
+            raise unsupported("context_management")
+        case _:
+            pass
+    body = sampling(document, "max_tokens")
     stop_sequences(document, "stop_sequences", body)
+    output = options(document, "output_config")
+    intake.rest(output, "output_config", ("format", "effort"))
+    demand = thinking(document, body, intake, output.get("effort"))
+    if form := options(output, "format", "output_config.format") or options(document, "output_format"):
+        form = {"type": "json_schema"} | form
+        answer_format(form, form, "output_config.format", body, intake)
     system = document.get("system")
-    system_messages = [{"role": "system", "content": content_of(system, "system")}] if system else []
-    listed = list_of(document.get("messages"), "messages", MESSAGES)
-    body["messages"] = system_messages + [
-        message for n, one in enumerate(listed) for message in _turns(one, f"messages[{n}]")
-    ]
-    output = object_of(document.get("output_config") or {}, "output_config")
-    if form := output.get("format") or document.get("output_format"):
-        body["json_schema"] = schema(
-            object_of(form, "output_config.format").get("schema"), "output_config.format"
-        )
-    tools = _tools(document)
-    native = prepared(body, tools)
-    model = text(document.get("model"), "model")
+    turns = [Turn("system", [*_content(system, "system", intake)])] if system else []
+    listed = list_of(document.get("messages"), "messages", intake.messages)
+    turns += [_turn(item, f"messages[{place}]", intake) for place, item in enumerate(listed)]
+    tools = _tools(document, intake)
     return Request(
-        "messages", model, boolean(document, "stream"), True, body, raw, tools=tools, native=native
+        api="messages",
+        model=text(document.get("model"), "model"),
+        stream=boolean(document, "stream"),
+        include_usage=True,
+        body=body,
+        raw=intake.raw,
+        tools=tools,
+        turns=tuple(turns),
+        demands_thinking=demand,
+        left_out=frozenset(intake.left_out),
     )
 
 
-def _only_clears_thinking(management: Any) -> bool:
-    """Coding tools ask for that in every request, and the model never sees thinking blocks anyway."""
-    match management:
-        case {"edits": [{"type": str(kind)}]}:
-            return kind.startswith("clear_thinking_")
-        case _:
-            return False
-
-
-def _turns(value: Any, where: str) -> Iterator[Json]:
+def _turn(value: Any, where: str, intake: Intake) -> Turn:
     message = object_of(value, where)
-    role, content = message.get("role"), message.get("content")
-    if role not in ("user", "assistant"):
-        raise WrongError(f"{where}.role", f"'{where}.role' must be user or assistant.", "invalid_value")
-    if isinstance(content, str):
-        yield {"role": role, "content": text(content, where)}
-        return
-    parts: list[str | Json] = []
-    for one in list_of(content, f"{where}.content", MESSAGES):
-        block = object_of(one, f"{where}.content")
-        match block.get("type"):
-            case "text":
-                parts.append(text(block.get("text"), f"{where}.content"))
-            case "tool_use":
-                arguments = object_of(block.get("input"), f"{where}.content.input")
-                parts.append(
-                    call_part(
-                        block.get("id"), text(block.get("name"), f"{where}.content.name"), _json(arguments)
-                    )
-                )
-            case "tool_result":
-                inside = block.get("content", "")
-                parts.append(
-                    result_part(block.get("tool_use_id"), content_of(inside, f"{where}.content.content"))
-                )
-            case "thinking" | "redacted_thinking":  # of another model, earlier in the conversation
-                continue
-            case _:
-                message = (
-                    f"'{where}.content' must be text, tool_use or tool_result: this model reads text only."
-                )
-                raise WrongError(f"{where}.content", message, "invalid_value")
-    yield turn(role, parts)
+    intake.rest(message, where, ("role", "content"), {"clear_at": "never"})
+    role = ROLES[one_of(message.get("role"), f"{where}.role", ("user", "assistant", "system"))]
+    content, where = message.get("content"), f"{where}.content"
+    if not isinstance(content, list):
+        return Turn(role, [text(content, where)])
+    listed = list_of(content, where, intake.messages, 0)
+    return Turn(
+        role, [part for item in listed for part in _blocks(object_of(item, where), role, where, intake)]
+    )
 
 
-def _json(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False)
-
-
-def _tools(document: Json) -> Tools | None:
-    given = document.get("tools")
-    choice = object_of(document.get("tool_choice") or {"type": "auto"}, "tool_choice")
-    if not given and choice.get("type") in ("any", "tool"):
-        raise WrongError("tool_choice", "'tool_choice' needs 'tools'.", "invalid_value")
-    if not given or choice.get("type") == "none":
-        return None
-    functions = tuple(_tool(one, f"tools[{n}]") for n, one in enumerate(list_of(given, "tools", 128)))
-    names = frozenset(one["name"] for one in functions)
-    parallel = choice.get("disable_parallel_tool_use") is False
-    match choice.get("type"):
-        case "auto":
-            return Tools(functions, names, parallel=parallel)
-        case "any":
-            return Tools(functions, names, required=True, parallel=parallel)
-        case "tool" if text(choice.get("name", ""), "tool_choice") in names:
-            return Tools(functions, frozenset({cast("str", choice["name"])}), required=True)
+def _blocks(block: Json, role: str, where: str, intake: Intake) -> Iterator[Block]:
+    match kind_of(block), role:
+        case "tool_use", "assistant":
+            intake.rest(block, where, ("type", "id", "name", "input"))
+            arguments = written(object_of(block.get("input"), f"{where}.input"), f"{where}.input")
+            identifier, extra = split_id(call_id(block.get("id"), where))
+            yield ToolCall(identifier, text(block.get("name"), f"{where}.name"), arguments, extra)
+        case "tool_result", "user":
+            intake.rest(block, where, ("type", "tool_use_id", "content", "is_error"), {"status": "completed"})
+            content = _content(block.get("content") or "", f"{where}.content", intake)
+            identifier, _ = split_id(call_id(block.get("tool_use_id"), where))
+            yield ToolResult(identifier, content, intake.strict and boolean(block, "is_error"))
+        case "thinking", "assistant":
+            intake.rest(block, where, ("type", "thinking", "signature"))
+            yield Reasoning(text(block.get("thinking"), f"{where}.thinking"))
+        case "redacted_thinking", _:  # only the provider that wrote it can read it
+            intake.leave_out(f"{where}.redacted_thinking")
         case _:
-            raise WrongError("tool_choice", "'tool_choice' names none of 'tools'.", "invalid_value")
+            yield from _parts(block, where, intake)
 
 
-def _tool(value: Any, where: str) -> Json:
-    tool = object_of(value, where)
-    if tool.get("type") not in (None, "custom"):
-        raise WrongError(where, f"'{where}' is a server tool; this hub runs none.", "unsupported_parameter")
-    return function_of(tool.get("name"), tool.get("description"), tool.get("input_schema"), where)
+def _content(content: Any, where: str, intake: Intake) -> list[Content]:
+    if not isinstance(content, list):
+        return [text(content, where)]
+    listed = list_of(content, where, intake.messages, 0)
+    return [part for item in listed for part in _parts(object_of(item, where), where, intake)]
+
+
+def _parts(block: Json, where: str, intake: Intake) -> list[Content]:
+    match kind := kind_of(block):
+        case "text":
+            intake.rest(block, where, ("type", "text"))
+            return [text(block.get("text"), where)]
+        case "image":
+            intake.rest(block, where, ("type", "source"), {"transformations": None})
+            return [image_of(_address(block, where), f"{where}.source")]
+        case "document" | "search_result":
+            return _document(block, where, intake)
+        case "tool_reference":  # every tool has been shown to the model from the start
+            intake.rest(block, where, ("type", "tool_name"))
+            return [f"The tool {text(block.get('tool_name'), f'{where}.tool_name')} is available."]
+        case _:
+            raise invalid(
+                where, f"'{where}' has a block of the type {kind}, which this hub does not take there."
+            )
+
+
+def _document(block: Json, where: str, intake: Intake) -> list[Content]:
+    fields = ("type", "source", "title", "context", "content")
+    intake.rest(block, where, fields, {"citations": {"enabled": False}})
+    if where.count(".source") > 1:
+        raise invalid(where, f"'{where}' nests documents over 2 levels deep.")
+    headings = [text(block.get(name) or "", f"{where}.{name}") for name in ("title", "context")]
+    at = f"{where}.source"
+    if block["type"] == "search_result":
+        headings.append(text(block.get("source"), at))
+        parts = _content(block.get("content"), at, intake)
+    elif (source := object_of(block.get("source"), at)).get("type") in ("text", "content"):
+        parts = _content(source.get("data", source.get("content")), at, intake)
+    else:
+        return [*filter(None, headings), file_of(_address(block, where), at, None)]
+    if all(isinstance(part, str) for part in parts):
+        return [titled("\n".join(map(str, parts)), *headings)]
+    return [*filter(None, headings), *parts]
+
+
+def _address(block: Json, where: str) -> str | None:
+    """Write a source in base64 as a `data:` address; None for one that would have to be fetched."""
+    source = object_of(block.get("source"), at := f"{where}.source")
+    if source.get("type") != "base64":
+        return None
+    return f"data:{text(source.get('media_type'), at)};base64,{text(source.get('data'), at)}"
+
+
+def _tools(document: Json, intake: Intake) -> Tools | None:
+    offers, choice = Offers(intake), options(document, "tool_choice") or {"type": "auto"}
+    offers.add_anthropic(document.get("tools"))
+    intake.rest(choice, "tool_choice", ("type", "name", "disable_parallel_tool_use"))
+    kind = one_of(choice.get("type"), "tool_choice", ("auto", "any", "tool", "none"))
+    names = [text(choice.get("name"), "tool_choice")] if kind == "tool" else None
+    single = switch(choice, "disable_parallel_tool_use")
+    mode = "required" if kind in {"any", "tool"} else kind
+    return offers.chosen(mode, names, None if single is None else not single)
 
 
 def error_of(problem: Problem) -> Json:
-    """A refusal as this API says it."""
+    """Write a refusal as this API says it."""
     error = {"type": _KINDS.get(problem.status, "api_error"), "message": problem.message}
     return {"type": "error", "error": error | {"code": problem.code} | dict(problem.more)}
 
 
 def _counted(usage: Usage) -> Json:
-    """Every token that went in, as clients add them up: none is priced as a cache's."""
-    cache = {"cache_creation_input_tokens": 0, "cache_read_input_tokens": 0}
-    return {"input_tokens": usage.prompt, "output_tokens": usage.completion, **cache}
-
-
-def _ending(choice: Choice) -> Json:
+    """Count as this API does: clients add the cached tokens to `input_tokens`."""
+    cache = {"cache_creation_input_tokens": 0, "cache_read_input_tokens": usage.cached}
+    thought = {"output_tokens_details": {"thinking_tokens": usage.reasoning}} if usage.reasoning else {}
     return {
-        "stop_reason": "stop_sequence" if choice.stop else _STOPS[choice.finish],
-        "stop_sequence": choice.stop,
+        "input_tokens": usage.prompt - usage.cached,
+        "output_tokens": usage.completion,
+        **cache,
+        **thought,
     }
 
 
+def _ending(choice: Choice) -> Json:
+    reason = "stop_sequence" if choice.stop else _STOPS.get(choice.finish, "max_tokens")
+    return {"stop_reason": "refusal" if choice.refusal else reason, "stop_sequence": choice.stop}
+
+
+def _block(block: Passage | Call) -> Json:
+    if isinstance(block, Call):
+        return {"type": "tool_use", "id": block.carrying_id, "name": block.name, "input": _input(block)}
+    if block.kind == "reasoning":
+        return {"type": "thinking", "thinking": block.text, "signature": _SIGNATURE if block.text else ""}
+    return {"type": "text", "text": block.text}
+
+
 def _input(call: Call) -> Json:
-    """A call's arguments; empty if `max_tokens` cut them short."""
+    """Parse a call's arguments. Broken ones stay visible, or the client would run the tool with none."""
     try:
-        return json.loads(call.arguments)
-    except ValueError:
-        return {}
+        return schema(json.loads(call.arguments or "{}"), "input")
+    except (ValueError, RecursionError, ApiError):
+        return {} if call.cut else {"INVALID_JSON": call.arguments}
 
 
 @dataclass(slots=True)
 class Messages:
-    """Writes an answer as a message of blocks: text, then the functions that are called."""
+    """Writes an answer as a message of blocks (a `Writer`). This API has one choice, and no scores."""
 
     name: str
     model: str
-    _open: list[str] = field(default_factory=list[str])
+    _index: int = 0
+    _open: bool = False
 
-    def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002 (this API has one choice)
-        """The message, still empty."""
-        empty = self._message([], Usage(prompt, 0))
-        return [("message_start", {"type": "message_start", "message": empty})]
+    def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002
+        """Send the message, still empty."""
+        return [_event("message_start", message=self._message([], Usage(prompt, 0)))]
 
     def text(self, index: int, fragment: str, logprobs: list[Any] | None) -> list[Event]:  # noqa: ARG002
-        """More of the text block."""
-        begun = [] if self._open else self._block({"type": "text", "text": ""})
-        return [*begun, self._delta({"type": "text_delta", "text": fragment})]
+        """Add to a text block."""
+        return self._add(Passage("text"), type="text_delta", text=fragment)
+
+    def aside(self, index: int, kind: Literal["reasoning", "refusal"], fragment: str) -> list[Event]:
+        """Add to a thinking block. A refusal is text, and the `stop_reason`."""
+        if kind == "refusal":
+            return self.text(index, fragment, None)
+        return self._add(Passage(kind), type="thinking_delta", thinking=fragment)
 
     def call(self, index: int, number: int, call: Call) -> list[Event]:  # noqa: ARG002
-        """A block for a function that is called."""
-        return self._block({"type": "tool_use", "id": call.id, "name": call.name, "input": {}})
+        """Open a block for a function that is called."""
+        return self._start(call)
 
     def arguments(self, index: int, number: int, fragment: str) -> list[Event]:  # noqa: ARG002
-        """More of its input."""
-        return [self._delta({"type": "input_json_delta", "partial_json": fragment})]
+        """Add to its input."""
+        return [self._delta(type="input_json_delta", partial_json=fragment)]
+
+    def stop(self, block: Passage | Call) -> list[Event]:
+        """Close the open block."""
+        thought = isinstance(block, Passage) and block.kind == "reasoning"
+        events = [self._delta(type="signature_delta", signature=_SIGNATURE)] if thought else []
+        events.append(_event("content_block_stop", index=self._index))
+        self._index, self._open = self._index + 1, False
+        return events
 
     def end(self, index: int, choice: Choice, beside: Json) -> list[Event]:  # noqa: ARG002
-        """The last block is complete."""
-        return self._stop()
+        """Send nothing: the ending comes with the count of tokens."""
+        return []
 
     def close(self, usage: Usage, choices: Sequence[Choice]) -> list[Event]:
-        """Why it ended, and the count of tokens."""
-        delta = _ending(choices[0])
-        counted = _counted(usage)
+        """Say why it ended, and count the tokens."""
         return [
-            ("message_delta", {"type": "message_delta", "delta": delta, "usage": counted}),
-            ("message_stop", {"type": "message_stop"}),
+            _event("message_delta", delta=_ending(choices[0]), usage=_counted(usage)),
+            _event("message_stop"),
         ]
 
-    def problem(self, problem: Problem) -> Event:
-        """The error event."""
-        return "error", error_of(problem)
+    def abort(self, problem: Problem) -> list[Event]:
+        """Send the error event."""
+        return [("error", error_of(problem))]
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
-        """The message in one document."""
+        """Write the message in one document."""
         [choice] = choices
-        blocks: list[Json] = (
-            [{"type": "text", "text": choice.text}] if choice.text or not choice.calls else []
-        )
-        blocks += [{"type": "tool_use", "id": c.id, "name": c.name, "input": _input(c)} for c in choice.calls]
-        return self._message(blocks, usage) | _ending(choice)
+        return self._message([*map(_block, choice.blocks or [Passage("text")])], usage) | _ending(choice)
 
     def _message(self, blocks: list[Json], usage: Usage) -> Json:
         return {
@@ -258,17 +327,16 @@ class Messages:
             "usage": _counted(usage),
         }
 
-    def _block(self, block: Json) -> list[Event]:
-        ended = self._stop()
-        self._open.append(block["type"])
-        begun = {"type": "content_block_start", "index": len(self._open) - 1, "content_block": block}
-        return [*ended, ("content_block_start", begun)]
+    def _start(self, block: Passage | Call) -> list[Event]:
+        self._open = True
+        return [_event("content_block_start", index=self._index, content_block=_block(block))]
 
-    def _delta(self, delta: Json) -> Event:
-        event = {"type": "content_block_delta", "index": len(self._open) - 1, "delta": delta}
-        return "content_block_delta", event
+    def _add(self, empty: Passage, **delta: str) -> list[Event]:
+        return [*([] if self._open else self._start(empty)), self._delta(**delta)]
 
-    def _stop(self) -> list[Event]:
-        if not self._open:
-            return []
-        return [("content_block_stop", {"type": "content_block_stop", "index": len(self._open) - 1})]
+    def _delta(self, **delta: str) -> Event:
+        return _event("content_block_delta", index=self._index, delta=delta)
+
+
+def _event(kind: str, **members: Any) -> Event:
+    return kind, {"type": kind, **members}

@@ -1,73 +1,106 @@
-"""How fields of a request are read: of the right type and within bounds, or a 400 that names the field."""
+"""Reads the fields of a request: of the right type and within bounds, or a 400 that names the field.
+
+No field is dropped in silence. A reader names those that it reads; `Intake.rest` refuses or notes the others.
+"""
 
 from __future__ import annotations
 
 import json
 import math
-from dataclasses import dataclass
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
 from typing import Any, Final, cast
 
-_SCHEMA_BYTES: Final = 64 << 10
-_SCHEMA_DEPTH: Final = 24
-_EXACT: Final = 1 << 53
+from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
 
 Json = dict[str, Any]
 
+DEPTH: Final = 64
+"""Levels of a value that is passed on as it is: a schema, or the arguments of a call."""
 
-@dataclass(frozen=True, slots=True)
-class Problem:
-    """A refusal of a call, as HTTP and OpenAI say it.
+_VALUES: Final = 2_000_000
+"""JSON values in a body. An empty list is 3 bytes on the wire and 64 in memory."""
+
+_EXACT: Final = 1 << 53
+_NAMED: Final = 32  # fields in the header, which must stay small
+_INDEX: Final = re.compile(r"\[\d+\]")
+_UNSAFE: Final = re.compile(r"[^A-Za-z0-9_.$-]")
+_EMPTY: Final[tuple[object, ...]] = (None, "", [], {})
+_NONE: Final[Mapping[str, object]] = {}
+_WRITE: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False).encode
+
+
+@dataclass(slots=True)
+class Intake:
+    """The limits under which one request is read, and what has been left out of it.
 
     Attributes:
-        status: the HTTP status.
-        message: one sentence for people.
-        code: for programs.
-        kind: OpenAI's `type`.
-        param: the field at fault.
-        more: further members of the error object (`cite`, `needs`).
-        retry: seconds after which to try again.
+        raw: the exact bytes that the client sent.
+        messages: turns of a conversation, and parts of one turn.
+        tools: functions that may be offered.
+        strict: false for a request that was answered already: it may hold what today is refused.
     """
 
-    status: int
-    message: str
-    code: str
-    kind: str = "invalid_request_error"
-    param: str | None = None
-    more: tuple[tuple[str, Any], ...] = ()
-    retry: int | None = None
+    raw: bytes = b""
+    messages: int = 10_000
+    tools: int = 1024
+    strict: bool = True
+    left_out: set[str] = field(default_factory=set[str])
 
-    def to_dict(self) -> Json:
-        """The OpenAI error object."""
-        error = {"message": self.message, "type": self.kind, "param": self.param, "code": self.code}
-        return {"error": error | dict(self.more)}
+    def rest(
+        self, document: Json, where: str, read: Collection[str], refused: Mapping[str, object] = _NONE
+    ) -> None:
+        """Account for the fields of an object that are not `read`.
+
+        `refused` are those that would change the answer, each with the value at which it does not.
+        """
+        for name, value in document.items():
+            if name in read or value in _EMPTY:
+                continue
+            path = f"{where}.{name}" if where else name
+            if name not in refused:
+                self.leave_out(path)
+            elif value and value != refused[name] and self.strict:
+                raise unsupported(path)
+
+    def leave_out(self, path: str) -> None:
+        """Note that a field does not reach the model."""
+        if len(self.left_out) < _NAMED:
+            self.left_out.add(_UNSAFE.sub("_", _INDEX.sub("", path[:200]))[:64])
+        else:
+            self.left_out.add("...")
 
 
-class WrongError(Exception):
-    """A field is wrong; carries what to answer."""
-
-    def __init__(self, param: str, message: str, code: str = "invalid_type") -> None:
-        super().__init__(message)
-        self.problem = Problem(400, message, code, param=param)
-
-
-def read_json(raw: bytes) -> Json | Problem:
-    """A request body as a JSON object, or what is wrong with it.
-
-    A field that stands twice is refused: a filter before this hub may have read the other one.
-    """
+def parse_json(raw: bytes) -> Json:
+    """Read a request's body. A field that stands twice is refused: a filter may have read the other one."""
+    if len(raw) > 2 * _VALUES and _too_many_values(raw):
+        raise ApiError(Problem(413, f"The body holds over {_VALUES} JSON values.", "body_too_large"))
     try:
-        value: Any = json.loads(raw.decode(), object_pairs_hook=_once, parse_float=_float)
-    except WrongError:
-        return Problem(400, "The body is not JSON: a field appears twice.", "invalid_json")
-    except (ValueError, RecursionError):
-        return Problem(400, "The body is not JSON in UTF-8.", "invalid_json")
+        value: Any = _READ(raw.decode())
+    except RecursionError:
+        raise invalid(None, f"The body is nested over {DEPTH} levels deep.", "invalid_json") from None
+    except ValueError:
+        raise invalid(None, "The body is not JSON in UTF-8.", "invalid_json") from None
     if not isinstance(value, dict):
-        return Problem(400, "The body is not a JSON object.", "invalid_json")
+        raise invalid(None, "The body is not a JSON object.", "invalid_json")
     return cast("Json", value)
 
 
+def _too_many_values(raw: bytes) -> bool:
+    """Count commas and brackets; only where they are many, those outside of strings."""
+
+    def marks(data: bytes) -> int:
+        return data.count(b",") + data.count(b"[") + data.count(b"{")
+
+    if marks(raw) <= _VALUES:
+        return False
+    bare = raw.replace(b"\\\\", b"").replace(b'\\"', b"")
+    return bare.count(b'"') > _VALUES or marks(b"".join(bare.split(b'"')[::2])) > _VALUES
+
+
 def _float(written: str) -> float:
-    """A number; 1.0 is whole in JSON."""
+    """Read a number; 1.0 is whole in JSON."""
     value = float(written)
     return int(value) if abs(value) < _EXACT and value.is_integer() else value
 
@@ -75,83 +108,129 @@ def _float(written: str) -> float:
 def _once(pairs: list[tuple[str, Any]]) -> Json:
     members = dict(pairs)
     if len(members) < len(pairs):
-        raise WrongError("", "a field stands twice")
+        raise invalid(None, "The body is not JSON: a field appears twice.", "invalid_json")
     return members
 
 
+_READ: Final = json.JSONDecoder(object_pairs_hook=_once, parse_float=_float).decode
+
+
 def number(document: Json, name: str, least: float, most: float) -> float | None:
-    """A number between two bounds, or None where the client gave none."""
+    """Read a number between two bounds; None where the client gave none."""
     value = document.get(name)
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float) or not abs(value) < math.inf:
-        raise WrongError(name, f"'{name}' must be a number.")
+        raise _wrong_type(name, "a number")
     if not least <= value <= most:
-        raise WrongError(name, f"'{name}' must be from {least} to {most}.", "invalid_value")
+        raise invalid(name, f"'{name}' must be from {least} to {most}.")
     return value
 
 
 def integer(document: Json, name: str, least: int, most: int) -> int | None:
-    """A whole number between two bounds, or None where the client gave none."""
+    """Read a whole number between two bounds; None where the client gave none."""
     value = document.get(name)
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int):
-        raise WrongError(name, f"'{name}' must be a whole number.")
+        raise _wrong_type(name, "a whole number")
     if not least <= value <= most:
-        raise WrongError(name, f"'{name}' must be from {least} to {most}.", "invalid_value")
+        raise invalid(name, f"'{name}' must be from {least} to {most}.")
+    return value
+
+
+def switch(document: Json, name: str) -> bool | None:
+    """Read true or false; None where the client gave neither."""
+    value = document.get(name)
+    if value is not None and not isinstance(value, bool):
+        raise _wrong_type(name, "true or false")
     return value
 
 
 def boolean(document: Json, name: str) -> bool:
-    """True or false; false where the client gave none."""
-    value = document.get(name)
-    if value is not None and not isinstance(value, bool):
-        raise WrongError(name, f"'{name}' must be true or false.")
-    return bool(value)
+    """Read true or false; false where the client gave neither."""
+    return bool(switch(document, name))
 
 
 def text(value: Any, param: str) -> str:
-    """A text that UTF-8 can write."""
+    """Read a text that UTF-8 can write."""
     if not isinstance(value, str):
-        raise WrongError(param, f"'{param}' must be text.")
-    try:
-        value.encode()
-    except UnicodeEncodeError:
-        raise WrongError(param, f"'{param}' holds half of a surrogate pair.", "invalid_value") from None
+        raise _wrong_type(param, "text")
+    if not value.isascii():
+        try:
+            value.encode()
+        except UnicodeEncodeError:
+            raise invalid(param, f"'{param}' holds half of a surrogate pair.") from None
+    return value
+
+
+def one_of(value: Any, param: str, known: Collection[str]) -> str:
+    """Read one of a few words."""
+    if not isinstance(value, str) or value not in known:
+        raise invalid(param, f"'{param}' must be one of {', '.join(known)}.")
     return value
 
 
 def object_of(value: Any, param: str) -> Json:
-    """A JSON object."""
+    """Read a JSON object."""
     if not isinstance(value, dict):
-        raise WrongError(param, f"'{param}' must be an object.")
+        raise _wrong_type(param, "an object")
     return cast("Json", value)
 
 
-def list_of(value: Any, param: str, most: int) -> list[Any]:
-    """A list that is not empty and not too long."""
+def options(document: Json, name: str, where: str = "") -> Json:
+    """Read an object that may be absent."""
+    return {} if (value := document.get(name)) is None else object_of(value, where or name)
+
+
+def list_of(value: Any, param: str, most: int, least: int = 1) -> list[Any]:
+    """Read a list that is not too long."""
     if not isinstance(value, list):
-        raise WrongError(param, f"'{param}' must be a list.")
+        raise _wrong_type(param, "a list")
     listed = cast("list[Any]", value)
-    if not 0 < len(listed) <= most:
-        raise WrongError(param, f"'{param}' must hold 1 to {most} items.", "invalid_value")
+    if not least <= len(listed) <= most:
+        raise invalid(param, f"'{param}' must hold {least} to {most} items.")
     return listed
 
 
+def written(value: Any, param: str, depth: int = DEPTH) -> str:
+    """Write a value that is passed on as it is; that shows whether every later step can write it."""
+    try:
+        data = _WRITE(value)
+    except ValueError:
+        raise invalid(param, f"'{param}' holds a number that JSON does not have.") from None
+    except RecursionError:
+        data = None
+    if data is None or (data.count("{") + data.count("[") >= depth and _deeper(value, depth)):
+        raise invalid(param, f"'{param}' is nested over {depth} levels deep.")
+    return text(data, param)
+
+
 def schema(value: Any, param: str) -> Json:
-    """A JSON schema. It becomes a grammar, and the engine's work grows much faster than its size."""
+    """Read a JSON schema."""
     document = object_of(value, param)
-    level: list[Any] = [document]
-    for _ in range(_SCHEMA_DEPTH):
-        level = [child for one in level for child in _children(one)]
-    if level or len(json.dumps(document)) > _SCHEMA_BYTES:
-        limits = f"{_SCHEMA_BYTES} bytes and {_SCHEMA_DEPTH} levels"
-        raise WrongError(param, f"The schema of '{param}' is over {limits}.", "invalid_value")
+    written(document, param)
     return document
 
 
-def _children(value: Any) -> list[Any]:
+def kind_of(document: Json) -> str:
+    """Return the `type` of an object in a form that is safe to quote."""
+    kind = document.get("type")
+    return _UNSAFE.sub("_", kind[:64]) if isinstance(kind, str) else "?"
+
+
+def _deeper(value: Any, depth: int) -> bool:
+    level: list[Any] = [value]
+    for _ in range(depth):
+        level = [child for parent in level for child in _children(parent)]
+    return bool(level)
+
+
+def _children(value: Any) -> Collection[Any]:
     if isinstance(value, dict):
-        return list(cast("Json", value).values())
-    return cast("list[Any]", value) if isinstance(value, list) else []
+        return cast("Json", value).values()
+    return cast("list[Any]", value) if isinstance(value, list) else ()
+
+
+def _wrong_type(param: str, what: str) -> ApiError:
+    return invalid(param, f"'{param}' must be {what}.", "invalid_type")

@@ -1,19 +1,20 @@
 """Formats responses for OpenAI's chat and text completion APIs.
 
 An answer is a list of `Choice`, filled in as the model generates. A `Writer` formats each step as stream
-events, and the finished answer as one document. `messages` and `responses` have the writers for two more
-APIs.
+events, and the finished answer as one document. `anthropic` and `openai_responses` have two more writers.
 """
 
 from __future__ import annotations
 
+import base64
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any, Final, Literal, Protocol, cast
 
 from mythos.evidence.statement import canonical
-from mythos.hub.protocol.fields import Json, Problem
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.protocol.fields import Json, schema
 
 __all__ = ["Call", "Choice", "Completions", "Event", "Shape", "Usage", "Writer", "committed"]
 
@@ -26,87 +27,165 @@ Event = tuple[str, Json | str]
 """The name of a server-sent event, empty where an API names none, and its data."""
 
 
+PING: Final[Event] = (":", "keep-alive")
+"""A comment, which every reader of server-sent events skips."""
+
+_EXTRA: Final = "__extra_"
+
+
 @dataclass(slots=True)
 class Call:
-    """A call of a function that the model writes."""
+    """A call of a function that the model writes.
+
+    Attributes:
+        custom: it calls a custom tool, and `arguments` is that tool's one text.
+        extra: what the server wants to get back with the call.
+        cut: the answer ended before the call did.
+    """
 
     id: str
     name: str
     arguments: str = ""
+    _: KW_ONLY
+    namespace: str | None = None
+    custom: bool = False
+    extra: Json | None = None
+    cut: bool = False
+
+    @property
+    def carrying_id(self) -> str:
+        """The id with `extra` in it, for APIs that have no place for that."""
+        if not self.extra:
+            return self.id
+        return (
+            self.id + _EXTRA + base64.urlsafe_b64encode(json.dumps(self.extra).encode()).decode().rstrip("=")
+        )
+
+
+def split_id(carrying: str) -> tuple[str, Json | None]:
+    """Undo `Call.carrying_id`."""
+    identifier, found, extra = carrying.partition(_EXTRA)
+    if not found:
+        return carrying, None
+    try:
+        return identifier, schema(json.loads(base64.urlsafe_b64decode(extra + "==")), "id")
+    except (ValueError, RecursionError, ApiError):
+        return carrying, None
+
+
+@dataclass(slots=True)
+class Passage:
+    """A run of words of one kind. `cut`: the answer ended before it did."""
+
+    kind: Literal["text", "reasoning", "refusal"]
+    text: str = ""
+    cut: bool = False
 
 
 @dataclass(slots=True)
 class Choice:
-    """One answer, as far as it is written. `finish` is stop, length or tool_calls once it ended."""
+    """One answer, as far as it is written.
+
+    Attributes:
+        finish: stop, length, tool_calls or content_filter, once it has ended.
+        stop: the stop sequence that ended it, if the engine names it.
+        blocks: its passages and calls, in the order in which they were written.
+        native_finish: the server's own word for an ending that the APIs do not have.
+    """
 
     text: str = ""
     calls: list[Call] = field(default_factory=list[Call])
     logprobs: list[Any] | None = None
     finish: str = ""
-    stop: str | None = None  # the stop sequence that ended it, if the engine names it
+    stop: str | None = None
+    _: KW_ONLY
+    reasoning: str = ""
+    refusal: str = ""
+    blocks: list[Passage | Call] = field(default_factory=list[Passage | Call])
+    native_finish: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """Tokens that went in and came out; `cached` of the first had been computed for an earlier prompt."""
+    """Tokens that went in and came out.
+
+    Attributes:
+        cached: those of the prompt that had been computed for an earlier one.
+        reasoning: those of the completion in which the model thought.
+    """
 
     prompt: int
     completion: int
     cached: int = 0
+    _: KW_ONLY
+    reasoning: int = 0
 
 
 def committed(choices: Sequence[Choice]) -> bytes:
-    """The bytes of an answer to which its receipt commits.
+    """Return the bytes of an answer to which its receipt commits.
 
-    The text itself; where functions were called, or there are several choices, canonical JSON of them: a text
-    for each, or `{"content", "functions": [{"arguments", "name"}]}`.
+    The text itself, with a refusal's after it. Where the model reasoned or called functions, or there are
+    several choices, canonical JSON: for each a text, or `{"content", "functions", "reasoning"}`.
     """
-    values = [
-        {
-            "content": choice.text or None,
-            "functions": [{"arguments": call.arguments, "name": call.name} for call in choice.calls],
-        }
-        if choice.calls
-        else choice.text
-        for choice in choices
-    ]
+    values = [_committed(choice) for choice in choices]
     answer = values[0] if len(values) == 1 else values
     return answer.encode() if isinstance(answer, str) else canonical(answer)
 
 
+def _committed(choice: Choice) -> str | Json:
+    content = choice.text + choice.refusal
+    if not choice.calls and not choice.reasoning:
+        return content
+    functions = [
+        {"arguments": call.arguments, "name": call.name}
+        | ({"namespace": call.namespace} if call.namespace else {})
+        for call in choice.calls
+    ]
+    reasoning = {"reasoning": choice.reasoning} if choice.reasoning else {}
+    return {"content": content or None, "functions": functions, **reasoning}
+
+
 class Writer(Protocol):
-    """Writes one answer in the shapes of an API."""
+    """Writes one answer in the shapes of an API. One block is open at a time; `stop` ends it."""
 
     def begin(self, index: int, prompt: int = 0) -> list[Event]:
         """Start a choice whose prompt has `prompt` tokens."""
         ...
 
     def text(self, index: int, fragment: str, logprobs: list[Any] | None) -> list[Event]:
-        """More of its text."""
+        """Add to its text."""
+        ...
+
+    def aside(self, index: int, kind: Literal["reasoning", "refusal"], fragment: str) -> list[Event]:
+        """Add to its reasoning, or to its refusal."""
         ...
 
     def call(self, index: int, number: int, call: Call) -> list[Event]:
-        """A function is called; its arguments follow."""
+        """Begin a call of a function; its arguments follow."""
         ...
 
     def arguments(self, index: int, number: int, fragment: str) -> list[Event]:
-        """More of a call's arguments."""
+        """Add to a call's arguments."""
+        ...
+
+    def stop(self, block: Passage | Call) -> list[Event]:
+        """End the open block, which is now complete."""
         ...
 
     def end(self, index: int, choice: Choice, beside: Json) -> list[Event]:
-        """A choice is complete; `beside` is what this hub adds to the API's own members."""
+        """End a choice; `beside` is what this hub adds to the API's own members."""
         ...
 
     def close(self, usage: Usage, choices: Sequence[Choice]) -> list[Event]:
-        """The answer is complete."""
+        """End the answer."""
         ...
 
-    def problem(self, problem: Problem) -> Event:
-        """The answer ends early."""
+    def abort(self, problem: Problem) -> list[Event]:
+        """End the answer early."""
         ...
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
-        """The answer in one document."""
+        """Write the answer in one document."""
         ...
 
 
@@ -123,13 +202,14 @@ class Completions:
         include_usage: whether a stream counts its tokens.
     """
 
-    api: Literal["chat", "text", "ask"]
+    api: str
     name: str
     model: str
     created: int
     fingerprint: str = ""
     include_usage: bool = False
     _templates: dict[int, tuple[str, str]] = field(default_factory=dict[int, tuple[str, str]], repr=False)
+    _custom: bool = field(default=False, init=False, repr=False)
 
     def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002 (reported at the end)
         """Send the role, even if the answer stays empty."""
@@ -144,21 +224,32 @@ class Completions:
             return [("", before + _WRITE(fragment) + after)]
         return [self.piece(index, fragment, logprobs)]
 
+    def aside(self, index: int, kind: Literal["reasoning", "refusal"], fragment: str) -> list[Event]:
+        """Send a piece of reasoning under the name that most servers and clients use, or of a refusal."""
+        return [
+            self._event(index, {"delta": {"reasoning_content" if kind == "reasoning" else kind: fragment}})
+        ]
+
     def call(self, index: int, number: int, call: Call) -> list[Event]:
-        """The name of a function."""
-        begun = {"index": number, "id": call.id, "type": "function"}
-        begun |= {"function": {"name": call.name, "arguments": ""}}
-        return [self._event(index, {"delta": {"tool_calls": [begun]}})]
+        """Send the name of a function."""
+        self._custom = call.custom
+        return [self._event(index, {"delta": {"tool_calls": [{"index": number, **_call(call, "")}]}})]
 
     def arguments(self, index: int, number: int, fragment: str) -> list[Event]:
-        """A piece of its arguments."""
-        piece = {"index": number, "function": {"arguments": fragment}}
-        return [self._event(index, {"delta": {"tool_calls": [piece]}})]
+        """Send a piece of its arguments."""
+        piece = {"custom": {"input": fragment}} if self._custom else {"function": {"arguments": fragment}}
+        return [self._event(index, {"delta": {"tool_calls": [{"index": number, **piece}]}})]
+
+    def stop(self, block: Passage | Call) -> list[Event]:  # noqa: ARG002
+        """Send nothing: this API has no blocks."""
+        return []
 
     def end(self, index: int, choice: Choice, beside: Json) -> list[Event]:
-        """Why a choice ended."""
+        """Say why a choice ended."""
         content: Json = {"text": ""} if self.api == "text" else {"delta": {}}
-        document = self._document([_choice(index, content, None, choice.finish)], stream=True)
+        document = self._document(
+            [_choice(index, content | _native(choice), None, choice.finish)], stream=True
+        )
         return [("", document | ({"usage": None} if self.include_usage else {}) | beside)]
 
     def close(self, usage: Usage, choices: Sequence[Choice]) -> list[Event]:  # noqa: ARG002
@@ -170,6 +261,10 @@ class Completions:
         """OpenAI's error object."""
         return "", problem.to_dict()
 
+    def abort(self, problem: Problem) -> list[Event]:
+        """Send the error, and no mark of the end."""
+        return [self.problem(problem)]
+
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
         """The answer in one document."""
         listed = [self._whole(index, choice) for index, choice in enumerate(choices)]
@@ -177,15 +272,18 @@ class Completions:
 
     def _whole(self, index: int, choice: Choice) -> Json:
         if self.api == "text":
-            return _choice(index, {"text": choice.text}, _text_logprobs(choice.logprobs), choice.finish)
-        message: Json = {"role": "assistant", "content": choice.text, "refusal": None}
-        if choice.calls:
+            content = {"text": choice.text} | _native(choice)
+            return _choice(index, content, _text_logprobs(choice.logprobs), choice.finish)
+        message: Json = {"role": "assistant", "content": choice.text, "refusal": choice.refusal or None}
+        if choice.calls or choice.refusal:
             message["content"] = choice.text or None
-            message["tool_calls"] = [
-                {"id": c.id, "type": "function", "function": {"name": c.name, "arguments": c.arguments}}
-                for c in choice.calls
-            ]
-        return _choice(index, {"message": message}, _chat_logprobs(choice.logprobs), choice.finish)
+        if choice.reasoning:
+            message["reasoning_content"] = choice.reasoning
+        if choice.calls:
+            message["tool_calls"] = [_call(call, call.arguments) for call in choice.calls]
+        return _choice(
+            index, {"message": message} | _native(choice), _chat_logprobs(choice.logprobs), choice.finish
+        )
 
     def piece(self, index: int, fragment: str, logprobs: list[Any] | None) -> Event:
         """A piece of text as a document."""
@@ -254,15 +352,29 @@ def _choice(index: int, content: Json, logprobs: Any, finish: str | None) -> Jso
     return {"index": index, **content, "logprobs": logprobs, "finish_reason": finish}
 
 
+def _native(choice: Choice) -> Json:
+    return {"native_finish_reason": choice.native_finish} if choice.native_finish else {}
+
+
+def _call(call: Call, arguments: str) -> Json:
+    kind, member = ("custom", "input") if call.custom else ("function", "arguments")
+    group = {"namespace": call.namespace} if call.namespace else {}
+    extra = {"extra_content": call.extra} if call.extra else {}
+    return {"id": call.id, "type": kind, kind: {"name": call.name, member: arguments, **group}, **extra}
+
+
 def _usage(usage: Usage) -> Json:
     total = usage.prompt + usage.completion
-    cached = {"prompt_tokens_details": {"cached_tokens": usage.cached}} if usage.cached else {}
-    return {
+    counted: Json = {
         "prompt_tokens": usage.prompt,
         "completion_tokens": usage.completion,
         "total_tokens": total,
-        **cached,
     }
+    if usage.cached:
+        counted["prompt_tokens_details"] = {"cached_tokens": usage.cached}
+    if usage.reasoning:
+        counted["completion_tokens_details"] = {"reasoning_tokens": usage.reasoning}
+    return counted
 
 
 def _chat_logprobs(entries: list[Any] | None) -> Json | None:

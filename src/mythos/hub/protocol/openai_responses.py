@@ -2,169 +2,257 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final, cast
+from typing import Any, Final, Literal
 
+from mythos.hub.protocol.conversation import ROLES, Reasoning, Request, ToolCall, ToolResult, Turn, decoded
+from mythos.hub.protocol.errors import Problem, invalid, unsupported
 from mythos.hub.protocol.fields import (
+    Intake,
     Json,
-    Problem,
-    WrongError,
     boolean,
-    integer,
+    kind_of,
     list_of,
     object_of,
-    read_json,
-    schema,
+    one_of,
+    options,
     text,
 )
-from mythos.hub.protocol.openai_replies import Call, Choice, Event, Usage
-from mythos.hub.protocol.openai_requests import (
-    MESSAGES,
-    Request,
-    content_of,
-    prepared,
-    refuse_fields,
+from mythos.hub.protocol.offers import Offers, custom_arguments, flat_name
+from mythos.hub.protocol.openai_replies import Call, Choice, Event, Passage, Usage, split_id
+from mythos.hub.protocol.openai_requests import call_id, content_of
+from mythos.hub.protocol.sampling import (
+    REFUSED,
+    SAMPLING,
+    THINKING,
+    answer_format,
+    model_of,
     sampling,
+    thinking,
+    verbosity,
 )
-from mythos.hub.protocol.tools import call_part, read_tools, result_part, turn
 
-_STATEFUL_FIELDS: Final = ("previous_response_id", "conversation", "background", "prompt")
-_ROLES: Final = {"system": "system", "developer": "system", "user": "user", "assistant": "assistant"}
+_STATEFUL: Final = ("previous_response_id", "conversation", "background", "prompt")
+_STATELESS: Final = (
+    "it keeps no conversations. Send all of 'input', and set store: false in the client "
+    "(Vercel AI SDK: providerOptions: {openai: {store: false}})"
+)
+_READ: Final = SAMPLING | THINKING | {
+    *_STATEFUL, "input", "instructions", "max_output_tokens", "text", "tools", "tool_choice",
+    "parallel_tool_calls", "include", "store",
+}  # fmt: skip
+_REFUSED: Final = REFUSED | dict.fromkeys(
+    ("top_logprobs", "context_management", "background_options", "storage_routing")
+)
+_ITEM: Final = ("type", "id", "status")  # they only tell one item from another
+_CARRIED: Final = "reasoning.encrypted_content"
+_PLAIN: Final = "plain:"
+"""Begins `encrypted_content`. Stateless clients send back only reasoning that has one."""
+
+_PARTS: Final = {
+    "text": ("content_part", "output_text", "content_index", "text"),
+    "refusal": ("content_part", "refusal", "content_index", "refusal"),
+    "reasoning": ("reasoning_summary_part", "reasoning_summary_text", "summary_index", "text"),
+}
+"""For each kind of passage: the events of its part and of its words, and the names of its index and words.
+Reasoning stands whole in the summary, which is the only place where most clients look for it."""
 
 
-def read_response(raw: bytes) -> Request | Problem:
+def read_response(document: Json, intake: Intake) -> Request:
     """Check the body of `/v1/responses`."""
-    document = read_json(raw)
-    if isinstance(document, Problem):
-        return document
-    try:
-        return _request(document, raw)
-    except WrongError as error:
-        return error.problem
-
-
-def _request(document: Json, raw: bytes) -> Request:
-    for name in _STATEFUL_FIELDS:
+    for name in _STATEFUL:
         if document.get(name):
-            message = (
-                f"This hub keeps no conversations, so it does not support '{name}': send all of 'input'."
-            )
-            raise WrongError(name, message, "unsupported_parameter")
-    refuse_fields(document, ("top_logprobs",))
-    body = sampling(document)
-    if (max_tokens := integer(document, "max_output_tokens", 1, 1 << 20)) is not None:
-        body["max_tokens"] = max_tokens
-    instructions = document.get("instructions")
-    first = [{"role": "system", "content": text(instructions, "instructions")}] if instructions else []
-    given = document.get("input")
-    if isinstance(given, str):
-        turns = [{"role": "user", "content": text(given, "input")}]
-    else:
-        items = list_of(given, "input", MESSAGES)
-        turns = [message for n, one in enumerate(items) for message in _turns(one, f"input[{n}]")]
-    body["messages"] = first + turns
-    form = object_of(object_of(document.get("text") or {}, "text").get("format") or {}, "text.format")
-    if form.get("type") == "json_schema":
-        body["json_schema"] = schema(form.get("schema"), "text.format.schema")
-    elif form.get("type") == "json_object":
-        body["json_object"] = True
-    elif form.get("type", "text") != "text":
-        message = "'text.format.type' must be text, json_object or json_schema."
-        raise WrongError("text.format", message, "invalid_value")
-    tools = read_tools(document)
-    native = prepared(body, tools)
-    model = document.get("model")
-    model_name = None if model is None else text(model, "model")
+            raise unsupported(name, _STATELESS)
+    intake.rest(document, "", _READ, _REFUSED)
+    if document.get("store"):
+        intake.leave_out("store")
+    include = list_of(document.get("include") or [], "include", 64, 0)
+    if "message.output_text.logprobs" in include and intake.strict:
+        raise unsupported("include", "only chat completions have log probabilities")
+    if any(name != _CARRIED for name in include):
+        intake.leave_out("include")
+    body = sampling(document, "max_output_tokens")
+    demand = thinking(document, body, intake)
+    style = options(document, "text")
+    intake.rest(style, "text", ("format", "verbosity"))
+    verbosity(style, "text.verbosity", body)
+    if form := options(style, "format", "text.format"):
+        answer_format(form, form, "text.format", body, intake)
+    offers = Offers(intake)
+    offers.add_openai(document.get("tools"), "tools")
+    instructions, given = document.get("instructions"), document.get("input")
+    turns = [Turn("system", [text(instructions, "instructions")])] if instructions else []
+    items = [{"role": "user", "content": given}] if isinstance(given, str) else given
+    for place, item in enumerate(list_of(items, "input", intake.messages)):
+        turns += _turns(object_of(item, f"input[{place}]"), f"input[{place}]", intake, offers)
+    if not turns:
+        raise invalid("input", "'input' holds no message.")
+    tools = offers.chosen_openai(document)
+    echoed = {name: document.get(name) for name in ("temperature", "top_p", "max_output_tokens")}
+    echoed["parallel_tool_calls"] = document.get("parallel_tool_calls") is not False
     return Request(
-        "responses", model_name, boolean(document, "stream"), True, body, raw, tools=tools, native=native
+        api="responses",
+        model=model_of(document),
+        stream=boolean(document, "stream"),
+        include_usage=True,
+        body=body,
+        raw=intake.raw,
+        tools=tools,
+        turns=tuple(turns),
+        demands_thinking=demand,
+        reply={"echoed": echoed, "carried": _CARRIED in include},
+        left_out=frozenset(intake.left_out),
     )
 
 
-def _turns(value: Any, where: str) -> Iterator[Json]:
-    item = object_of(value, where)
-    match item.get("type", "message"):
-        case "message" if str(item.get("role")) in _ROLES:
-            content = content_of(item.get("content"), f"{where}.content")
-            yield {"role": _ROLES[item["role"]], "content": content}
-        case "function_call":
-            name, arguments = (text(item.get(key), f"{where}.{key}") for key in ("name", "arguments"))
-            yield turn("assistant", [call_part(item.get("call_id"), name, arguments)])
-        case "function_call_output":
-            output = content_of(item.get("output"), f"{where}.output")
-            yield turn("user", [result_part(item.get("call_id"), output)])
+def _turns(item: Json, where: str, intake: Intake, offers: Offers) -> Iterator[Turn]:
+    untyped = "message" if "role" in item or "id" not in item else "item_reference"
+    match kind := untyped if item.get("type") is None else kind_of(item):
+        case "message":
+            intake.rest(item, where, (*_ITEM, "role", "content"))
+            role = ROLES[one_of(item.get("role"), f"{where}.role", ROLES)]
+            yield Turn(role, [*content_of(item.get("content"), f"{where}.content", intake)])
+        case "function_call" | "custom_tool_call":
+            member = "arguments" if kind == "function_call" else "input"
+            intake.rest(item, where, (*_ITEM, "call_id", "name", "namespace", member))
+            arguments = (text if member == "arguments" else custom_arguments)(
+                item.get(member), f"{where}.{member}"
+            )
+            identifier, extra = split_id(call_id(item.get("call_id"), where))
+            name = flat_name(item.get("namespace"), item.get("name"), where)
+            yield Turn("assistant", [ToolCall(identifier, name, arguments, extra)])
+        case "function_call_output" | "custom_tool_call_output":
+            intake.rest(item, where, (*_ITEM, "call_id", "output"))
+            identifier, _ = split_id(call_id(item.get("call_id"), where))
+            yield Turn(
+                "user", [ToolResult(identifier, content_of(item.get("output"), f"{where}.output", intake))]
+            )
         case "reasoning":
-            return
+            if intake.strict and (thought := _thought(item, where, intake)):
+                yield Turn("assistant", [Reasoning(thought)])
+        case "additional_tools":
+            offers.add_openai(item.get("tools"), f"{where}.tools")
+        case "item_reference":
+            raise unsupported(where, f"it is an item_reference, and {_STATELESS}")
         case _:
-            message = f"'{where}' must be a message, a function_call or its output."
-            raise WrongError(where, message, "invalid_value")
+            raise invalid(
+                where,
+                f"'{where}' has the type {kind}; this hub takes messages, reasoning, calls and outputs.",
+            )
+
+
+def _thought(item: Json, where: str, intake: Intake) -> str:
+    intake.rest(item, where, (*_ITEM, "content", "summary", "encrypted_content"))
+    carried = text(item.get("encrypted_content") or "", at := f"{where}.encrypted_content")
+    if carried and not carried.startswith(_PLAIN):  # only the provider that wrote it can read it
+        intake.leave_out(at)
+        carried = ""
+    parts = list_of(item.get("content") or item.get("summary") or [], where, intake.messages, 0)
+    thought = "\n".join(text(object_of(part, where).get("text"), where) for part in parts)
+    return thought or decoded(carried.removeprefix(_PLAIN), at).decode(errors="replace")
 
 
 @dataclass(slots=True)
 class Responses:
-    """Writes an answer as a response of items: a message, then the functions that are called."""
+    """Writes an answer as a response of items (a `Writer`). This API has one choice, and no scores.
+
+    Attributes:
+        echoed: the fields of the request that the response repeats.
+        carried: whether the client asked for reasoning in `encrypted_content` too.
+    """
 
     name: str
     model: str
     created: int
-    _items: list[Json] = field(default_factory=list[Json])
+    echoed: Json = field(default_factory=dict[str, Any])
+    carried: bool = False
+    _done: list[Json] = field(default_factory=list[Json])
+    _open: Json | None = None
     _number: int = -1
 
-    def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002 (one choice; usage is last)
-        """The response, still empty."""
+    def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002
+        """Send the response, still empty."""
         response = self._response("in_progress", [], None)
         return [self._event(f"response.{state}", response=response) for state in ("created", "in_progress")]
 
     def text(self, index: int, fragment: str, logprobs: list[Any] | None) -> list[Event]:  # noqa: ARG002
-        """More of the message."""
-        events: list[Event] = []
-        if not self._items or self._items[-1]["type"] != "message":
-            events = [*self._finish(), self._add(_message(f"msg_{self.name}", "", "in_progress"))]
-            events.append(self._item_event("response.content_part.added", content_index=0, part=_part("")))
-        self._items[-1]["content"][0]["text"] += fragment
-        return [
-            *events,
-            self._item_event("response.output_text.delta", content_index=0, delta=fragment, logprobs=[]),
-        ]
+        """Add to a message."""
+        return self._add("text", fragment, logprobs=[])
+
+    def aside(self, index: int, kind: Literal["reasoning", "refusal"], fragment: str) -> list[Event]:  # noqa: ARG002
+        """Add to a reasoning item, or to a message that refuses."""
+        return self._add(kind, fragment)
 
     def call(self, index: int, number: int, call: Call) -> list[Event]:  # noqa: ARG002
-        """A function is called."""
-        return [*self._finish(), self._add(_call(call, "in_progress"))]
+        """Open an item for a function that is called."""
+        return [self._start(call)]
 
     def arguments(self, index: int, number: int, fragment: str) -> list[Event]:  # noqa: ARG002
-        """More of its arguments."""
-        self._items[-1]["arguments"] += fragment
-        return [self._item_event("response.function_call_arguments.delta", delta=fragment)]
+        """Add to its arguments."""
+        custom = self._open is not None and self._open["type"] == "custom_tool_call"
+        kind = "custom_tool_call_input" if custom else "function_call_arguments"
+        return [self._item_event(f"{kind}.delta", delta=fragment)]
+
+    def stop(self, block: Passage | Call) -> list[Event]:
+        """Complete the open item."""
+        if isinstance(block, Passage):
+            part, words, index, member = _PARTS[block.kind]
+            scores: Json = {"logprobs": []} if block.kind == "text" else {}
+            events = [
+                self._item_event(f"{words}.done", **{index: 0, member: block.text}, **scores),
+                self._item_event(f"{part}.done", **{index: 0}, part=_part(block)),
+            ]
+        elif block.custom:
+            events = [self._item_event("custom_tool_call_input.done", input=block.arguments)]
+        else:
+            events = [
+                self._item_event("function_call_arguments.done", arguments=block.arguments, name=block.name)
+            ]
+        item = self._item(block, len(self._done))
+        events.append(self._event("response.output_item.done", output_index=len(self._done), item=item))
+        self._done.append(item)
+        self._open = None
+        return events
 
     def end(self, index: int, choice: Choice, beside: Json) -> list[Event]:  # noqa: ARG002
-        """The last item is complete."""
-        return self._finish()
+        """Send nothing: the ending comes with the count of tokens."""
+        return []
 
     def close(self, usage: Usage, choices: Sequence[Choice]) -> list[Event]:
-        """The response as a whole."""
+        """Send the response as a whole."""
         document = self.whole(choices, usage)
         return [self._event(f"response.{document['status']}", response=document)]
 
-    def problem(self, problem: Problem) -> Event:
-        """The error event."""
-        return self._event("error", code=problem.code, message=problem.message, param=problem.param)
+    def abort(self, problem: Problem) -> list[Event]:
+        """Say it twice: some clients look only at the response, others only at the error event."""
+        begun = [] if self._number >= 0 else self.begin(0)
+        code = "rate_limit_exceeded" if problem.status == 429 else "server_error"  # the API's list is closed
+        failed = self._response("failed", self._done, None) | {
+            "error": {"code": code, "message": problem.message}
+        }
+        return [
+            *begun,
+            self._event("response.failed", response=failed),
+            self._event("error", code=problem.code, message=problem.message, param=problem.param),
+        ]
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
-        """The response in one document."""
+        """Write the response in one document."""
         [choice] = choices
-        items: list[Json] = []
-        if choice.text or not choice.calls:
-            items.append(_message(f"msg_{self.name}", choice.text, "completed"))
-        items += [_call(call, "completed") for call in choice.calls]
-        return self._response("incomplete" if choice.finish == "length" else "completed", items, usage)
+        items = [self._item(block, place) for place, block in enumerate(choice.blocks or [Passage("text")])]
+        if choice.finish in {"stop", "tool_calls"}:
+            return self._response("completed", items, usage)
+        reason = "content_filter" if choice.finish == "content_filter" else "max_output_tokens"
+        return self._response("incomplete", items, usage) | {"incomplete_details": {"reason": reason}}
 
     def _response(self, status: str, items: list[Json], usage: Usage | None) -> Json:
-        cut = {"reason": "max_output_tokens"} if status == "incomplete" else None
         counted = usage and {
             "input_tokens": usage.prompt,
-            "input_tokens_details": {"cached_tokens": usage.cached},
+            "input_tokens_details": {"cached_tokens": usage.cached, "cache_write_tokens": 0},
             "output_tokens": usage.completion,
-            "output_tokens_details": {"reasoning_tokens": 0},
+            "output_tokens_details": {"reasoning_tokens": usage.reasoning},
             "total_tokens": usage.prompt + usage.completion,
         }
         return {
@@ -173,67 +261,66 @@ class Responses:
             "created_at": self.created,
             "status": status,
             "error": None,
-            "incomplete_details": cut,
+            "incomplete_details": None,
             "instructions": None,
             "metadata": {},
             "model": self.model,
             "output": items,
-            "parallel_tool_calls": False,
-            "temperature": None,
             "tool_choice": "auto",
             "tools": [],
-            "top_p": None,
             "store": False,
             "usage": counted,
+            **self.echoed,
         }
 
-    def _add(self, item: Json) -> Event:
-        self._items.append(item)
-        empty: Json = item | ({"content": []} if item["type"] == "message" else {})
-        return self._event("response.output_item.added", output_index=len(self._items) - 1, item=empty)
+    def _item(self, block: Passage | Call, place: int) -> Json:
+        # Agents run every call that says it is completed.
+        status = {"status": "incomplete" if block.cut else "completed"}
+        suffix = f"{self.name}_{place}" if place else self.name
+        if isinstance(block, Call):
+            prefix, kind, member = (
+                ("ctc", "custom_tool_call", "input") if block.custom else ("fc", "function_call", "arguments")
+            )
+            group = {"namespace": block.namespace} if block.namespace else {}
+            call = {"call_id": block.carrying_id, "name": block.name, member: block.arguments, **group}
+            return {"id": f"{prefix}_{suffix}", "type": kind, **call, **status}
+        if block.kind == "reasoning":
+            carried = _PLAIN + (base64.b64encode(block.text.encode()).decode() if self.carried else "")
+            thought = {"summary": [_part(block)], "encrypted_content": carried}
+            return {"id": f"rs_{suffix}", "type": "reasoning", **thought, **status}
+        return {
+            "id": f"msg_{suffix}",
+            "type": "message",
+            "role": "assistant",
+            "content": [_part(block)],
+            **status,
+        }
 
-    def _finish(self) -> list[Event]:
-        """Complete the item that is being written."""
-        if not self._items or self._items[-1]["status"] == "completed":
-            return []
-        item = self._items[-1]
-        item["status"] = "completed"
-        if item["type"] == "message":
-            written = cast("str", item["content"][0]["text"])
-            events = [
-                self._item_event("response.output_text.done", content_index=0, text=written, logprobs=[]),
-                self._item_event("response.content_part.done", content_index=0, part=_part(written)),
-            ]
-        else:
-            fields = {"arguments": item["arguments"], "name": item["name"]}
-            events = [self._item_event("response.function_call_arguments.done", **fields)]
-        return [
-            *events,
-            self._event("response.output_item.done", output_index=len(self._items) - 1, item=item),
-        ]
+    def _start(self, block: Passage | Call) -> Event:
+        item = self._item(block, len(self._done)) | {"status": "in_progress"}
+        self._open = item | {name: [] for name in ("content", "summary") if name in item}
+        return self._event("response.output_item.added", output_index=len(self._done), item=self._open)
+
+    def _add(self, kind: Literal["text", "reasoning", "refusal"], fragment: str, **more: Any) -> list[Event]:
+        part, words, index, _ = _PARTS[kind]
+        events: list[Event] = []
+        if self._open is None:
+            events = [self._start(empty := Passage(kind))]
+            events.append(self._item_event(f"{part}.added", **{index: 0}, part=_part(empty)))
+        return [*events, self._item_event(f"{words}.delta", **{index: 0}, delta=fragment, **more)]
 
     def _item_event(self, kind: str, **more: Any) -> Event:
-        return self._event(kind, item_id=self._items[-1]["id"], output_index=len(self._items) - 1, **more)
+        item = self._open and self._open["id"]
+        return self._event(f"response.{kind}", item_id=item, output_index=len(self._done), **more)
 
     def _event(self, kind: str, **more: Any) -> Event:
         self._number += 1
         return kind, {"type": kind, "sequence_number": self._number, **more}
 
 
-def _part(written: str) -> Json:
-    return {"type": "output_text", "text": written, "annotations": [], "logprobs": []}
-
-
-def _message(name: str, written: str, status: str) -> Json:
-    return {"id": name, "type": "message", "role": "assistant", "status": status, "content": [_part(written)]}
-
-
-def _call(call: Call, status: str) -> Json:
-    return {
-        "id": f"fc_{call.id}",
-        "type": "function_call",
-        "call_id": call.id,
-        "name": call.name,
-        "arguments": call.arguments if status == "completed" else "",
-        "status": status,
-    }
+def _part(passage: Passage) -> Json:
+    if passage.kind == "text":
+        return {"type": "output_text", "text": passage.text, "annotations": [], "logprobs": []}
+    if passage.kind == "refusal":
+        return {"type": "refusal", "refusal": passage.text}
+    return {"type": "summary_text", "text": passage.text}

@@ -12,23 +12,27 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import Any, Final, Literal, cast
 
-from mythos.hub.protocol.fields import Json, WrongError, boolean, list_of, object_of, schema, text
+from mythos.engines.frames import Piece
+from mythos.engines.grammars import OPTIONS, enforceable
+from mythos.hub.protocol.fields import Json
 
 OPEN: Final = "<tool_call>"
 CLOSE: Final = "</tool_call>"
-_MOST: Final = 128
-_NAME: Final = re.compile(r"[A-Za-z0-9_.-]{1,64}\Z", re.ASCII)
 _STRING: Final = r'"(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u00[0-9A-Fa-f]{2})*"'
 _BEGUN: Final = re.compile(rf'\s*\{{\s*"name"\s*:\s*({_STRING})\s*,\s*"arguments"\s*:\s*(?=\{{)')
-_LOOKAROUND: Final = re.compile(r"\(\?<?[=!]")
-_ANYTHING: Final[Json] = {"type": "object", "properties": {}}
 
-Event = tuple[Literal["text", "call", "arguments"], str]
-"""What a model wrote: text, the name of a function it calls, a piece of that call's arguments."""
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """How the client knows a function. A `custom` tool takes one text, which the model writes as `input`."""
+
+    name: str
+    namespace: str | None = None
+    custom: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,18 +43,21 @@ class Tools:
         functions: name, description and parameters of each.
         allowed: names that may be called.
         required: whether the answer must be a call.
-        parallel: whether it may be several.
+        parallel: whether it may be several; None where the client does not say.
+        origins: by the model's name for them, the functions that the client knows in another form.
     """
 
     functions: tuple[Json, ...]
     allowed: frozenset[str]
     required: bool = False
-    parallel: bool = False
+    parallel: bool | None = None
+    origins: Mapping[str, Origin] = field(default_factory=dict[str, Origin])
 
     def instructions(self) -> str:
-        """The instructions for the model."""
+        """Describe the functions to a model. The grammar makes each of them strict."""
+        described = ({key: value for key, value in f.items() if key != "strict"} for f in self.functions)
         listed = "\n".join(
-            json.dumps({"type": "function", "function": one}, ensure_ascii=False) for one in self.functions
+            json.dumps({"type": "function", "function": f}, ensure_ascii=False) for f in described
         )
         return (
             "# Tools\n\nYou may call one or more functions to assist with the user query.\n\n"
@@ -61,37 +68,45 @@ class Tools:
         )
 
     def native(self) -> Json:
-        """The same as fields of an OpenAI request, for a server that handles tools itself."""
+        """Write the fields of an OpenAI request, for an engine that handles tools itself."""
         return {
             "tools": [
-                {"type": "function", "function": one} for one in self.functions if one["name"] in self.allowed
+                {"type": "function", "function": f} for f in self.functions if f["name"] in self.allowed
             ],
             "tool_choice": "required" if self.required else "auto",
-            "parallel_tool_calls": self.parallel,
+            **({} if self.parallel is None else {"parallel_tool_calls": self.parallel}),
         }
 
-    def grammar(self, answer: Json | None) -> str:
-        """What the model may write, in the engine's grammar language (llguidance's).
+    def grammar(self, answer: Json | None, left_out: set[str] | None = None) -> str:
+        """Write what the model may write, in the engine's grammar language (llguidance's).
+
+        Several calls are allowed only where the client asks for them: small models repeat a call for ever.
 
         Args:
             answer: the schema of an answer that is no call; any text where there is none.
+            left_out: gets the keywords that the grammar does not enforce.
         """
-        calls = [
-            {
-                "type": "object",
-                "properties": {
-                    "name": {"const": one["name"]},
-                    "arguments": _moved(_closed(one["parameters"]), f"#/anyOf/{place}/properties/arguments"),
-                },
-                "required": ["name", "arguments"],
-                "additionalProperties": False,
-            }
-            for place, one in enumerate(one for one in self.functions if one["name"] in self.allowed)
-        ]
+        calls: list[Json] = []
+        for function in self.functions:
+            if function["name"] not in self.allowed:
+                continue
+            parameters, keywords = enforceable(_closed(function["parameters"]))
+            if left_out is not None:
+                left_out.update(f"tools.parameters.{keyword}" for keyword in keywords)
+            arguments = _moved(parameters, f"#/anyOf/{len(calls)}/properties/arguments")
+            properties = {"name": {"const": function["name"]}, "arguments": arguments}
+            calls.append(
+                {
+                    "type": "object",
+                    "properties": properties,
+                    "required": [*properties],
+                    "additionalProperties": False,
+                }
+            )
         # Without `lenient`, one keyword that cannot be enforced (uniqueItems) would void the whole grammar.
-        call = {"anyOf": calls, "x-guidance": {"lenient": True}}
-        one = f'"\\n" call "\\n{CLOSE}"'
-        several = f'{one} ("\\n{OPEN}" {one})*' if self.parallel else one
+        call = {"anyOf": calls, "x-guidance": {**OPTIONS, "lenient": True}}
+        single = f'"\\n" call "\\n{CLOSE}"'
+        several = f'{single} ("\\n{OPEN}" {single})*' if self.parallel else single
         start, rules = f'"{OPEN}" calls', [f"calls: {several}", f"call: %json {json.dumps(call)}"]
         if not self.required and answer is not None:
             start += " | words"
@@ -111,10 +126,7 @@ def _closed(parameters: Json) -> Json:
 
 
 def _moved(value: Any, root: str) -> Any:
-    """A schema whose references to its own parts still work when it is embedded at `root`.
-
-    Patterns with look-around, as Zod and Pydantic write them, are left to the model: no grammar has them.
-    """
+    """A schema whose references to its own parts still work when it is embedded at `root`."""
     if isinstance(value, list):
         return [_moved(item, root) for item in cast("list[Any]", value)]
     if not isinstance(value, dict):
@@ -122,65 +134,7 @@ def _moved(value: Any, root: str) -> Any:
     moved = {key: _moved(item, root) for key, item in cast("Json", value).items()}
     if isinstance(target := moved.get("$ref"), str) and target.partition("/")[0] == "#":
         moved["$ref"] = root + target[1:]
-    if isinstance(pattern := moved.get("pattern"), str) and _LOOKAROUND.search(pattern):
-        del moved["pattern"]
     return moved
-
-
-def read_tools(document: Json) -> Tools | None:
-    """The functions of a request in OpenAI's shape; None where it has none or forbids them.
-
-    Raises:
-        WrongError: a tool of another kind, a wrong name, a choice that names no tool.
-    """
-    given = document.get("tools")
-    parallel = boolean(document, "parallel_tool_calls")
-    choice = document.get("tool_choice")
-    if not given:
-        if choice not in (None, "none", "auto"):
-            raise WrongError("tool_choice", "'tool_choice' needs 'tools'.", "invalid_value")
-        return None
-    functions = tuple(_function(one, f"tools[{i}]") for i, one in enumerate(list_of(given, "tools", _MOST)))
-    names = frozenset(one["name"] for one in functions)
-    if len(names) < len(functions):
-        raise WrongError("tools", "Two of 'tools' have one name.", "invalid_value")
-    match choice:
-        case None | "auto":
-            return Tools(functions, names, parallel=parallel)
-        case "none":
-            return None
-        case "required":
-            return Tools(functions, names, required=True, parallel=parallel)
-        case str():
-            message = "'tool_choice' must be auto, none, required, or an object that names a function."
-            raise WrongError("tool_choice", message, "invalid_value")
-        case _:
-            named = object_of(choice, "tool_choice")
-            function = object_of(named.get("function", named), "tool_choice.function")
-            if text(function.get("name", ""), "tool_choice") not in names:
-                raise WrongError("tool_choice", "'tool_choice' names none of 'tools'.", "invalid_value")
-            return Tools(functions, frozenset({function["name"]}), required=True)
-
-
-def _function(value: Any, where: str) -> Json:
-    tool = object_of(value, where)
-    if tool.get("type") != "function":
-        raise WrongError(where, f"'{where}.type' must be function: this hub runs no tools.", "invalid_value")
-    function = object_of(tool if "name" in tool else tool.get("function"), f"{where}.function")
-    return function_of(function.get("name"), function.get("description"), function.get("parameters"), where)
-
-
-def function_of(name: Any, description: Any, parameters: Any, where: str) -> Json:
-    """One function, checked."""
-    if not isinstance(name, str) or not _NAME.match(name):
-        raise WrongError(
-            where, f"The name of '{where}' must be 1 to 64 of A-Z a-z 0-9 _ . -", "invalid_value"
-        )
-    optional = {} if description is None else {"description": text(description, f"{where}.description")}
-    shape = _ANYTHING if parameters in (None, {}) else schema(parameters, f"{where}.parameters")
-    if shape.get("type", "object") != "object":
-        raise WrongError(where, f"The parameters of '{where}' must have the type object.", "invalid_value")
-    return {"name": name, **optional, "parameters": shape}
 
 
 def called(name: str, arguments: str) -> str:
@@ -193,58 +147,18 @@ def returned(content: str) -> str:
     return f"<tool_response>\n{content}\n</tool_response>"
 
 
-def call_part(identifier: object, name: str, arguments: str) -> Json:
-    """An earlier tool call, as a part for `turn`."""
-    call = {
-        "id": str(identifier),
-        "type": "function",
-        "function": {"name": name, "arguments": arguments or "{}"},
-    }
-    return {"role": "assistant", "content": "", "tool_calls": [call]}
-
-
-def result_part(identifier: object, content: str) -> Json:
-    """The result of a tool call, as a part for `turn`."""
-    return {"role": "tool", "tool_call_id": str(identifier), "content": content}
-
-
-def turn(role: str, parts: Sequence[str | Json]) -> Json:
-    """Join texts, tool calls and results: as text for the engine, and as OpenAI messages in `native`."""
-    message: Json = {"role": role, "content": "\n".join(map(_as_text, parts))}
-    if not all(isinstance(part, str) for part in parts):
-        message["native"] = [{"role": role, "content": p} if isinstance(p, str) else p for p in parts]
-    return message
-
-
-def _as_text(part: str | Json) -> str:
-    if isinstance(part, str):
-        return part
-    return (
-        returned(part["content"]) if part["role"] == "tool" else called(**part["tool_calls"][0]["function"])
-    )
-
-
-def take_native(messages: list[Json]) -> list[Json]:
-    """Remove `native` from the messages, and return the conversation in that form."""
-    native: list[Json] = []
-    for message in messages:
-        for part in message.pop("native", [message]):
-            if "tool_calls" in part and native and native[-1]["role"] == "assistant":
-                native[-1].setdefault("tool_calls", []).extend(part["tool_calls"])
-            else:
-                native.append(dict(part))
-    return native
-
-
 class CallReader:
-    """Tells calls from text while a model writes. `feed` pieces, then `end`."""
+    """Tells calls from text while a model writes. `feed` pieces, then `end`.
+
+    White space around a call is not text. The result does not depend on where the pieces end.
+    """
 
     def __init__(self) -> None:
         self._rest = ""
-        self._state: Literal["text", "name", "arguments", "closing"] = "text"
-        self._depth, self._quoted, self._escaped, self._called = 0, False, False, False
+        self._state: Literal["text", "name", "arguments", "closing", "after"] = "text"
+        self._depth, self._quoted, self._escaped = 0, False, False
 
-    def feed(self, piece: str) -> Iterator[Event]:
+    def feed(self, piece: str) -> Iterator[Piece]:
         """What is certain after this piece."""
         self._rest += piece
         while True:
@@ -253,7 +167,7 @@ class CallReader:
             if (self._state, len(self._rest)) == before:
                 return
 
-    def end(self) -> Iterator[Event]:
+    def end(self) -> Iterator[Piece]:
         """What is left: a call that was never finished is text."""
         if self._state == "name":
             self._rest = OPEN + self._rest
@@ -261,25 +175,24 @@ class CallReader:
             yield "text", self._rest
         self._rest = ""
 
-    def _text(self) -> Iterator[Event]:
+    def _text(self) -> Iterator[Piece]:
         at = self._rest.find(OPEN)
-        if at < 0:  # its beginning may stand at the end, after line ends that belong to it
+        if at >= 0:
+            chunk, self._rest, self._state = self._rest[:at].rstrip(), self._rest[at + len(OPEN) :], "name"
+        else:  # its beginning may stand at the end, after white space that belongs to it
             partial_tag = next((n for n in range(len(OPEN) - 1, 0, -1) if self._rest.endswith(OPEN[:n])), 0)
-            at = len(self._rest[: len(self._rest) - partial_tag].rstrip("\n"))
-        else:
-            self._state = "name"
-        chunk, self._rest = self._rest[:at], self._rest[at + (len(OPEN) if self._state == "name" else 0) :]
-        between = self._called or self._state == "name"
-        if chunk and not (between and chunk.isspace()):  # newlines around calls are not text
-            yield "text", chunk.rstrip("\n") if self._state == "name" else chunk
+            chunk = self._rest[: len(self._rest) - partial_tag].rstrip()
+            self._rest = self._rest[len(chunk) :]
+        if chunk:
+            yield "text", chunk
 
-    def _name(self) -> Iterator[Event]:
+    def _name(self) -> Iterator[Piece]:
         begun = _BEGUN.match(self._rest)
         if begun is not None:
-            self._rest, self._state, self._called = self._rest[begun.end() :], "arguments", True
+            self._rest, self._state = self._rest[begun.end() :], "arguments"
             yield "call", cast("str", json.loads(begun[1]))
 
-    def _arguments(self) -> Iterator[Event]:
+    def _arguments(self) -> Iterator[Piece]:
         for at, character in enumerate(self._rest):
             if self._quoted:
                 self._quoted = self._escaped or character != '"'
@@ -296,8 +209,14 @@ class CallReader:
             chunk, self._rest = self._rest, ""
             yield "arguments", chunk
 
-    def _closing(self) -> Iterator[Event]:
+    def _closing(self) -> Iterator[Piece]:
         at = self._rest.find(CLOSE)
         if at >= 0:
-            self._rest, self._state = self._rest[at + len(CLOSE) :].lstrip("\n"), "text"
+            self._rest, self._state = self._rest[at + len(CLOSE) :], "after"
+        yield from ()
+
+    def _after(self) -> Iterator[Piece]:
+        self._rest = self._rest.lstrip()
+        if self._rest:
+            self._state = "text"
         yield from ()

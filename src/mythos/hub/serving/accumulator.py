@@ -3,131 +3,244 @@
 from __future__ import annotations
 
 import json
+import re
 import secrets
-from typing import Final
+from collections import deque
+from collections.abc import Iterable
+from typing import Final, Literal
 
-from mythos.engines import Frame
-from mythos.hub.protocol.fields import Problem
-from mythos.hub.protocol.openai_replies import Call, Choice, Event, Usage, Writer, committed
-from mythos.hub.protocol.openai_requests import Request
-from mythos.hub.protocol.tools import CallReader
-from mythos.hub.serving.admission import Refused
+from mythos.engines.frames import DeltaFrame, DoneFrame, Piece, StartedFrame, pieces_of
+from mythos.hub.protocol.conversation import BYTES_A_TOKEN, Request, ToolCall
+from mythos.hub.protocol.errors import invalid
+from mythos.hub.protocol.fields import Json
+from mythos.hub.protocol.openai_replies import Call, Choice, Event, Passage, Usage, Writer, committed
+from mythos.hub.protocol.tools import CallReader, Origin
 
-BYTES_A_TOKEN: Final = 4
-"""For estimates, where no engine has counted."""
-
-_NO_GRAMMAR = Problem(
-    400, "No tool call can be generated: check the schemas of 'tools'.", "invalid_value", param="tools"
-)
+_MEDIUM_TOKENS: Final = 1500  # about what a screenshot takes
+_BROKEN_ESCAPE: Final = re.compile(r"(?<!\\)((?:\\\\)*)\\(u[0-9a-fA-F]{0,3})?\Z")
 
 
-class Draft:
-    """An answer's choices so far.
+def estimated_prompt(request: Request) -> int:
+    """Guess a prompt's tokens, where no engine has counted them."""
+    words = len(request.raw) - sum(len(block.data) for block, _ in request.media)
+    return words // BYTES_A_TOKEN + _MEDIUM_TOKENS * len(request.media)
+
+
+class Accumulator:
+    """An answer's choices so far. They are written one after the other.
 
     Args:
         request: what is answered.
-        writer: formats each step for the client's API.
+        writer: formats each step for the client's API, if the answer is streamed.
+        trusted: whether the engine's ids of calls may reach the client. Those of sealed weights may not:
+            no receipt commits to them.
     """
 
-    def __init__(self, request: Request, writer: Writer) -> None:
-        self._request, self._writer = request, writer
-        self._readers: list[CallReader] = []
+    def __init__(self, request: Request, writer: Writer | None, *, trusted: bool = False) -> None:
+        self._request, self._writer, self._trusted = request, writer, trusted
+        self._reader: CallReader | None = None
         self.choices: list[Choice] = []
-        self._prompt = self._completion = self._cached = 0
-        self._choice_prompt_tokens = self._generated = 0
-        self._running: int | None = None  # the choice that has started and not ended
+        self._ended = 0
+        self._open: Passage | Call | None = None
+        self._fragments: list[str] = []  # of the open block; adding to its text would copy that each time
+        self._about: deque[Json] = deque()
+        self._ids: set[str] | None = None
+        self._used = Usage(0, 0)
+        self._running = False
+        self._prompt = self._generated = self._thought = 0  # of the running choice
 
     @property
     def answer(self) -> bytes:
-        """The bytes to which the receipt commits."""
+        """The bytes to which the receipt commits: what the client has been given."""
+        if self._open is not None and not (isinstance(self._open, Call) and self._open.custom):
+            self._settle(self._open)
         return committed(self.choices) if self.choices else b""
 
     @property
     def complete(self) -> bool:
         """Whether every choice has ended."""
-        return len(self.choices) == 1 + len(self._request.more) and all(one.finish for one in self.choices)
+        return self._ended > len(self._request.more)
 
     @property
     def usage(self) -> Usage:
         """The tokens of all choices so far, including one that has not ended."""
-        prompt = 0
-        if self._running is not None and self._reads_prompt(self._running):
-            prompt = self._choice_prompt_tokens or self._estimated_prompt(self._running)
-        return Usage(self._prompt + prompt, self._completion + self._generated, self._cached)
+        used = self._used
+        if not self._running:
+            return used
+        prompt = (self._prompt or estimated_prompt(self._request)) if self._reads_prompt() else 0
+        thought = used.reasoning + min(self._thought, self._generated)
+        return Usage(used.prompt + prompt, used.completion + self._generated, used.cached, reasoning=thought)
 
     @property
     def estimated(self) -> bool:
         """Whether `usage` includes a choice for which the engine has reported no count."""
-        return self._running is not None and not self._choice_prompt_tokens
+        return self._running and not self._prompt
 
-    def _reads_prompt(self, number: int) -> bool:
-        """Choices of one prompt count it once."""
-        return number % ((1 + len(self._request.more)) // self._request.prompts) == 0
+    def _reads_prompt(self) -> bool:
+        """Tell whether the running choice is the first of its prompt, which is counted once."""
+        return self._ended % ((1 + len(self._request.more)) // self._request.prompts) == 0
 
-    def _estimated_prompt(self, number: int) -> int:
-        body = (self._request.body, *self._request.more)[number]
-        prompt = json.dumps(body.get("messages") or body.get("prompt", ""), ensure_ascii=False)
-        return len(prompt.encode()) // BYTES_A_TOKEN
-
-    def read(self, frame: Frame) -> None:
+    def start(self, frame: StartedFrame) -> None:
         """Note the prompt's token count when the engine starts a choice."""
-        self._choice_prompt_tokens = frame.get("promptTokens", 0)
-        self._running = frame.get("choice", 0)
+        self._prompt, self._running = frame.get("promptTokens", 0), True
 
-    def take(self, frame: Frame) -> list[Event]:
-        """Apply a frame that extends or ends a choice, and return the events to send."""
-        number: int = frame.get("choice", 0)
-        events = self._begin(number) if number == len(self.choices) else []
-        choice = self.choices[number]
-        if frame["kind"] == "delta":
-            self._generated = frame.get("generated", self._generated + 1)
-            logprobs = frame.get("logprobs")
-            if logprobs is not None:
-                choice.logprobs = [*(choice.logprobs or ()), *logprobs]
-            if self._request.tools is None:
-                choice.text += frame["text"]
-                streamed = self._writer.text(number, frame["text"], logprobs) if self._request.stream else ()
-                return [*events, *streamed]
-            parsed = frame["events"] if "events" in frame else self._readers[number].feed(frame["text"])
-            events += [event for one in parsed for event in self._append(number, *one)]
-            if choice.text and self._request.tools.required and "events" not in frame:
-                raise Refused(_NO_GRAMMAR)  # llama.cpp silently drops a grammar that does not compile
-            return events
-        events += [event for one in self._readers[number].end() for event in self._append(number, *one)]
-        finish = frame["finish"]
-        choice.finish = "tool_calls" if choice.calls and finish == "stop" else finish
-        if choice.finish == "stop" and frame.get("stop") in self._request.body.get("stop", ()):
-            choice.stop = frame["stop"]
-        self._running, self._generated = None, 0
-        if self._reads_prompt(number):
-            self._prompt += frame["promptTokens"]
-            self._cached += frame.get("cachedTokens", 0)
-        self._completion += frame["completionTokens"]
-        extra = {"mythos": frame["mythos"]} if "mythos" in frame else {}
-        events += self._writer.end(number, choice, extra)
-        return [*events, *(self._writer.close(self.usage, self.choices) if self.complete else ())]
-
-    def _begin(self, number: int) -> list[Event]:
-        self.choices.append(Choice())
-        self._readers.append(CallReader())
-        events = self._writer.begin(number, self._choice_prompt_tokens)
-        if self._request.echo:
-            prompt = (self._request.body, *self._request.more)[number]["prompt"]
-            self.choices[number].text = prompt
-            events += self._writer.text(number, prompt, None)
+    def add(self, frame: DeltaFrame) -> list[Event]:
+        """Extend the running choice, and return the events to send."""
+        events = self._begin() if len(self.choices) == self._ended else []
+        self._generated = frame.get("generated", self._generated + 1)
+        self._about += frame.get("calls", ())
+        if (logprobs := frame.get("logprobs")) is not None:
+            choice = self.choices[-1]
+            choice.logprobs = choice.logprobs or []
+            choice.logprobs += logprobs
+        for kind, words in self._parsed(pieces_of(frame)):
+            if kind == "text" or self._request.api == "text":
+                events += self._words("text", words, logprobs)
+                logprobs = None
+            elif kind == "call":
+                events += self._call(words)
+            elif kind == "arguments":
+                events += self._arguments(words)
+            else:
+                self._thought += kind == "reasoning"
+                events += self._words(kind, words)
+        if logprobs and self._writer is not None:  # of tokens that are no text
+            events += self._writer.text(self._ended, "", logprobs)
         return events
 
-    def _append(self, number: int, kind: str, delta: str) -> list[Event]:
-        choice, writer = self.choices[number], self._writer
-        match kind:
-            case "call":
-                choice.calls.append(Call(f"call_{secrets.token_hex(12)}", delta))
-                return writer.call(number, len(choice.calls) - 1, choice.calls[-1])
-            case "arguments":
-                choice.calls[-1].arguments += delta
-                return writer.arguments(number, len(choice.calls) - 1, delta)
-            case "reasoning":
-                return []
-            case _:
-                choice.text += delta
-                return writer.text(number, delta, None)
+    def end(self, frame: DoneFrame) -> list[Event]:
+        """End the running choice, and return the events to send."""
+        events = self._begin() if len(self.choices) == self._ended else []
+        for _, words in self._reader.end() if self._reader is not None else ():
+            events += self._words("text", words)
+        choice, finish = self.choices[-1], frame["finish"]
+        if self._open is not None:
+            self._open.cut = finish != "stop"
+            events += self._close()
+        choice.finish = "tool_calls" if choice.calls and finish == "stop" else finish
+        if choice.finish == "stop" and frame.get("stop") in self._request.body.get("stop", ()):
+            choice.stop = frame.get("stop")
+        choice.native_finish = frame.get("nativeFinish") if self._trusted else None
+        self._count(frame)
+        if self._writer is not None:
+            beside = {"mythos": frame["mythos"]} if "mythos" in frame else {}
+            events += self._writer.end(self._ended - 1, choice, beside)
+            events += self._writer.close(self._used, self.choices) if self.complete else ()
+        return events
+
+    def _count(self, frame: DoneFrame) -> None:
+        used, completion = self._used, frame["completionTokens"]
+        prompt = frame["promptTokens"] if self._reads_prompt() else 0
+        # Where a server does not count reasoning apart, each piece of it is taken for a token.
+        thought = min(frame.get("reasoningTokens", self._thought), completion)
+        cached = used.cached + min(frame.get("cachedTokens", 0), prompt)
+        self._used = Usage(
+            used.prompt + prompt, used.completion + completion, cached, reasoning=used.reasoning + thought
+        )
+        self._ended += 1
+        self._running, self._generated, self._thought = False, 0, 0
+
+    def _begin(self) -> list[Event]:
+        request = self._request
+        self.choices.append(Choice())
+        self._reader = CallReader() if request.tools is not None and "tools" not in request.body else None
+        events = [] if self._writer is None else self._writer.begin(self._ended, self._prompt)
+        if request.echo:
+            events += self._words("text", str((request.body, *request.more)[self._ended].get("prompt")))
+        return events
+
+    def _parsed(self, pieces: list[Piece]) -> Iterable[Piece]:
+        """Find the calls in the text of an engine that has no tools of its own."""
+        reader, tools = self._reader, self._request.tools
+        if reader is None or tools is None:
+            return pieces
+        parsed = [
+            found for piece in pieces for found in (reader.feed(piece[1]) if piece[0] == "text" else [piece])
+        ]
+        if tools.required and any(kind == "text" for kind, _ in parsed):
+            # llama.cpp silently drops a grammar that does not compile
+            raise invalid("tools", "No tool call can be generated: check the schemas of 'tools'.")
+        return parsed
+
+    def _words(
+        self, kind: Literal["text", "reasoning", "refusal"], words: str, logprobs: list[Json] | None = None
+    ) -> list[Event]:
+        events: list[Event] = []
+        if not isinstance(self._open, Passage) or self._open.kind != kind:
+            events = self._close()
+            self._open = Passage(kind)
+            self.choices[-1].blocks.append(self._open)
+        self._fragments.append(words)
+        if self._writer is None:
+            return events
+        if kind == "text":
+            return events + self._writer.text(self._ended, words, logprobs)
+        return events + self._writer.aside(self._ended, kind, words)
+
+    def _call(self, name: str) -> list[Event]:
+        events, choice, tools = self._close(), self.choices[-1], self._request.tools
+        origin = (tools and tools.origins.get(name)) or Origin(name)
+        about: Json = self._about.popleft() if self._about and self._trusted else {}
+        self._open = call = Call(
+            self._call_id(about.get("id")),
+            origin.name,
+            namespace=origin.namespace,
+            custom=origin.custom,
+            extra=about.get("extra_content"),
+        )
+        choice.calls.append(call)
+        choice.blocks.append(call)
+        return events + (self._writer.call(self._ended, len(choice.calls) - 1, call) if self._writer else [])
+
+    def _call_id(self, given: str | None) -> str:
+        """Keep the server's id, which some models read again, unless the conversation has it already."""
+        if self._ids is None:
+            blocks = (block for turn in self._request.turns for block in turn.blocks)
+            self._ids = {block.id for block in blocks if isinstance(block, ToolCall)}
+        identifier = given if given and given not in self._ids else f"call_{secrets.token_hex(12)}"
+        self._ids.add(identifier)
+        return identifier
+
+    def _arguments(self, words: str) -> list[Event]:
+        self._fragments.append(words)
+        if self._writer is None or not isinstance(self._open, Call) or self._open.custom:
+            return []
+        return self._writer.arguments(self._ended, len(self.choices[-1].calls) - 1, words)
+
+    def _close(self) -> list[Event]:
+        block, writer, self._open = self._open, self._writer, None
+        if block is None:
+            return []
+        self._settle(block)
+        events: list[Event] = []
+        if isinstance(block, Call) and block.custom:  # its text is known only once the JSON around it is
+            block.arguments = _custom_input(block.arguments)
+            events = (
+                writer.arguments(self._ended, len(self.choices[-1].calls) - 1, block.arguments)
+                if writer
+                else []
+            )
+        return events + (writer.stop(block) if writer else [])
+
+    def _settle(self, block: Passage | Call) -> None:
+        """Move the fragments into the open block, and into its choice."""
+        words, self._fragments = "".join(self._fragments), []
+        if isinstance(block, Call):
+            block.arguments += words
+        else:
+            block.text += words
+            setattr(choice := self.choices[-1], block.kind, getattr(choice, block.kind) + words)
+
+
+def _custom_input(arguments: str) -> str:
+    """Take a custom tool's text out of `{"input": ...}`, also where that was cut; else return all of it."""
+    for ending in ("", "}", '"}'):
+        try:
+            match json.loads(_BROKEN_ESCAPE.sub(r"\1", arguments) + ending, strict=False):
+                case {"input": str(words), **others} if not others:
+                    return words.encode(errors="replace").decode()
+                case _:
+                    break
+        except (ValueError, RecursionError):
+            continue
+    return arguments

@@ -1,7 +1,7 @@
 """The one place where a request is let in, refused, made to wait, and cut while it is answered.
 
-    async with admission.enter(asking) as live:        # decided; raises Refused
-        await admission.slot(live)                      # waits for its turn; raises Refused
+    async with admission.enter(asking) as live:        # decided; raises ApiError
+        await admission.slot(live)                      # waits for its turn; raises ApiError
         live.decision = admission.decide(asking_routed) # again, now that the weights are known
         ...                                             # the answer
 
@@ -15,13 +15,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Collection
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from mythos.hub.protocol.fields import Problem
-from mythos.hub.serving.fair_queue import FullError, LateError, Turns
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.serving.fair_queue import FairQueue, QueueFullError, QueueTimeoutError
 from mythos.units import Digest, Instant
 
 __all__ = ["Admission", "Asking", "Cut", "Decider", "Decision", "Live", "Refused", "allow", "in_turn"]
@@ -79,15 +79,11 @@ def allow(asking: Asking) -> Decision:  # noqa: ARG001 (a Decider)
     return Decision("allow", "no_directive")
 
 
-class Refused(Exception):  # noqa: N818 (a refusal is not an error)
-    """The request is not let in; carries what to answer."""
-
-    def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.code)
-        self.problem = problem
+Refused = ApiError
+"""The name under which releases have offered `ApiError`."""
 
 
-class Cut(Refused):
+class Cut(ApiError):  # noqa: N818 (released under this name)
     """The request was let in and is ended from outside before its answer was complete."""
 
 
@@ -115,6 +111,8 @@ class Admission:
         queue: requests of one tenant that may wait for a slot.
         patience: seconds a request may wait for one.
         gate: why a tenant is not answered, whatever was decided about people; None where it is.
+        share: of the slots, that one tenant may hold while `tenants` names others.
+        tenants: names those who may ask.
     """
 
     def __init__(
@@ -125,9 +123,11 @@ class Admission:
         queue: int,
         patience: float,
         gate: Callable[[str], Problem | None] = lambda _tenant: None,
+        share: float = 1,
+        tenants: Callable[[], Collection[str]] = tuple,
     ) -> None:
         self._decider, self._gate = decider, gate
-        self._turns = Turns(slots, queue)
+        self._turns = FairQueue(slots, queue, share, tenants)
         self._patience = patience
         self._live: dict[str, Live] = {}
         self._closed: Problem | None = None
@@ -147,13 +147,13 @@ class Admission:
         """Decide about a request before routing, and hold it where it can be cut.
 
         Raises:
-            Refused: it is not let in.
+            ApiError: it is not let in.
             Cut: it was ended from outside.
         """
         if self._closed is not None:
-            raise Refused(self._closed)
+            raise ApiError(self._closed)
         if (shut := self._gate(asking.principals[-1])) is not None:
-            raise Refused(shut)
+            raise ApiError(shut)
         task = asyncio.current_task()
         if task is None:
             raise RuntimeError("a request belongs to a task")
@@ -175,7 +175,7 @@ class Admission:
         """Decide again, now that the weights are known.
 
         Raises:
-            Refused: these weights are not for this request.
+            ApiError: these weights are not for this request.
         """
         live.asking = replace(live.asking, weights=weights, earliest=earliest, latest=latest)
         live.decision = self._check(live.asking)
@@ -215,25 +215,25 @@ class Admission:
     def _check(self, asking: Asking) -> Decision:
         decision = self._decider(asking)
         if decision.effect == "refuse":
-            raise Refused(decision.problem())
+            raise ApiError(decision.problem())
         return decision
 
 
 @contextlib.asynccontextmanager
-async def in_turn(turns: Turns, tenant: str, key: str, patience: float) -> AsyncGenerator[None]:
+async def in_turn(turns: FairQueue, tenant: str, key: str, patience: float) -> AsyncGenerator[None]:
     """A turn at an engine, shared fairly between tenants and their keys.
 
     Raises:
-        Refused: too many of this tenant wait already, or the turn did not come in time.
+        ApiError: too many of this tenant wait already, or the turn did not come in time.
     """
     try:
         async with turns.take(tenant, key, patience):
             yield
-    except FullError:
+    except QueueFullError:
         message = "Too many requests of yours wait for this model."
-        raise Refused(_busy(429, "rate_limit_exceeded", message)) from None
-    except LateError:
-        raise Refused(_busy(503, "overloaded", "No turn at the model came in time.")) from None
+        raise ApiError(_busy(429, "rate_limit_exceeded", message)) from None
+    except QueueTimeoutError:
+        raise ApiError(_busy(503, "overloaded", "No turn at the model came in time.")) from None
 
 
 def _busy(status: int, code: str, message: str) -> Problem:

@@ -11,48 +11,49 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import hashlib
-import json
 import secrets
 import time
-from collections.abc import AsyncGenerator, Generator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Mapping
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field
 from typing import Any, Final, Protocol
 
 from starlette.types import Receive, Scope, Send
 
-from mythos.engines import Frame
+from mythos.engines.frames import AnswerFrame, Body, DoneFrame, FailedFrame
 from mythos.errors import EngineError
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.backends.seeds import SeededAnswer, SeedKeys
 from mythos.hub.monitoring.metrics import Metrics
 from mythos.hub.monitoring.observation import ANSWER, AnswerStats
-from mythos.hub.protocol.anthropic import Messages, error_of
-from mythos.hub.protocol.fields import Problem
-from mythos.hub.protocol.openai_replies import Completions, Event, Usage, Writer
-from mythos.hub.protocol.openai_requests import Asked, Request
-from mythos.hub.protocol.openai_responses import Responses
-from mythos.hub.serving.accumulator import BYTES_A_TOKEN, Draft
-from mythos.hub.serving.admission import Admission, Asking, Cut, Decision, Live, Refused
+from mythos.hub.protocol.conversation import Asked, Request
+from mythos.hub.protocol.dialects import DIALECTS, Dialect, Heading, fitted_to
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.protocol.openai_replies import Event, Usage, Writer
+from mythos.hub.serving.accumulator import Accumulator, estimated_prompt
+from mythos.hub.serving.admission import Admission, Asking, Cut, Decision, Live
 from mythos.hub.serving.embeddings import Embedder
-from mythos.hub.storage.quotas import OverError, Quotas
+from mythos.hub.serving.images import Images
+from mythos.hub.serving.outlet import Outlet, left_out_header
+from mythos.hub.storage.quotas import Quotas
 from mythos.hub.storage.receipts import Commitment, Receipts, clocks
 from mythos.hub.storage.store import Caller
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 __all__ = ["Answer", "Limits", "Parts", "Source", "count_tokens", "send_problem"]
 
 CLIENT_LEFT: Final = Problem(499, "The client left.", "client_left")
-CLIENT_SLOW: Final = Problem(499, "The client does not read.", "client_slow")
-TOO_LONG: Final = Problem(504, "The answer took too long.", "time_limit", kind="service_unavailable")
-_DOCUMENTS: Final = frozenset({"ask", "embeddings"})
-"""APIs whose answer is one document, to the bytes of which the receipt commits."""
-
 _NOT_RECHECKABLE: Final = {"tokenIds": None, "sampler": None, "seedEpoch": None}
-_WRITE: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
-_JSON: Final = (b"content-type", b"application/json")
-_EVENTS: Final = (b"content-type", b"text/event-stream; charset=utf-8")
+_OPEN_ENDED: Final = 1024
+"""Tokens that an answer without `max_tokens` is expected to take, until it has taken more."""
+
+_STATUSES: Final = {
+    "rate_limit_exceeded": (429, "rate_limit_error"),
+    "overloaded": (503, "server_busy"),
+    "body_too_large": (413, "invalid_request_error"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,15 +67,24 @@ class Limits:
         ask_seconds: of these, for an answer from data, a model's plans included.
         send_seconds: that a client may leave a piece unread.
         queue: requests that may wait for a slot; `queue_seconds`: for how long.
+        messages: of a conversation.
+        tools: functions that are offered.
+        image_pixels: of one image; all images of a request may have ten times as many.
+        tenant_share: of the slots, that one tenant may hold while others have keys; 1 keeps no room.
     """
 
-    body: int = 1 << 20
-    body_seconds: float = 30
-    answer_seconds: float = 600
+    body: int = 32 << 20
+    body_seconds: float = 120
+    answer_seconds: float = 3600
     ask_seconds: float = 120
     send_seconds: float = 30
     queue: int = 32
     queue_seconds: float = 60
+    _: KW_ONLY
+    messages: int = 10_000
+    tools: int = 1024
+    image_pixels: int = 50_000_000
+    tenant_share: float = 0.75
 
 
 class _Keeps(Protocol):
@@ -113,6 +123,8 @@ class Parts:
     quotas: Quotas = field(default_factory=Quotas)
     embedder: Embedder | None = None
     seeds: SeedKeys | None = None
+    _: KW_ONLY
+    images: Images = field(default_factory=Images)
 
 
 class Source(Protocol):
@@ -124,10 +136,10 @@ class Source(Protocol):
         ...
 
     def turn(self) -> AbstractAsyncContextManager[None]:
-        """A turn; raises `Refused` where none comes."""
+        """A turn; raises `ApiError` where none comes."""
         ...
 
-    def frames(self, serving: Serving, /) -> AsyncGenerator[Frame]:
+    def frames(self, serving: Serving, /) -> AsyncGenerator[AnswerFrame]:
         """The frames; leaving them early ends the work."""
         ...
 
@@ -146,22 +158,28 @@ class _Generated:
     def turn(self) -> AbstractAsyncContextManager[None]:
         return self.admission.slot(self.caller.tenant, self.caller.key)
 
-    async def frames(self, serving: Serving, /) -> AsyncGenerator[Frame]:
+    async def frames(self, serving: Serving, /) -> AsyncGenerator[AnswerFrame]:
         """One choice after the other: they share a turn."""
         kind = "text" if self.request.api == "text" else "chat"
         engine = serving.engine
         if self.seeds is not None:
             engine = SeededAnswer(serving, self.seeds, self.request, self.receipt, Instant.now())
             self.facts.update(engine.facts)
-        for number, body in enumerate((self.request.body, *self.request.more)):
-            payload = body | {"tenant": self.caller.tenant}  # whose prompts may share what was computed
-            if serving.native_tools:
-                payload |= self.request.native
+        for body in (self.request.body, *self.request.more):
+            payload = _payload(body, self.request, self.caller, serving)
             async with contextlib.aclosing(engine.generate(kind, payload)) as frames:
                 async for frame in frames:
                     if frame["kind"] == "lease":  # one of several engines identifies itself
                         self.facts.setdefault("leases", []).append(frame["lease"])
-                    yield {**frame, "choice": number} if number else frame
+                    yield frame
+
+
+def _payload(body: Body, request: Request, caller: Caller, serving: Serving) -> Body:
+    payload = body | {"tenant": caller.tenant}
+    if serving.native_tools and request.native:  # from `read_request`, which knows no engine
+        payload.pop("grammar", None)
+        payload |= request.native
+    return payload
 
 
 class Answer:
@@ -172,6 +190,8 @@ class Answer:
         name: its receipt.
         source: what answers. Default: the engine.
     """
+
+    _outlet: Outlet
 
     def __init__(
         self,
@@ -186,85 +206,88 @@ class Answer:
         self._source = source or _Generated(parts.admission, request, caller, name, parts.seeds)
         self._caller = caller
         self._request = request
+        self._dialect = DIALECTS[request.api]
         self._model = model
         self._name = name
-        self._started = self._begun = False
-        self._draft: Draft | None = None
+        self._written: Accumulator | None = None
         self._writer: Writer | None = None
         self._last: list[Event] = []
+        self._finish = ""
         self._stats = AnswerStats(name, request.api, model, request.stream)
         self._arrived = time.monotonic()
-        self._send_deadline: float | None = None
-        self._send_timer: asyncio.TimerHandle | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer, and whatever happens say how it ended."""
-        metrics, stats = self._parts.metrics, self._stats
+        parts, stats, caller = self._parts, self._stats, self._caller
         scope[ANSWER] = stats
+        self._outlet = Outlet(send, parts.limits.send_seconds)
+        self._outlet.headers += left_out_header(self._request.left_out)
         try:
-            with self._within_quota():
-                await self._admitted(receive, send)
+            with parts.quotas.request(caller.key, caller.quota, self._expected):
+                try:
+                    await self._admitted(receive)
+                finally:
+                    if self._written is not None:
+                        parts.quotas.spend(caller.key, self._tokens)
             stats.outcome = "answered"
-        except Refused as refused:
-            stats.outcome = refused.problem.code
-            if isinstance(refused, Cut):
-                metrics.add("mythos_cut_total", f'reason="{stats.outcome}"')
-            await self._refuse(refused.problem, send)
+        except ApiError as error:
+            stats.outcome = error.problem.code
+            if isinstance(error, Cut):
+                parts.metrics.add("mythos_cut_total", f'reason="{stats.outcome}"')
+            await self._refuse(error.problem)
         finally:
-            metrics.add("mythos_requests_total", f'api="{stats.api}",outcome="{stats.outcome}"')
+            parts.metrics.add("mythos_requests_total", f'api="{stats.api}",outcome="{stats.outcome}"')
             stats.duration = time.monotonic() - self._arrived
-            if self._draft is not None and self._draft.complete:
-                stats.finish_reasons = tuple(choice.finish for choice in self._draft.choices)
+            if self._written is not None and self._written.complete:
+                stats.finish_reasons = tuple(choice.finish for choice in self._written.choices)
 
-    @contextlib.contextmanager
-    def _within_quota(self) -> Generator[None]:
-        quotas, caller = self._parts.quotas, self._caller
-        try:
-            with quotas.request(caller.key, caller.quota):
-                yield
-        except OverError as over:
-            raise Refused(over.problem) from None
-        finally:
-            if self._draft is not None:
-                quotas.spend(caller.key, self._tokens)
+    def _expected(self) -> int:
+        """Guess the tokens of the whole answer, for the key's limit."""
+        request = self._request
+        most = request.body.get("max_tokens", _OPEN_ENDED) if self._dialect.writer else 0
+        used = Usage(0, 0) if self._written is None else self._written.usage
+        return (used.prompt or estimated_prompt(request)) + max(
+            used.completion, most * (1 + len(request.more))
+        )
 
     @property
     def _tokens(self) -> int:
         """What counts against the key's limit; a request that ended uncounted does so by its length."""
         used = self._stats.usage or Usage(0, 0)
         tokens = used.prompt + used.completion
-        if tokens or (self._draft is not None and self._draft.complete):
+        if tokens or (self._written is not None and self._written.complete):
             return tokens
-        return len(self._request.raw) // BYTES_A_TOKEN
+        # A busy server has done no work, and its clients are told to come again.
+        return 0 if self._finish in {"rate_limit_exceeded", "overloaded"} else estimated_prompt(self._request)
 
-    async def _admitted(self, receive: Receive, send: Send) -> None:
+    async def _admitted(self, receive: Receive) -> None:
         parts, now = self._parts, Instant.now()
         principals = (self._caller.key, self._caller.tenant)
-        asking = Asking(self._name, principals, self._model, None, None, now, now)
-        loop = asyncio.get_running_loop()
-        async with parts.admission.enter(asking) as live:
+        async with parts.admission.enter(
+            Asking(self._name, principals, self._model, None, None, now, now)
+        ) as live:
             watch = asyncio.create_task(self._watch(receive))
-            limit = loop.call_later(parts.limits.answer_seconds, parts.admission.cut, self._name, TOO_LONG)
+            self._outlet.watch(
+                parts.limits.answer_seconds, functools.partial(parts.admission.cut, self._name)
+            )
             try:
                 async with self._source.turn():
                     self._stats.queue = time.monotonic() - self._arrived
-                    serving = parts.keeper.state
-                    if isinstance(serving, Problem):
-                        raise Refused(serving)
-                    parts.admission.route(live, serving.weights, Instant.now(), Instant.now())
-                    began = loop.time()
+                    if self._request.media:
+                        await _fill_in(parts, self._caller, self._request)
+                    serving, now = _serving(parts), Instant.now()
+                    parts.admission.route(live, serving.weights, now, now)
+                    began = time.monotonic()
                     try:
-                        await self._recorded(serving, live, send)
+                        await self._recorded(serving, live)
                     finally:
-                        self._count(loop.time() - began)
+                        self._count(time.monotonic() - began)
             finally:
-                limit.cancel()
                 watch.cancel()
-                if self._send_timer is not None:
-                    self._send_timer.cancel()
+                self._outlet.stop_watching()
 
     def _count(self, seconds: float) -> None:
-        """What the answer used of the granted model, also one that was cut."""
+        """Record what the answer used of the granted model, also one that was cut."""
         if self._request.api == "embeddings":
             return
         used = self._stats.usage or Usage(0, 0)
@@ -277,16 +300,16 @@ class Answer:
             continue
         self._parts.admission.cut(self._name, CLIENT_LEFT)
 
-    async def _recorded(self, serving: Serving, live: Live, send: Send) -> None:
+    async def _recorded(self, serving: Serving, live: Live) -> None:
         """Generate between the journal line and the commitment; the commitment comes in every case."""
         receipts = self._parts.receipts
         promise = self._promise(serving, live.decision)
         try:
             await receipts.begin(self._name, self._caller.tenant, promise)
-            self._begun = True
-            done = await self._generate(serving, send)
+            self._outlet.headers.append((b"x-mythos-receipt", self._name.encode()))
+            done = await self._generate(serving)
         except BaseException as error:
-            if isinstance(error, Refused):
+            if isinstance(error, ApiError):
                 finish = error.problem.code
             elif live.cut is not None:
                 finish = live.cut.code
@@ -295,26 +318,30 @@ class Answer:
             await self._commit(live, finish)
             if isinstance(error, EngineError):
                 message = f"The engine ended while it answered ({error.code})."
-                raise Refused(
+                raise ApiError(
                     Problem(503, message, "engine_ended", kind="service_unavailable", retry=2)
                 ) from error
             raise
         await self._commit(live, done["finish"])
-        await self._close(done, send)
+        await self._close(done)
 
     async def _commit(self, live: Live, finish: str) -> None:
         """Finish the receipt, with the token counts that the usage record and the key's limit get too."""
         live.finish()
+        self._finish = finish
         generation: dict[str, Any] = {"finish": finish, **self._source.facts}
-        draft = self._draft
-        used = Usage(0, 0) if draft is None else draft.usage
+        written = self._written
+        used = Usage(0, 0) if written is None else written.usage
         if plans := self._source.facts.get("plans"):  # a question to data uses the engine only to plan
             used = Usage(plans["promptTokens"], plans["completionTokens"])
-        elif draft is not None and draft.estimated:
+        elif written is not None and written.estimated:
             generation["tokensEstimated"] = True
         self._stats.usage = used
         generation |= {"promptTokens": used.prompt, "completionTokens": used.completion}
-        await self._parts.receipts.finish(self._name, self._answer, generation, clocks("ended"))
+        if used.reasoning:
+            generation["reasoningTokens"] = used.reasoning
+        answer = b"" if written is None else written.answer
+        await self._parts.receipts.finish(self._name, answer, generation, clocks("ended"))
 
     def _promise(self, serving: Serving, decision: Decision) -> Commitment:
         decided = {
@@ -324,186 +351,129 @@ class Answer:
             "cite": decision.cite,
             "principals": [self._caller.key, self._caller.tenant],
         }
+        fitted = fitted_to(self._request.fitted) if self._request.fitted else []
         facts = {
             "hub": {"key": self._parts.hub},
             "lease": dict(serving.lease),
             "decision": decided,
-            "engine": {"build": serving.build, "model": serving.model, **_NOT_RECHECKABLE},
+            "engine": {"build": serving.build, "model": serving.model, "fitted": fitted, **_NOT_RECHECKABLE},
             "clocks": clocks("began"),
         }
         return Commitment(serving.model, serving.weights, self._request.raw, facts)
 
-    @property
-    def _answer(self) -> bytes:
-        return b"" if self._draft is None else self._draft.answer
-
-    async def _generate(self, serving: Serving, send: Send) -> Frame:
+    async def _generate(self, serving: Serving) -> DoneFrame:
         """Relay the engine's frames; return the last one."""
-        self._writer = self._shape(serving)
-        draft = self._draft = Draft(self._request, self._writer)
+        request, outlet = self._request, self._outlet
+        if self._dialect.writer is not None:
+            model = (request.model if request.ask is not None else None) or serving.model
+            heading = Heading(
+                self._name, model, int(time.time()), _fingerprint(serving.weights, serving.build)
+            )
+            self._writer = self._dialect.writer(request, heading)
+        streamed = self._writer if request.stream else None
+        written = self._written = Accumulator(request, streamed, trusted=not serving.sealed)
+        if streamed:
+            outlet.keep_alive(self._dialect.ping)
         waiting = isinstance(self._source, _Generated)  # embeddings and data have no first token
         async with contextlib.aclosing(self._source.frames(serving)) as frames:
             async for frame in frames:
-                match frame["kind"]:
-                    case "started":
-                        draft.read(frame)
-                        if self._request.stream and not self._started:
-                            await self._start(200, _EVENTS, send)
-                    case "delta" | "done":
-                        if waiting:
-                            waiting, self._stats.first_token = False, time.monotonic() - self._arrived
-                        events = draft.take(frame)
-                        if self._request.stream and not draft.complete:
-                            await self._stream(events, send)
-                        elif draft.complete:
-                            self._last = events
-                            return frame
-                    case "failed":
-                        raise Refused(_failed(frame))
-                    case _:
-                        continue
+                if frame["kind"] == "delta" or frame["kind"] == "done":
+                    if waiting:
+                        waiting, self._stats.first_token = False, time.monotonic() - self._arrived
+                    events = written.add(frame) if frame["kind"] == "delta" else written.end(frame)
+                    if frame["kind"] == "done" and written.complete:
+                        self._last = events
+                        return frame
+                    if streamed:
+                        await outlet.stream(events)
+                elif frame["kind"] == "started":
+                    written.start(frame)
+                    if streamed:
+                        await outlet.stream()
+                elif frame["kind"] == "failed":
+                    raise _failed(frame)
         raise EngineError("the engine stopped talking", code="engine_ended")
 
-    async def _close(self, done: Frame, send: Send) -> None:
-        """Say the end, once the receipt is sure to come."""
-        draft, writer = self._draft, self._writer
-        if draft is None or writer is None:
+    async def _close(self, done: DoneFrame) -> None:
+        """Send the last events or the whole body. Call only after the receipt is committed."""
+        written, writer = self._written, self._writer
+        if written is None:
             raise RuntimeError("an answer ends that never began")
-        if self._request.api in _DOCUMENTS:
-            await self._whole(200, draft.answer, send)
+        if writer is None:
+            await self._outlet.whole(200, written.answer)
         elif self._request.stream:
-            await self._end(send, _encode(self._last))
+            await self._outlet.end_stream(self._last)
         else:
             beside = {"mythos": done["mythos"]} if "mythos" in done else {}
-            await self._document(200, writer.whole(draft.choices, draft.usage) | beside, send)
+            await self._outlet.whole(200, writer.whole(written.choices, written.usage) | beside)
 
-    async def _refuse(self, problem: Problem, send: Send) -> None:
+    async def _refuse(self, problem: Problem) -> None:
         if problem.status == CLIENT_LEFT.status:
             return
-        with contextlib.suppress(Refused):
-            if self._started and self._writer is not None:
-                await self._end(send, _encode([self._writer.problem(problem)]))
+        with contextlib.suppress(ApiError):
+            if self._outlet.started and self._writer is not None:
+                await self._outlet.end_stream(self._writer.abort(problem))
             else:
-                body = error_of(problem) if self._request.api == "messages" else problem.to_dict()
-                await self._document(problem.status, body, send, retry=problem.retry)
-
-    def _shape(self, serving: Serving) -> Writer:
-        model = (self._request.model if self._request.ask is not None else None) or serving.model
-        now = int(time.time())
-        match self._request.api:
-            case "messages":
-                return Messages(self._name, model)
-            case "responses":
-                return Responses(self._name, model, now)
-            case "embeddings" | "ask":
-                return Completions("ask", self._name, model, now)
-            case api:
-                fingerprint = (
-                    f"{serving.weights.hex[:12]}-{hashlib.sha256(serving.build.encode()).hexdigest()[:8]}"
-                )
-                return Completions(
-                    api, self._name, model, now, fingerprint, include_usage=self._request.include_usage
-                )
-
-    async def _start(self, status: int, kind: tuple[bytes, bytes], send: Send, **more: str) -> None:
-        headers = [kind, (b"cache-control", b"no-store")]
-        if self._begun:
-            headers.append((b"x-mythos-receipt", self._name.encode()))
-        headers += [(name.replace("_", "-").encode(), value.encode()) for name, value in more.items()]
-        await send({"type": "http.response.start", "status": status, "headers": headers})
-        self._started = True
-
-    async def _stream(self, events: Sequence[Event], send: Send) -> None:
-        """Send events in one write. All writes share a timer: one for each token would be costly."""
-        if not events:
-            return
-        self._send_deadline = asyncio.get_running_loop().time() + self._parts.limits.send_seconds
-        if self._send_timer is None:
-            self._watch_reader()
-        await send({"type": "http.response.body", "body": _encode(events), "more_body": True})
-        self._send_deadline = None
-
-    def _watch_reader(self, expired: float | None = None) -> None:
-        """Cut the answer if the write whose deadline `expired` is still blocked; else follow the next one."""
-        deadline, self._send_timer = self._send_deadline, None
-        if deadline is None:
-            return
-        if deadline == expired:
-            self._parts.admission.cut(self._name, CLIENT_SLOW)
-        else:
-            self._send_timer = asyncio.get_running_loop().call_at(deadline, self._watch_reader, deadline)
-
-    async def _document(
-        self, status: int, document: dict[str, Any], send: Send, *, retry: int | None = None
-    ) -> None:
-        await self._whole(status, json.dumps(document, ensure_ascii=False).encode(), send, retry=retry)
-
-    async def _whole(self, status: int, body: bytes, send: Send, *, retry: int | None = None) -> None:
-        more = {"content_length": str(len(body))} | ({"retry_after": str(retry)} if retry else {})
-        await self._start(status, _JSON, send, **more)
-        await self._end(send, body)
-
-    async def _end(self, send: Send, data: bytes) -> None:
-        try:
-            async with asyncio.timeout(self._parts.limits.send_seconds):
-                await send({"type": "http.response.body", "body": data, "more_body": False})
-        except TimeoutError:
-            raise Refused(CLIENT_SLOW) from None
+                await self._outlet.refuse(problem, self._dialect.error)
 
 
 async def count_tokens(parts: Parts, caller: Caller, request: Request, serving: Serving) -> int:
     """Count a prompt's tokens. That takes a slot of the engine, so it is admitted like an answer.
 
     Raises:
-        Refused, OverError: as for an answer.
+        ApiError: as for an answer.
     """
     now, admission = Instant.now(), parts.admission
     asking = Asking(secrets.token_hex(12), (caller.key, caller.tenant), serving.model, None, None, now, now)
-    body = request.body | (request.native if serving.native_tools else {})
+    body = _payload(request.body, request, caller, serving)
     with parts.quotas.request(caller.key, caller.quota), contextlib.suppress(EngineError, TimeoutError):
         async with (
             asyncio.timeout(parts.limits.answer_seconds),
             admission.enter(asking) as live,
             admission.slot(caller.tenant, caller.key),
-            contextlib.aclosing(serving.engine.generate("count", body)) as frames,
         ):
+            await _fill_in(parts, caller, request)
             admission.route(live, serving.weights, Instant.now(), Instant.now())
-            async for frame in frames:
-                if frame["kind"] == "done":
-                    return frame["promptTokens"]
-                if frame["kind"] == "failed":
-                    raise Refused(_failed(frame))
-    raise Refused(Problem(503, "The engine ended.", "engine_ended", retry=2))
+            async with contextlib.aclosing(serving.engine.generate("count", body)) as frames:
+                async for frame in frames:
+                    if frame["kind"] == "done":
+                        return frame["promptTokens"]
+                    if frame["kind"] == "failed":
+                        raise _failed(frame)
+    raise ApiError(Problem(503, "The engine ended.", "engine_ended", retry=2))
 
 
-def _encode(events: Sequence[Event]) -> bytes:
-    return "".join([_event(*event) for event in events]).encode()
+def _serving(parts: Parts) -> Serving:
+    if isinstance(state := parts.keeper.state, Problem):
+        raise ApiError(state)
+    return state
 
 
-def _event(name: str, payload: Any) -> str:
-    data = payload if isinstance(payload, str) else _WRITE(payload)
-    return f"event: {name}\ndata: {data}\n\n" if name else f"data: {data}\n\n"
+async def _fill_in(parts: Parts, caller: Caller, request: Request) -> None:
+    """Write the images anew. Call it within the tenant's turn, so that it is shared like the engine."""
+    pixels, sealed = parts.limits.image_pixels, _serving(parts).sealed
+    await parts.images.fill_in(request, caller.tenant, pixels=pixels, sealed=sealed)
 
 
-def _failed(frame: Frame) -> Problem:
-    """The HTTP error for an engine's `failed` frame."""
-    if frame["code"] == "upstream_failed":
+@functools.lru_cache(maxsize=8)
+def _fingerprint(weights: Digest, build: str) -> str:
+    return f"{weights.hex[:12]}-{hashlib.sha256(build.encode()).hexdigest()[:8]}"
+
+
+def _failed(frame: FailedFrame) -> ApiError:
+    """Make the HTTP error for an engine's `failed` frame."""
+    code = frame["code"]
+    if code == "upstream_failed":
         message = "The model's server did not complete the answer."
-        return Problem(502, message, "upstream_failed", kind="server_error", retry=2)
-    if frame["code"] == "engine_failure":
-        return Problem(
-            500, "The engine could not answer this request.", "engine_failure", kind="server_error"
-        )
-    return Problem(400, frame["message"], frame["code"])
+        return ApiError(Problem(502, message, code, kind="server_error", retry=2))
+    if code == "engine_failure":
+        return ApiError(Problem(500, "The engine could not answer this request.", code, kind="server_error"))
+    status, kind = _STATUSES.get(code, (400, "invalid_request_error"))
+    return ApiError(
+        Problem(status, frame["message"], code, kind, frame.get("param"), retry=frame.get("retry"))
+    )
 
 
-async def send_problem(problem: Problem, send: Send) -> None:
+async def send_problem(problem: Problem, send: Send, dialect: Dialect = DIALECTS["chat"]) -> None:
     """Answer with a refusal, outside of any answer."""
-    body = json.dumps(problem.to_dict(), ensure_ascii=False).encode()
-    headers = [_JSON, (b"content-length", str(len(body)).encode()), (b"cache-control", b"no-store")]
-    if problem.retry is not None:
-        headers.append((b"retry-after", str(problem.retry).encode()))
-    if problem.status == 401:
-        headers.append((b"www-authenticate", b"Bearer"))
-    await send({"type": "http.response.start", "status": problem.status, "headers": headers})
-    await send({"type": "http.response.body", "body": body})
+    await Outlet(send, Limits().send_seconds).refuse(problem, dialect.error)

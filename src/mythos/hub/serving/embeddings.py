@@ -21,45 +21,26 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.resources import cores
-from mythos.engines import Ended, Engine, Frame
+from mythos.engines import Ended, Engine
+from mythos.engines.frames import AnswerFrame
 from mythos.errors import EngineError, MythosError
 from mythos.hub.backends.lifecycle import Keeper, Serving
-from mythos.hub.protocol.fields import Json, Problem, WrongError, integer, read_json, text
-from mythos.hub.protocol.openai_requests import Request, prompts
-from mythos.hub.serving.admission import Refused, in_turn
-from mythos.hub.serving.fair_queue import Turns
+from mythos.hub.protocol.conversation import Request
+from mythos.hub.protocol.errors import Problem, invalid
+from mythos.hub.protocol.fields import Json
+from mythos.hub.serving.admission import in_turn
+from mythos.hub.serving.fair_queue import FairQueue
 from mythos.hub.storage.store import Caller
 from mythos.units import Digest, Instant
+from mythos.weights.gguf import read_gguf
 
 _COMMAND: Final = (sys.executable, "-I", "-m", "mythos.engines.public")
 _YEAR: Final = 365 * 86_400.0
-_INPUTS: Final = 2048
 _SLOTS: Final = 2
 _CONTEXT: Final = 2048
 _OPENING: Final = 600.0
 _AGAIN: Final = 30.0
 _LOG: Final = logging.getLogger("mythos.hub")
-
-
-def read_embeddings(raw: bytes) -> Request | Problem:
-    """Check the body of a request for embeddings."""
-    document = read_json(raw)
-    if isinstance(document, Problem):
-        return document
-    try:
-        inputs = prompts(document.get("input"), "input", _INPUTS)
-        form = document.get("encoding_format") or "float"
-        if form not in ("float", "base64"):
-            raise WrongError("encoding_format", "'encoding_format' must be float or base64.", "invalid_value")
-        body: Json = {
-            "input": inputs,
-            "form": form,
-            "dimensions": integer(document, "dimensions", 1, 1 << 20),
-        }
-        model = None if document.get("model") is None else text(document["model"], "model")
-    except WrongError as error:
-        return error.problem
-    return Request("embeddings", model, stream=False, include_usage=False, body=body, raw=raw)
 
 
 @dataclass(slots=True)
@@ -71,9 +52,11 @@ class PublicModel:
     """
 
     path: Path
+    _frame: tuple[object, object] = field(default=(None, None), init=False)
 
     async def open(self) -> Serving:
         """Start an engine on the file."""
+        self._frame = _frame_tokens((await asyncio.to_thread(read_gguf, self.path)).metadata)
         engine = await Engine.launch(command=_COMMAND)
         load = {"context": _CONTEXT, "slots": _SLOTS, "threads": cores(), "embeds": True}
         message = {"path": str(self.path.absolute()), "alias": self.path.stem, "load": load}
@@ -88,6 +71,21 @@ class PublicModel:
         lease = {"grant": None, "sealed": False}
         until, weights = Instant.now().plus(_YEAR), Digest.parse(reply["weights"])
         return Serving(engine, self.path.stem, weights, "llama.cpp, a public model", lease, until)
+
+    def check(self, request: Request) -> None:
+        """Refuse the token ids of another vocabulary: they would give the vector of other words."""
+        first, last = self._frame
+        for tokens in request.body.get("input", ()):
+            if isinstance(tokens, list) and (
+                self._frame == (None, None)
+                or first not in {None, tokens[0]}
+                or last not in {None, tokens[-1]}
+            ):
+                message = (
+                    "'input' holds token ids without this model's own first and last token. Send text "
+                    "(LangChain: OpenAIEmbeddings(check_embedding_ctx_length=False))."
+                )
+                raise invalid("input", message)
 
     async def renew(self, serving: Serving, /) -> Serving:
         """It needs none."""
@@ -110,8 +108,8 @@ class Embedder:
     """
 
     def __init__(self, opener: PublicModel, *, queue: int, patience: float) -> None:
-        self.keeper = Keeper(opener, renew=False)
-        self._turns, self._patience = Turns(_SLOTS, queue), patience
+        self.keeper, self._model = Keeper(opener, renew=False), opener
+        self._turns, self._patience = FairQueue(_SLOTS, queue), patience
 
     async def run(self) -> None:
         """Open the model and keep it open until cancelled; while that fails, the hub serves on."""
@@ -129,7 +127,8 @@ class Embedder:
                 await self.keeper.run(serving)
 
     def source(self, request: Request, caller: Caller) -> Embedding:
-        """What answers a request."""
+        """Make what answers a request; raises `ApiError`."""
+        self._model.check(request)
         return Embedding(request, in_turn(self._turns, caller.tenant, caller.key, self._patience))
 
 
@@ -145,10 +144,10 @@ class Embedding:
         """A turn at the second engine."""
         return self.waiting
 
-    async def frames(self, serving: Serving, /) -> AsyncGenerator[Frame]:
+    async def frames(self, serving: Serving, /) -> AsyncGenerator[AnswerFrame]:
         """The whole answer as one piece of text."""
-        body, lines = self.request.body, list[str]()
-        engine = serving.engine.generate("embed", {"input": body["input"]})
+        reply, lines = self.request.reply, list[str]()
+        engine = serving.engine.generate("embed", self.request.body)
         async with contextlib.aclosing(engine) as frames:
             async for frame in frames:
                 match frame["kind"]:
@@ -156,8 +155,8 @@ class Embedding:
                         lines.append(frame["text"])
                     case "done":
                         vectors = "".join(lines).split()
-                        _check(vectors, body["dimensions"])
-                        document = _answer(vectors, body["form"], serving.model, frame["promptTokens"])
+                        _check(vectors, reply["dimensions"])
+                        document = _answer(vectors, reply["form"], serving.model, frame["promptTokens"])
                         yield {"kind": "delta", "text": json.dumps(document, separators=(",", ":"))}
                         yield frame
                         return
@@ -166,11 +165,20 @@ class Embedding:
         raise EngineError("the engine stopped talking", code="engine_ended")
 
 
+def _frame_tokens(metadata: Mapping[str, Any]) -> tuple[object, object]:
+    """Find the tokens that the model's tokenizer puts before and after every text."""
+    told = {name.removeprefix("tokenizer.ggml."): value for name, value in metadata.items()}
+    if told.get("model") == "bert":  # llama.cpp always adds these two, and has these defaults
+        return told.get("bos_token_id", 101), told.get("seperator_token_id", 102)
+    first = told.get("bos_token_id") if told.get("add_bos_token") else None
+    return first, told.get("eos_token_id") if told.get("add_eos_token") else None
+
+
 def _check(vectors: list[str], dimensions: int | None) -> None:
     size = len(base64.b64decode(vectors[0])) // 4
     if dimensions not in (None, size):
         message = f"'dimensions' must be {size}: this model was not made for shorter vectors."
-        raise Refused(Problem(400, message, "unsupported_parameter", param="dimensions"))
+        raise invalid("dimensions", message, "unsupported_parameter")
 
 
 def _answer(vectors: list[str], form: str, model: str, tokens: int) -> Json:

@@ -1,20 +1,21 @@
 """What one key may take: requests and tokens a minute, answers at once.
 
-A minute's allowance comes back steadily. Tokens are known when an answer ends, so a key whose allowance is
-above zero may begin one, and what it took too much is waited for before the next.
+A minute's allowance comes back steadily. Tokens are known only when an answer ends, so a key may begin one
+while its allowance is above zero, and waits for what it took too much. Running answers count with what they
+are expected to take: requests sent at once get no more than if they had come one after the other.
 """
 
 from __future__ import annotations
 
 import math
 import time
-from collections import defaultdict
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Final
 
-from mythos.hub.protocol.fields import Problem
+from mythos._base.bucket import TokenBucket
+from mythos.hub.protocol.errors import ApiError, Problem
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,73 +36,56 @@ class Quota:
 NO_QUOTA: Final = Quota()
 
 
-class OverError(Exception):
-    """The key took what it may; carries what to answer."""
-
-    def __init__(self, what: str, limit: int, seconds: float) -> None:
-        super().__init__(what)
-        message = f"This key is limited to {limit} {what}."
-        retry = max(1, math.ceil(seconds))
-        self.problem = Problem(429, message, "rate_limit_exceeded", kind="rate_limit_error", retry=retry)
-
-
-class _Allowance:
-    """A limit a minute of which what was taken comes back steadily."""
-
-    def __init__(self, limit: int, now: float) -> None:
-        self._limit, self._left, self._at = limit, float(limit), now
-
-    def wait(self, need: float, now: float) -> float:
-        """Seconds until `need` may be taken."""
-        self._left = min(self._limit, self._left + (now - self._at) * self._limit / 60)
-        self._at = now
-        return max(0.0, (need - self._left) * 60 / self._limit)
-
-    def take(self, amount: float) -> None:
-        self._left -= amount
-
-
 class Quotas:
     """What each key has taken lately. It starts anew with the hub."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        self._requests: dict[str, _Allowance] = {}
-        self._tokens: dict[str, _Allowance] = {}
-        self._live: defaultdict[str, int] = defaultdict(int)
+        self._requests: dict[str, TokenBucket] = {}
+        self._tokens: dict[str, TokenBucket] = {}
+        self._live: dict[str, list[Callable[[], int]]] = {}
 
     @contextmanager
-    def request(self, key: str, quota: Quota) -> Generator[None]:
-        """Hold one request of a key.
+    def request(self, key: str, quota: Quota, expected: Callable[[], int] = int) -> Generator[None]:
+        """Hold one request of a key. `expected` gives the tokens that it will take, as far as is known.
 
         Raises:
-            OverError: it has taken what it may.
+            ApiError: the key has taken what it may.
         """
-        if quota != NO_QUOTA:
+        if quota is not NO_QUOTA:
             self._check(key, quota)
-        self._live[key] += 1
+        live = self._live.setdefault(key, [])
+        live.append(expected)
         try:
             yield
         finally:
-            self._live[key] -= 1
-            if not self._live[key]:
+            live.remove(expected)
+            if not live:
                 del self._live[key]
 
     def spend(self, key: str, tokens: int) -> None:
         """Count the tokens of an answer that has ended."""
         if key in self._tokens:
-            self._tokens[key].take(tokens)
+            self._tokens[key].take(self._clock(), tokens)
 
     def _check(self, key: str, quota: Quota) -> None:
-        now = self._clock()
-        if quota.at_once is not None and self._live[key] >= quota.at_once:
-            raise OverError("answers at once", quota.at_once, 1)
+        now, live = self._clock(), self._live.get(key, ())
+        if quota.at_once is not None and len(live) >= quota.at_once:
+            raise _over(f"{quota.at_once} answers at once", 1)
         if quota.tokens is not None:
-            allowance = self._tokens.setdefault(key, _Allowance(quota.tokens, now))
-            if seconds := allowance.wait(1, now):
-                raise OverError("tokens a minute", quota.tokens, seconds)
+            bucket = self._tokens.setdefault(key, TokenBucket.per_minute(quota.tokens))
+            if seconds := bucket.wait_time(now):
+                raise _over(f"{quota.tokens} tokens a minute", seconds)
+            if bucket.level(now) - sum(expected() for expected in live) < 1:
+                # They may end soon, and with fewer.
+                raise _over(f"{quota.tokens} tokens a minute, which its running answers may take", 2)
         if quota.requests is not None:
-            allowance = self._requests.setdefault(key, _Allowance(quota.requests, now))
-            if seconds := allowance.wait(1, now):
-                raise OverError("requests a minute", quota.requests, seconds)
-            allowance.take(1)
+            bucket = self._requests.setdefault(key, TokenBucket.per_minute(quota.requests))
+            if seconds := bucket.wait_time(now):
+                raise _over(f"{quota.requests} requests a minute", seconds)
+            bucket.take(now)
+
+
+def _over(limit: str, seconds: float) -> ApiError:
+    message, retry = f"This key is limited to {limit}.", max(1, math.ceil(seconds))
+    return ApiError(Problem(429, message, "rate_limit_exceeded", kind="rate_limit_error", retry=retry))

@@ -26,6 +26,7 @@ from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from mythos._base.bucket import TokenBucket
 from mythos.errors import EvidenceError, HubError, LogError, NetworkError, QuotaError
 from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash, root
@@ -34,7 +35,6 @@ from mythos.evidence.note import Checkpoint, Note, SigningKey, decode64, encode6
 from mythos.evidence.predicates import ReceiptBatch, TrustRoot
 from mythos.evidence.receipt import LABELS, SALT, Logged, Opening, assemble, commit, leaf_bytes, path_of
 from mythos.evidence.statement import Envelope, Statement, Subject, canonical
-from mythos.hub.storage.pace import Pace
 from mythos.hub.storage.store import BatchRow, ReceiptRow, Store
 from mythos.units import Digest, Instant
 
@@ -126,7 +126,7 @@ class Receipts:
         self._news = asyncio.Event()
         self._monitor = monitor or Monitor(self._log, None)
         self._clock = clock
-        self._pace = Pace(EVERY, SAVED)
+        self._pace = TokenBucket(SAVED, EVERY)
 
     async def begin(self, name: str, tenant: str, promise: Commitment) -> None:
         """Write the journal line; after the return a receipt will come, whatever happens."""
@@ -222,7 +222,7 @@ class Receipts:
         await self._write_again()
         await self._log_posted()
         await self._prove_logged()
-        rest = self._pace.rest(self._clock())
+        rest = self._pace.wait_time(self._clock())
         while not rest and await self.publish():
             pass
         return rest
@@ -241,7 +241,7 @@ class Receipts:
             number = await self._store.run(self._store.next_batch)
             entry = await asyncio.to_thread(self._statement, number, same)
             await self._store.run(self._store.add_batch, number, entry, [row.id for row in same])
-            self._pace = self._pace.spent(self._clock())
+            self._pace.take(self._clock())
         await self._prove_logged()
         return len(rows) == _MOST or len(same) < len(rows)
 
@@ -262,7 +262,7 @@ class Receipts:
         if row is None or row.tenant != tenant:
             return None
         if row.leaf is None or row.batch is None or row.place is None:
-            return Pending(1 + math.ceil(self._pace.rest(self._clock())))
+            return Pending(1 + math.ceil(self._pace.wait_time(self._clock())))
         batch_row = await self._store.run(self._store.batch, row.batch)
         if batch_row.proof is None:
             return Pending()

@@ -1,0 +1,127 @@
+"""The APIs that a hub speaks. A further one is a module with its reader and writer, and a row here."""
+
+from __future__ import annotations
+
+import secrets
+import sys
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from typing import Final
+
+from mythos.engines.frames import Abilities
+from mythos.hub.protocol import anthropic
+from mythos.hub.protocol.conversation import Request
+from mythos.hub.protocol.errors import Problem, invalid
+from mythos.hub.protocol.fields import Intake, Json, parse_json
+from mythos.hub.protocol.fitting import fit, fit_as_released
+from mythos.hub.protocol.openai_replies import PING, Completions, Event, Writer
+from mythos.hub.protocol.openai_requests import read_chat, read_embeddings, read_text
+from mythos.hub.protocol.openai_responses import Responses, read_response
+from mythos.hub.protocol.questions import read_ask
+
+_SWITCHES: Final = ("tools", "reasoning", "images", "documents")
+
+
+@dataclass(frozen=True, slots=True)
+class Heading:
+    """What an answer says of itself: its receipt, the model, when it began, and the engine's build."""
+
+    name: str
+    model: str
+    created: int
+    fingerprint: str
+
+
+@dataclass(frozen=True, slots=True)
+class Dialect:
+    """One API.
+
+    Attributes:
+        api: its name, in `Request.api` and in the metrics.
+        prefix: begins the id of an answer and of its receipt, as the API's clients expect it.
+        writer: None where the answer is one document that no model writes; the receipt commits to its bytes.
+        ping: what a stream says while the model is silent.
+    """
+
+    api: str
+    path: str
+    prefix: str
+    read: Callable[[Json, Intake], Request]
+    writer: Callable[[Request, Heading], Writer] | None
+    error: Callable[[Problem], Json] = Problem.to_dict
+    ping: Event = PING
+
+    def parse(self, intake: Intake) -> Request:
+        """Check a body; raises `ApiError`."""
+        return self.read(parse_json(intake.raw), intake)
+
+    def new_id(self) -> str:
+        """Draw the id of an answer."""
+        return self.prefix + secrets.token_hex(12)
+
+
+def completions(request: Request, head: Heading) -> Writer:
+    """Make the writer of OpenAI's chat and text completions."""
+    return Completions(
+        request.api, head.name, head.model, head.created, head.fingerprint, request.include_usage
+    )
+
+
+def _responses(request: Request, head: Heading) -> Writer:
+    return Responses(head.name, head.model, head.created, **request.reply)
+
+
+def _messages(_request: Request, head: Heading) -> Writer:
+    return anthropic.Messages(head.name, head.model)
+
+
+DIALECTS: Final = {
+    dialect.api: dialect
+    for dialect in (
+        Dialect("chat", "/v1/chat/completions", "chatcmpl-", read_chat, completions),
+        Dialect("text", "/v1/completions", "cmpl-", read_text, completions),
+        Dialect("responses", "/v1/responses", "resp_", read_response, _responses),
+        Dialect(
+            "messages",
+            "/v1/messages",
+            "msg_",
+            anthropic.read_messages,
+            _messages,
+            anthropic.error_of,
+            anthropic.PING,
+        ),
+        Dialect("ask", "/v1/ask", "ask-", read_ask, None),
+        Dialect("embeddings", "/v1/embeddings", "embd-", read_embeddings, None),
+    )
+}
+
+
+def dialect_at(path: str) -> Dialect:
+    """Find the dialect in which errors at a path are said."""
+    return next((dialect for dialect in DIALECTS.values() if path.startswith(dialect.path)), DIALECTS["chat"])
+
+
+def fitted_to(abilities: Abilities) -> list[str]:
+    """Name the abilities on which a prompt depends, for the engine fact `fitted` of its receipt."""
+    return [name for name in _SWITCHES if getattr(abilities, name)]
+
+
+def reread(receipt: str, raw: bytes, fitted: Collection[str] | None) -> Request:
+    """Read a request that was answered, as the hub read it then. Images are not filled in.
+
+    `receipt` is its id, and `fitted` the engine fact of that name; the receipts of 0.1 and 0.2 have none.
+
+    Raises:
+        ApiError: no hub would have answered it.
+    """
+    dialect = next((dialect for dialect in DIALECTS.values() if receipt.startswith(dialect.prefix)), None)
+    if dialect is None:
+        raise invalid(None, "No API has receipts of this name.")
+    request = dialect.parse(Intake(raw, sys.maxsize, sys.maxsize, strict=fitted is not None))
+    if fitted is None:
+        return fit_as_released(request)
+    tools, reasoning, images, documents = (name in fitted for name in _SWITCHES)
+    can = Abilities(
+        tools=tools, reasoning=reasoning, images=images, documents=documents, request_bytes=len(raw)
+    )
+    return fit(request, can)

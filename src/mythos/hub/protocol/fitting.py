@@ -1,0 +1,244 @@
+"""Fits a request to what an engine can do: the one step between all dialects and all engines.
+
+Chat templates want one system turn, at the start, and roles that alternate. So system text is gathered and
+neighbouring turns of one role are joined. An engine without tools of its own gets them as text and a grammar.
+What the engine cannot do is refused by name; only a hint is left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import groupby
+from typing import Final, cast
+
+from mythos.engines.frames import Abilities, Body, Message
+from mythos.hub.protocol.conversation import (
+    Block,
+    Content,
+    Document,
+    Image,
+    Reasoning,
+    Request,
+    ToolCall,
+    ToolResult,
+    Turn,
+)
+from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
+from mythos.hub.protocol.fields import Json, written
+from mythos.hub.protocol.tools import Tools, called, returned
+
+# A schema becomes a grammar, and the engine's work grows much faster than its size.
+_SCHEMA_BYTES: Final = 64 << 10
+_SCHEMA_DEPTH: Final = 24
+_MOVED: Final = "[attached to the next message]"
+
+
+def fit(request: Request, abilities: Abilities) -> Request:
+    """Put the conversation into the request's bodies, in the form that an engine takes.
+
+    Raises:
+        ApiError: the request needs something that the engine cannot do.
+    """
+    if len(request.raw) > abilities.request_bytes:
+        message = (
+            f"The body is over {abilities.request_bytes} bytes, which is what this model's engine takes."
+        )
+        raise ApiError(Problem(413, message, "body_too_large"))
+    if not request.turns:
+        return request
+    if request.demands_thinking and not abilities.reasoning:
+        raise unsupported(request.demands_thinking, "this model does not reason")
+    fitter = _Fitter(abilities, set(request.left_out))
+    first, *more = [fitter.body(request, body) for body in (request.body, *request.more)]
+    left_out, media = frozenset(fitter.left_out), tuple(fitter.media)
+    return replace(request, body=first, more=tuple(more), left_out=left_out, fitted=abilities, media=media)
+
+
+@dataclass(slots=True)
+class _Fitter:
+    abilities: Abilities
+    left_out: set[str]
+    media: list[tuple[Image | Document, Json]] = field(default_factory=list[tuple[Image | Document, Json]])
+    shared: Body | None = None  # by all choices
+
+    def body(self, request: Request, given: Body) -> Body:
+        if self.shared is None:
+            self.shared = self._prompt(request, given)
+        body = given | self.shared
+        if not self.abilities.reasoning:
+            if body.pop("thinking", False):
+                self.left_out.add("reasoning_effort" if "reasoning_effort" in body else "thinking")
+            body.pop("reasoning_effort", None)
+        if not self.abilities.tools:
+            body.pop("json_format", None)
+            if body.pop("verbosity", None):
+                self.left_out.add("verbosity")
+        if "grammar" in body:  # it holds the answer's schema too
+            body.pop("json_schema", None)
+            body.pop("json_object", None)
+        return body
+
+    def _prompt(self, request: Request, given: Body) -> Body:
+        tools, turns = request.tools, list(request.turns)
+        if self.abilities.tools:
+            messages = [message for turn in self._joined(turns) for message in self._native(turn)]
+            return cast("Body", {"messages": messages, **(tools.native() if tools else {})})
+        prompt: Body = {}
+        answer = given.get("json_schema", {"type": "object"} if given.get("json_object") else None)
+        _check_size(answer, "response_format")
+        if description := given.get("json_format", {}).get("description"):
+            turns.append(Turn("system", [description]))
+        if tools is not None:
+            turns.append(Turn("system", [tools.instructions()]))
+            prompt["grammar"] = self._grammar(tools, answer)
+        prompt["messages"] = [self._plain(turn) for turn in self._joined(map(self._unnamed, turns))]
+        return prompt
+
+    def _grammar(self, tools: Tools, answer: Json | None) -> str:
+        for function in tools.functions:
+            _check_size(function["parameters"], f"tools.{function['name']}")
+        return tools.grammar(answer, self.left_out)
+
+    def _unnamed(self, turn: Turn) -> Turn:
+        """Put the speaker's name into the text. Not the model's own: it would begin its answers with it."""
+        if turn.name is None:
+            return turn
+        if turn.role != "user":
+            self.left_out.add("messages.name")
+            return Turn(turn.role, turn.blocks)
+        return Turn("user", [f"{turn.name}:", *turn.blocks])
+
+    def _joined(self, turns: Iterable[Turn]) -> Iterator[Turn]:
+        ordered = sorted(turns, key=lambda turn: turn.role != "system")
+        for (role, name), group in groupby(ordered, self._speaker):
+            run = list(group)
+            if role == "system":
+                yield Turn("system", ["\n\n".join(filter(None, map(_system_text, run)))])
+            else:
+                yield run[0] if len(run) == 1 else Turn(run[0].role, [b for t in run for b in t.blocks], name)
+
+    def _speaker(self, turn: Turn) -> tuple[str, str | None]:
+        if turn.role == "system" and turn.name is not None:
+            self.left_out.add("messages.name")
+            return "system", None
+        return turn.role, turn.name
+
+    def _plain(self, turn: Turn) -> Message:
+        """Write a turn with its calls and results as text."""
+        parts: list[Content] = []
+        for block in turn.blocks:
+            if isinstance(block, ToolCall):
+                parts.append(called(block.name, block.arguments))
+            elif isinstance(block, ToolResult):
+                words, media = _result(block)
+                parts += [returned(words), *media]
+            elif not isinstance(block, Reasoning):
+                parts.append(block)
+        return self._message(turn, parts)
+
+    def _native(self, turn: Turn) -> Iterator[Message]:
+        """Write a turn as OpenAI's messages. Each result is one, and must follow its call at once."""
+        parts: list[Content] = []
+        calls: list[Json] = []
+        held: list[Content] = []  # a result holds only text
+        for block in turn.blocks:
+            if isinstance(block, ToolCall):
+                function = {"name": block.name, "arguments": block.arguments or "{}"}
+                extra = {"extra_content": block.extra} if block.extra else {}
+                calls.append({"id": block.id, "type": "function", "function": function, **extra})
+            elif isinstance(block, ToolResult):
+                words, media = _result(block)
+                held += media
+                yield {"role": "tool", "tool_call_id": block.id, "content": words}
+            elif not isinstance(block, Reasoning):
+                parts.append(block)
+        if held or parts or turn.role != "user" or not turn.blocks:
+            message = self._message(turn, held + parts)
+            yield {**message, "tool_calls": calls} if calls else message
+
+    def _message(self, turn: Turn, parts: Sequence[Content]) -> Message:
+        message: Message = {"role": turn.role, "content": self._content(parts)}
+        if turn.name is not None:
+            message["name"] = turn.name
+        if thoughts := [block.text for block in turn.blocks if isinstance(block, Reasoning) and block.text]:
+            if self.abilities.reasoning:
+                message["reasoning_content"] = "\n".join(thoughts)
+            else:
+                self.left_out.add("reasoning_content")
+        return message
+
+    def _content(self, parts: Sequence[Content]) -> str | list[Json]:
+        """Join texts by line ends, so that "12" and "34" stay two numbers."""
+        listed: list[Json] = []
+        for is_text, run in groupby(filter(None, parts), lambda part: isinstance(part, str)):
+            if is_text:
+                listed.append({"type": "text", "text": "\n".join(cast("Iterable[str]", run))})
+            else:
+                listed += map(self._medium, cast("Iterable[Image | Document]", run))
+        if len(listed) == 1 and listed[0]["type"] == "text":
+            return listed[0]["text"]
+        return listed or ""
+
+    def _medium(self, block: Image | Document) -> Json:
+        if isinstance(block, Image):
+            if not self.abilities.images:
+                raise invalid(block.param, f"'{block.param}' is an image, and this model reads text only.")
+            # The address is filled in when the image has been written anew.
+            part = {"type": "image_url", "image_url": {"detail": block.detail} if block.detail else {}}
+        else:
+            if not self.abilities.documents:
+                raise invalid(block.param, f"'{block.param}' is a PDF, which this model cannot read.")
+            file = {"filename": block.name, "file_data": f"data:application/pdf;base64,{block.data}"}
+            part = {"type": "file", "file": file}
+        self.media.append((block, part))
+        return part
+
+
+def _system_text(turn: Turn) -> str:
+    for block in turn.blocks:
+        if not isinstance(block, str):
+            param = getattr(block, "param", "messages")
+            raise invalid(param, f"'{param}' stands in a system turn, which holds only text.")
+    return "\n".join(filter(None, cast("list[str]", turn.blocks)))
+
+
+def _result(result: ToolResult) -> tuple[str, list[Content]]:
+    """Split a result into its words, and its images and documents."""
+    words = "\n".join([part if isinstance(part, str) else _MOVED for part in result.content if part])
+    media: list[Content] = [part for part in result.content if not isinstance(part, str)]
+    return f"Error: {words}" if result.failed else words, media
+
+
+def _check_size(schema: Json | None, param: str) -> None:
+    if schema is not None and len(written(schema, param, _SCHEMA_DEPTH).encode()) > _SCHEMA_BYTES:
+        raise invalid(param, f"The schema of '{param}' is over {_SCHEMA_BYTES} bytes.")
+
+
+def fit_as_released(request: Request) -> Request:
+    """Fit a request as 0.1 and 0.2 did, turn by turn. An auditor needs the prompt that the engine got."""
+
+    def words(block: Block) -> str:
+        if isinstance(block, ToolCall):
+            return called(block.name, block.arguments)
+        if isinstance(block, ToolResult):
+            return returned("".join(map(words, block.content)))
+        return block if isinstance(block, str) else ""
+
+    messages: list[Message] = []
+    for turn in request.turns:
+        blocks = [block for block in turn.blocks if not isinstance(block, Reasoning)]
+        if request.api == "messages" and turn.role != "system":
+            parts = list(map(words, blocks))
+        else:
+            said = "".join(block for block in blocks if isinstance(block, str))
+            parts = [said] * bool(said) + [words(block) for block in blocks if not isinstance(block, str)]
+        if blocks or not turn.blocks or request.api != "responses":
+            messages.append({"role": turn.role, "content": "\n".join(parts)})
+    first, *more = [
+        body | {"messages": messages} if messages else body for body in (request.body, *request.more)
+    ]
+    for body in (first, *more):
+        body.pop("verbosity", None)
+        body.pop("json_format", None)
+    return replace(request, body=first, more=tuple(more))

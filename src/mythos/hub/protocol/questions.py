@@ -1,0 +1,37 @@
+"""Reads the body of `/v1/ask`."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from mythos.hub.protocol.conversation import Asked, Request
+from mythos.hub.protocol.errors import invalid, unsupported
+from mythos.hub.protocol.fields import Intake, Json, boolean, text
+
+MOST: Final = 1_000
+"""Maximum characters in a question, which is the limit of `mythos.synthesis.rules.reading`."""
+
+
+def read_ask(document: Json, intake: Intake) -> Request:
+    """Check a question to data."""
+    question = question_text(document.get("question"), "question")
+    intake.rest(document, "", ("question", "data", "language", "sources", "stream", "yes"))
+    data, language, reading = document.get("data"), document.get("language"), document.get("yes")
+    if data is not None and not isinstance(data, str):
+        raise invalid("data", "'data' must be the name of data.", "invalid_type")
+    if language not in (None, "en", "ja"):
+        raise invalid("language", "'language' must be en or ja.")
+    if document.get("stream"):
+        raise unsupported("stream", "an answer from data comes whole")
+    if reading is not None and (isinstance(reading, bool) or reading not in (1, 2)):
+        raise invalid("yes", "'yes' must be 1 or 2: the reading that is confirmed.")
+    asked = Asked(question, data, language, boolean(document, "sources"), reading)
+    return Request("ask", None, False, False, {}, intake.raw, asked, left_out=frozenset(intake.left_out))
+
+
+def question_text(value: Any, param: str) -> str:
+    """Read the words of a question."""
+    words = text(value, param).strip()
+    if not 0 < len(words) <= MOST:
+        raise invalid(param, f"A question must have 1 to {MOST} characters.")
+    return words

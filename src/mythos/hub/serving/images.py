@@ -1,0 +1,131 @@
+"""Decodes the images of a request and writes them anew, so that only pixels reach the engine.
+
+An engine's image decoders run beside the weights. They get files that this module wrote: no metadata, no
+trailing bytes, nothing malformed. One image is decoded at a time, which bounds the memory.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import hashlib
+import io
+import re
+import warnings
+from collections import OrderedDict
+from concurrent.futures import ThreadPoolExecutor
+from typing import Final
+
+from mythos.hub.protocol.conversation import Image, Request, decoded
+from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
+
+_FORMATS: Final = ("PNG", "JPEG", "WEBP", "GIF")
+_SIGNATURE: Final = re.compile(rb"\x89PNG\r\n\x1a\n|\xff\xd8\xff|RIFF....WEBP|GIF8[79]a", re.DOTALL)
+_IMAGES: Final = 10
+"""The pixels of a request may be those of so many of the largest images: 240 screens of 1920 by 1080."""
+
+_KEPT: Final = 64 << 20
+"""Characters of finished images that are kept: an agent sends all of its screenshots again at every turn."""
+
+_QUALITY: Final = 95
+
+
+class Images:
+    """Writes images anew. All methods belong to one event loop."""
+
+    def __init__(self) -> None:
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-images")
+        self._kept: OrderedDict[bytes, tuple[str, int]] = OrderedDict()
+        self._size = 0
+
+    async def fill_in(self, request: Request, tenant: str, *, pixels: int, sealed: bool) -> None:
+        """Give each image of a fitted request its address.
+
+        Args:
+            request: has the images.
+            tenant: whose they are.
+            pixels: of one image, at most.
+            sealed: whether the engine holds sealed weights. A remote server does not, and gets a variant of a
+                format that the hub cannot open as it is.
+
+        Raises:
+            ApiError: an image is damaged, or over a limit.
+        """
+        pixels_left = _IMAGES * pixels
+        bytes_left = limit = 0 if request.fitted is None else request.fitted.request_bytes
+        for image, part in request.media:
+            if isinstance(image, Image):
+                address, size = await self._written(image, tenant, pixels, sealed=sealed)
+                part["image_url"]["url"] = address
+                pixels_left, bytes_left = pixels_left - size, bytes_left - len(address)
+                if pixels_left < 0 or bytes_left < 0:
+                    most = (
+                        f"{_IMAGES * pixels} pixels"
+                        if pixels_left < 0
+                        else f"{limit} bytes when written anew"
+                    )
+                    raise _too_large(image, f"The images of this request are over {most}.")
+
+    async def _written(self, image: Image, tenant: str, pixels: int, *, sealed: bool) -> tuple[str, int]:
+        # By tenant, or the time of an answer would tell what another one has sent.
+        key = hashlib.sha256(f"{tenant}\0{image.data}".encode(errors="replace")).digest()
+        if key not in self._kept:
+            written = await asyncio.get_running_loop().run_in_executor(self._thread, _rewrite, image, pixels)
+            if written is None and sealed:
+                raise _damaged(image)
+            if written is None:
+                return f"data:{image.media_type};base64,{image.data}", 0
+            self._size += 0 if key in self._kept else len(written[0])
+            self._kept[key] = written
+        self._kept.move_to_end(key)
+        written = self._kept[key]
+        while self._size > _KEPT:
+            self._size -= len(self._kept.popitem(last=False)[1][0])
+        return written
+
+
+def _rewrite(image: Image, pixels: int) -> tuple[str, int] | None:
+    """Return the new address and the number of pixels; None for a file whose header Pillow does not take."""
+    import PIL.Image  # 40 ms that a hub without images need not spend
+    import PIL.ImageOps
+
+    data = decoded(image.data, image.param)
+    if not _SIGNATURE.match(data):
+        raise _damaged(image)
+    too_large = _too_large(image, f"The image '{image.param}' is over {pixels} pixels.")
+    warnings.filterwarnings("ignore", module="PIL")  # they quote the file
+    try:
+        picture = PIL.Image.open(io.BytesIO(data), formats=_FORMATS)
+        if picture.width * picture.height > pixels:  # known from the header, before any memory is taken
+            raise too_large
+        if picture.format != "MPO" and getattr(picture, "is_animated", False):  # MPO: a photo and its preview
+            raise unsupported(image.param, "it is an animation; send its frames as images")
+        lossy = picture.format in {"JPEG", "MPO"} or data[12:16] == b"VP8 "
+        PIL.ImageOps.exif_transpose(picture, in_place=True)  # the orientation leaves with the metadata
+        if picture.mode.startswith("I"):  # 16 bits of grey, which converting would clip to white
+            picture = picture.point(lambda value: value / 257).convert("L")
+        mode = "RGBA" if picture.has_transparency_data else "L" if picture.mode in {"1", "L"} else "RGB"
+        picture = picture if picture.mode == mode else picture.convert(mode)
+        picture.info = {}
+        kind, file = "jpeg" if lossy and mode != "RGBA" else "png", io.BytesIO()
+        picture.save(file, kind, quality=_QUALITY, compress_level=3)
+    except PIL.UnidentifiedImageError:
+        return None
+    except PIL.Image.DecompressionBombError:
+        raise too_large from None
+    except ApiError:
+        raise
+    except Exception:  # noqa: BLE001 (Pillow's decoders raise a dozen kinds)
+        raise _damaged(image) from None
+    return (
+        f"data:image/{kind};base64,{base64.b64encode(file.getbuffer()).decode()}",
+        picture.width * picture.height,
+    )
+
+
+def _damaged(image: Image) -> ApiError:
+    return invalid(image.param, f"'{image.param}' is not a whole image in PNG, JPEG, WebP or GIF.")
+
+
+def _too_large(image: Image, message: str) -> ApiError:
+    return ApiError(Problem(413, message, "body_too_large", param=image.param))
