@@ -12,7 +12,6 @@ import pytest
 from click.testing import CliRunner, Result
 
 from mythos.cli import cli
-from mythos.cli.log import _lost_keys
 from mythos.errors import MythosError
 from mythos.evidence.log import Log
 from mythos.evidence.note import SigningKey
@@ -22,6 +21,7 @@ from mythos.home.replicas import writable_replica
 from mythos.hub import open_store
 from mythos.hub.storage.replica import Replica, note_replica
 from mythos.operations.keys import own_witness
+from mythos.operations.services import _lost_keys
 from mythos.units import Instant
 
 RUNNER = CliRunner()

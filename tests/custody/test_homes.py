@@ -72,7 +72,7 @@ def test_one_organisation_cannot_name_itself_the_regulator(estate: Homes) -> Non
         estate.type("developer", f"trust {change} --out x.json {LOG}")
         with pytest.raises(NotTrustedError) as refused:
             estate.publish("x.json", DEVELOPER, OFFICER)
-        assert refused.value.code == "same_organisation"
+        assert refused.value.code == ("same_organisation" if change.startswith("add") else "sole_control")
     assert show(estate) == force
 
 

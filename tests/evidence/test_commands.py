@@ -232,10 +232,9 @@ def test_keys_of_parties_with_custom_names_are_listed(home):
     assert [key["party"] for key in listed] == ["owner", "host", "auditor"]
 
 
-@pytest.mark.parametrize("change", ["add", "rotate"])
-def test_a_witness_is_not_taken_for_a_signing_key(home, monkeypatch, change):
+def test_a_witness_is_not_taken_for_a_signing_key(home, monkeypatch):
     _all_keys(home)
     signed = Path(_run(trust.command, "init", home=home)["path"]).read_bytes()
     monkeypatch.setattr("mythos.operations.trust.acts_of", lambda *_: [Envelope.parse(signed)])
-    with pytest.raises(InputError, match=r"is a witness.*mythos trust remove"):
-        _run(trust.command, change, "witness", "--out", home / "next.json", home=home)
+    with pytest.raises(InputError, match=r"is a witness.*mythos trust rotate"):
+        _run(trust.command, "add", "witness", "--out", home / "next.json", home=home)

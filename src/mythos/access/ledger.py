@@ -9,6 +9,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import Any, Final
 
 from mythos.access.follow import DirectiveSet, Link
@@ -16,6 +17,7 @@ from mythos.access.lineage import Lineage
 from mythos.access.record import split_minutes
 from mythos.errors import EvidenceError, MythosError
 from mythos.evidence.client import LogClient
+from mythos.evidence.estate import successor
 from mythos.evidence.lineage import descents, model_names
 from mythos.evidence.monitor import Reading
 from mythos.evidence.note import VerifyKey
@@ -120,6 +122,8 @@ class Ledger:
             entry, after = admit(self.policy, before, index, data)
             if after is not before:
                 self._trusts.append((index, after))
+                for hub in self.hubs.values() if before else ():
+                    hub.key = (before and successor(before, after, hub.key)) or hub.key
             if entry.trusted and entry.act in _FOLLOWED:
                 self._fold(entry, _FOLLOWED[entry.act].of(entry.statement), after)
         except MythosError as error:
@@ -151,6 +155,8 @@ class Ledger:
                 self._parents += [(entry.index, str(edge.child), [str(edge.parent)]) for edge in edges]
             case Grant():
                 key = VerifyKey.parse(act.request.hub.key).id
+                for (_, before), (_, after) in pairwise(self._trusts):  # replaced since the request
+                    key = successor(before, after, key) or key
                 hub = self.hubs.setdefault(act.request.hub.name, Hub(key))
                 hub.key = key
                 hub.grants[Digest(entry.leaf)] = act.request.not_after

@@ -31,13 +31,14 @@ def command() -> None:
     help="What it may sign. Default: cosigner when NAME ends with `witness`, else note.",
 )
 @click.option("--hpke", is_flag=True, help="Also create an HPKE key, for receiving key shares.")
+@click.option("--recovery", is_flag=True, help="Also create a spare key, for replacing a lost one.")
 @json_option
 def new(home: Home, party: str, name: str | None, as_json: bool, **options: Any) -> None:
     r"""Make a signing key for PARTY; a key that exists is kept and shown.
 
     \b
     mythos keys new --as owner --name log --key-name hub.example/log
-    mythos keys new --as approver-a --hpke
+    mythos keys new --as approver-a --hpke --recovery
     """
     made = keys.new(Party(home, party), name, **options)
     emit({"name": made.path.stem, **_document(made)}, as_json=as_json, line=f"{made.key}  ({made.path})")

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from mythos.cli._late import LateGroup
 from mythos.cli._options import as_option, home_option, json_option, log_option, replica_option
 from mythos.cli._output import emit, say
-from mythos.errors import EvidenceError, FormatError, InputError, NoTrustError
+from mythos.errors import EvidenceError, FormatError, InputError
 from mythos.home.layout import Home
-
-if TYPE_CHECKING:
-    from mythos.evidence.log import Log
-    from mythos.evidence.publish import Ask
-    from mythos.evidence.replica import Replica
+from mythos.home.party import Party
 
 
 @click.group(cls=LateGroup, late={"drill": "mythos.drills.log_command"})
@@ -57,91 +53,14 @@ def serve(
     \b
     mythos log serve --witness unix:/run/mythos/witness.sock --witness https://witness.example/
     """
-    from mythos._base.files import read_private
-    from mythos.evidence.log import Log, Quota
-    from mythos.evidence.note import SigningKey
-    from mythos.evidence.policy import Policy
-    from mythos.evidence.publish import Publisher
-    from mythos.evidence.tiles import Projection
+    from mythos.evidence.log import Quota  # only the service pays for SQLite and Starlette
+    from mythos.operations import services
     from mythos.services import serve as run
-    from mythos.services.log import News, log_app
 
-    path = policy or home.policy
-    if not path.exists():
-        raise NoTrustError(f"no policy at {path}", advice="Make one: mythos trust init")
-    trusted = Policy.parse(path.read_bytes())
-    key = SigningKey.parse(read_private(home.key(party, name)).decode())
-    log = Log.open(home.log, key, policy=trusted, quota=Quota(quota))
-    listen_address = address or home.address("log")
-    say(f"log {key.name}: {log.size} entries, {listen_address}")
-    projection, news = Projection(home.log), News()
-    copy = _open_replica(log, replica, home) if replica else None
-
-    def changed() -> None:
-        news.notify()
-        if copy is not None and copy.copy():
-            say(f"log replica: {copy.problem or 'writable again'}")
-
-    own = [_own_witness(home, party, log)] if witnesses else []  # a log under repair runs without witnesses
-    publisher = Publisher(log, projection, trusted, [*witnesses, *own], changed)
-    run(log_app(log, projection, publisher, news), listen_address)
-
-
-def _own_witness(home: Home, party: str, log: Log) -> tuple[str, Ask]:
-    """Run the owner's witness in this process. It counts towards the owner's organisation."""
-    from mythos._base.http import Reply
-    from mythos.errors import NetworkError
-    from mythos.evidence.clock import SteadyClock
-    from mythos.evidence.witness import Witness
-    from mythos.home.party import Party
-    from mythos.operations.keys import own_witness
-
-    key = own_witness(Party(home, party))
-    witness = Witness(home.party(party) / f"{key.name}.db", key, {log.key.name: [log.key.verify_key]})
-    clock = SteadyClock(witness.latest)
-
-    def ask(body: bytes) -> Reply:
-        if key.verify_key not in (listed := log.trust.witnesses if log.trust else ()):
-            if lost := next((other for other in listed if other.name == key.name), None):
-                files = home.key(party, key.name).with_suffix(".*")
-                advice = f"Copy {files} from the former home or a later backup."
-                raise NetworkError(f"this home lacks the private key {lost.id}", advice=advice)
-            raise NetworkError(
-                "the trust root does not list this witness", advice="Run: mythos trust upgrade"
-            )
-        return witness.add_checkpoint(body, seconds=int(clock()))
-
-    return key.name, ask
-
-
-def _lost_keys(home: Home, log: Log) -> list[str]:
-    """Return the IDs of trusted keys for which this home has only a different key of the same name."""
-    from mythos._base.files import read_private
-    from mythos.evidence.note import SigningKey
-
-    paths = home.path.glob("*/keys/*.key")
-    own = [SigningKey.parse(read_private(path).decode()) for path in paths if path.name != "transcripts.key"]
-    names, ids = {key.name for key in own}, {key.id for key in own}
-    trusted = log.trust.keys if log.trust else {}
-    return sorted(key.id for key in trusted.values() if key.name in names and key.id not in ids)
-
-
-def _open_replica(log: Log, folder: Path, home: Home) -> Replica:
-    """Open the log's replica, then recover and report any entries that a restored home lacks."""
-    from mythos.evidence.replica import Replica, acts_of
-    from mythos.home.replicas import writable_replica
-
-    copy = Replica(writable_replica(home, folder), log)
-    copy.own(home.path)
-    if missing := copy.bring_back():
-        acts = acts_of(missing)
-        summary = ", ".join(f"{count} {act}" for act, count in acts.most_common())
-        say(f"restored: {len(missing)} entries that this home lacked are back from {folder}: {summary}")
-        if lost := _lost_keys(home, log):
-            advice = "replace each: mythos keys rotate, mythos trust rotate"
-            say(f"restored: private keys made after the backup are lost: {', '.join(lost)}; {advice}")
-    copy.copy()  # the first copy of a long log is slow: do it before clients are waiting
-    return copy
+    owner, where = Party(home, party), address or home.address("log")
+    log = services.open_log(owner, name, policy, Quota(quota))
+    say(f"log {log.key.name}: {log.size} entries, {where}")
+    run(services.log_service(owner, log, witnesses, replica), where)
 
 
 @command.command()

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import click
 
 from mythos.cli._options import as_option, home_option
 from mythos.cli._output import say
-from mythos.errors import NoTrustError
 from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.operations import services
+from mythos.services import serve as run
 
 
 @click.group()
@@ -35,29 +36,6 @@ def serve(home: Home, party: str, name: str | None, address: str | None, policy:
     mythos witness serve
     mythos witness serve --as host --name host-witness --address http://127.0.0.1:7001
     """
-    from mythos._base.files import read_private
-    from mythos.evidence.clock import SteadyClock, span
-    from mythos.evidence.note import SigningKey, VerifyKey
-    from mythos.evidence.policy import Policy
-    from mythos.evidence.witness import Witness
-    from mythos.services import serve as run
-    from mythos.services.witness import witness_app
-    from mythos.units import Instant
-
-    key_name = name or party
-    path = policy or home.policy
-    if not path.exists():
-        raise NoTrustError(f"no policy at {path}", advice="Give the logs to witness: --policy FILE")
-    logs: dict[str, list[VerifyKey]] = {}
-    for log in Policy.parse(path.read_bytes()).logs:
-        logs.setdefault(log.name, []).append(log)
-    key = SigningKey.parse(read_private(home.key(party, key_name)).decode())
-    listen_address = address or home.address(key_name)
-    witness = Witness(home.party(party) / f"{key_name}.db", key, logs)
-    last_signed = witness.latest
-    say(f"witness {key.name} for {', '.join(logs)}: {listen_address}")
-    if last_signed:
-        age = time.time() - last_signed
-        when = f"{span(age)} {'ago' if age >= 0 else 'from now'}"
-        say(f"cosigned last at {Instant(last_signed * 1_000_000)}, {when}")
-    run(witness_app(witness, SteadyClock(last_signed)), listen_address)
+    app, where = services.witness(Party(home, party), name, policy), address or home.address(name or party)
+    say(f"listening at {where}")
+    run(app, where)

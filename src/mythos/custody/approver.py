@@ -104,6 +104,7 @@ class Follower:
         self._log = log
         self._lock = threading.Lock()
         self._record = Record.empty(policy)
+        self._checkpoint: str | None = None
         self._acts_read = self._scanned = 0
         self._attempts = self._last_success = self._failures = 0
         self._failure: LogError | NetworkError | None = None
@@ -140,15 +141,20 @@ class Follower:
 
     def _follow(self, checkpoint: str) -> None:
         try:
-            reading = self.monitor.read(checkpoint, self._acts_read)
+            self._advance(checkpoint)
         except (NotTrustedError, QuorumError):
             if self._reread is None or (policy := self._reread()) == self._record.policy:
                 raise
             self.monitor.trust(policy)
             self._record = replace(self._record, policy=policy)
-            reading = self.monitor.read(checkpoint, self._acts_read)
+            self._advance(checkpoint)
+
+    def _advance(self, checkpoint: str) -> None:
+        if checkpoint == self._checkpoint:  # a release service asks every few seconds
+            return
+        reading = self.monitor.read(checkpoint, self._acts_read)
         self._record = self._record.follow(reading)
-        self._acts_read += len(reading.acts)
+        self._acts_read, self._checkpoint = self._acts_read + len(reading.acts), checkpoint
         if any(act_of(data) in _TO_REVOKE for _, data in reading.acts):
             self.monitor.save()
 

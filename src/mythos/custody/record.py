@@ -14,8 +14,9 @@ from itertools import pairwise
 from typing import Any, Final, Self, TypeVar
 
 from mythos.errors import EvidenceError, InconsistentError, NotTrustedError, QuorumError
+from mythos.evidence import estate
 from mythos.evidence.merkle import Frontier, leaf_hash
-from mythos.evidence.monitor import Reading, act_of
+from mythos.evidence.monitor import REPLACED, Reading, act_of
 from mythos.evidence.note import Checkpoint, Note, VerifyKey
 from mythos.evidence.policy import Entry, Policy, Trust, admit
 from mythos.evidence.predicates import (
@@ -67,8 +68,8 @@ class Record:
     fresh: Instant = Instant(0)  # noqa: RUF009 (frozen)
     trusts: tuple[tuple[int, Trust], ...] = ()
     early: tuple[Entry, ...] = ()
-    _parsed: dict[bytes, Any] = field(
-        default_factory=dict[bytes, Any], kw_only=True, repr=False, compare=False
+    _parsed: dict[object, Any] = field(
+        default_factory=dict[object, Any], kw_only=True, repr=False, compare=False
     )
 
     @classmethod
@@ -130,7 +131,7 @@ class Record:
             frontier=reading.frontier,
             trust=trust,
             root=root,
-            acts=acts,
+            acts=acts if len(acts) > len(self.acts or ()) else self.acts,  # the same, so `all` need not sort
             head=head,
             cosigners=cosigners,
             time=max(self.time, time),
@@ -191,8 +192,12 @@ class Record:
 
     def all(self, kind: type[_P]) -> list[tuple[Entry, _P]]:
         """Every act of a kind, oldest first."""
-        entries = [entry for entry in (self.acts or {}).values() if entry.act == kind.NAME]
-        return [(e, self._read(e, kind)) for e in sorted(entries, key=lambda e: e.index)]
+        acts, listed = self._parsed.get(kind, (None, ()))
+        if acts is not self.acts:
+            entries = [entry for entry in (self.acts or {}).values() if entry.act == kind.NAME]
+            listed = [(e, self._read(e, kind)) for e in sorted(entries, key=lambda e: e.index)]
+            self._parsed[kind] = self.acts, listed
+        return [*listed]
 
     def _read(self, entry: Entry, kind: type[_P]) -> _P:
         """Parse an entry once: every renewal looks at all grants, approvals and revocations."""
@@ -298,24 +303,13 @@ class Record:
         }
 
     def successor(self, key: VerifyKey) -> VerifyKey | None:
-        """Return the key that stands in this one's place now: itself, its replacement, or None.
-
-        A key is replaced when one trust root drops it and adds one of the same name and organisation.
-        """
+        """Return the key that stands in this one's place now: itself, its replacement, or None."""
         if self.key(key.id) == key:
             return key
+        keyid = key.id if any(trust.keys.get(key.id) == key for _, trust in self.trusts) else None
         for (_, before), (_, after) in pairwise(self.trusts):
-            if before.keys.get(key.id) == key and key.id not in after.keys:
-                heirs = [
-                    new
-                    for keyid, new in after.keys.items()
-                    if keyid not in before.keys
-                    and (new.name, after.organisations[keyid]) == (key.name, before.organisations[key.id])
-                ]
-                if len(heirs) != 1:
-                    return None
-                key = heirs[0]
-        return key if self.key(key.id) == key else None
+            keyid = keyid and estate.successor(before, after, keyid)
+        return self.key(keyid) if keyid and keyid != key.id else None
 
     def organisation_at(self, entry: Entry) -> str:
         """Return the organisation for which an entry's first signer spoke when it signed."""
@@ -350,7 +344,9 @@ def _cosigners(
 ) -> tuple[tuple[str, ...], Instant, Instant]:
     """Return the cosigners, the newest cosignature's time, and the latest time that a quorum attests."""
     if trust is None or not note.verified(policy.logs) or not note.verified([trust.log]):
-        raise NotTrustedError("the checkpoint is not signed by the trusted log", found=head.origin)
+        raise NotTrustedError(
+            "the checkpoint is not signed by the trusted log", found=head.origin, advice=REPLACED
+        )
     if head.origin != trust.origin:
         raise NotTrustedError(
             "the checkpoint belongs to another log", expected=trust.origin, found=head.origin
@@ -369,6 +365,7 @@ def _cosigners(
         "too few parties cosigned the log's checkpoint",
         expected=f"the policy's quorum, and at least {PARTIES} witnesses whom the trust root counts",
         found=", ".join(sorted(key.name for key in keys)) or "none",
+        advice=REPLACED,
     )
 
 

@@ -26,6 +26,8 @@ from mythos.evidence.predicates import (
     TrustedKey,
     TrustRoot,
 )
+from mythos.evidence.recovery import RECOVERY
+from mythos.evidence.trust import Trust
 from mythos.units import Digest, Instant
 
 _OWNER: Final = ("owner",)
@@ -61,6 +63,7 @@ FURTHER_ROLES: Final[dict[str, tuple[str, ...]]] = {
         "seal",
     ),
     DATA_CENTRE: ("served",),
+    "counsel": ("law-pack",),
 }
 """Roles added after format 1, and their acts.
 
@@ -201,18 +204,48 @@ def next_root(
     if key.id not in keys or root.keys.get(key.id, keys[key.id]) != keys[key.id]:
         raise InputError("the key does not match its record in the trust root", found=key.id)
     new_roles = dict(root.roles)
-    for name in _with_implied(root, roles):
+    for name in _with_implied(root, keys[key.id].organisation, roles):
         if name not in new_roles and name not in FURTHER_ROLES:
             raise InputError("no such role", expected=", ".join([*new_roles, *FURTHER_ROLES]), found=name)
         old = new_roles.get(name) or Role(1, (), FURTHER_ROLES[name])
-        new_roles[name] = replace(old, keys=tuple(dict.fromkeys((*old.keys, key.id))))
+        joining = [key.id, *(_spares(keys, keys[key.id].organisation) if name == "root" else ())]
+        new_roles[name] = replace(old, keys=tuple(dict.fromkeys((*old.keys, *joining))))
     return replace(root, version=version, issued_at=now, roles=new_roles, keys=keys)
 
 
-def _with_implied(root: TrustRoot, roles: Sequence[str]) -> list[str]:
-    """Give an approver what the first approvers have: a say in the trust root, and the right to revoke."""
-    joins = "approver" in roles and root.notice_seconds is not None
-    return [*roles, *(("root", REVOKER) if joins else ())]
+def _spares(keys: Mapping[str, TrustedKey], organisation: str) -> list[str]:
+    own = (keyid for keyid, key in keys.items() if key.organisation == organisation)
+    return [keyid for keyid in own if keyid.partition("+")[0].endswith(RECOVERY)]
+
+
+def _with_implied(root: TrustRoot, organisation: str, roles: Sequence[str]) -> list[str]:
+    """Give an approver the right to revoke, and a say in the trust root if its organisation has none yet."""
+    if "approver" not in roles or root.notice_seconds is None:
+        return [*roles]
+    return [*roles, REVOKER, *(() if _has_say(root, organisation) else ("root",))]
+
+
+def _has_say(root: TrustRoot, organisation: str) -> bool:
+    return organisation in {root.keys[keyid].organisation for keyid in root.roles["root"].keys}
+
+
+def with_recovery(root: TrustRoot, holder: Holder) -> TrustRoot:
+    """Add an organisation's spare key. It signs only trust roots, and has the root role if the others do."""
+    roles = ["root"] if _has_say(root, holder.organisation) else []
+    return next_root(root, holder, roles, version=root.version, now=root.issued_at)
+
+
+def successor(before: Trust, after: Trust, keyid: str) -> str | None:
+    """Return the key that stands for this one in the next trust root: itself, its replacement, or None.
+
+    A key is replaced when one trust root drops it and adds one of the same name and organisation.
+    """
+    if keyid in after.keys or keyid not in before.keys:
+        return keyid
+    wanted = before.keys[keyid].name, before.organisations[keyid]
+    added = after.keys.keys() - before.keys.keys()
+    heirs = [new for new in added if (after.keys[new].name, after.organisations[new]) == wanted]
+    return heirs[0] if len(heirs) == 1 else None
 
 
 def with_witness(
@@ -301,7 +334,7 @@ def policy_text(root: TrustRoot, *later: TrustRoot) -> str:
 
     Args:
         root: the first trust root of the log.
-        later: subsequent trust roots, whose witnesses are trusted too.
+        later: subsequent trust roots, whose witnesses and log keys are trusted too.
     """
     texts = dict.fromkeys(text for version in (root, *later) for text in version.witnesses)
     witnesses = [VerifyKey.parse(text) for text in texts]
@@ -311,7 +344,7 @@ def policy_text(root: TrustRoot, *later: TrustRoot) -> str:
     lines = [
         "# What this reader trusts (C2SP tlog-policy; `root` and `threshold` name who may sign the first",
         "# trust root). Compare the keys with those that the parties gave you in person.",
-        f"log {root.log.key}",
+        *(f"log {key}" for key in dict.fromkeys(version.log.key for version in (root, *later))),
         *(f"witness {label} {key}" for label, key in zip(labels, witnesses, strict=True)),
     ]
     if len(witnesses) > 1:

@@ -101,8 +101,7 @@ class Replica:
         try:
             note = Note.parse(self._projection.read("checkpoint") or b"")
             head = Checkpoint.parse(note.text)
-            if not note.verified([log.key.verify_key]):
-                return 0
+            own_key = bool(note.verified([log.key.verify_key]))
         except EvidenceError:
             return 0
         if head.size <= log.size:
@@ -113,6 +112,8 @@ class Replica:
             for data in self._entries(log.size, head.size):
                 frontier.append(leaf_hash(data))
             same = frontier.root() == head.root
+        if not own_key and not (same and min(head.size, log.size)):
+            return 0  # another log's. One that continues this log only has a key that was replaced
         if not same:
             raise LogCorruptError(
                 "this log has diverged from the one that last ran with its key",

@@ -9,7 +9,8 @@ role's threshold of the version before and of itself. Two formats are read; each
         announce the change (`without` names whose signature is missing) and it comes into force once it has
         stood in the log for `noticeSeconds`: two checkpoints, cosigned so far apart, prove that (`notice`).
 
-Once a trust root of format 2 is in force, none of format 1 replaces it.
+Once a trust root of format 2 is in force, none of format 1 replaces it, and the next may name another key for
+the log.
 """
 
 from __future__ import annotations
@@ -145,7 +146,9 @@ class Trust:
 
     def may(self, signers: Collection[str], act: str) -> bool:
         """Whether these keys together hold a role that may sign this act."""
-        return any(act in role.acts and self.reached(role, signers) for role in self.roles.values())
+        # Who can approve can revoke, also where a trust root of 0.2.0 left out that role.
+        acts = {act, "approval"} if act == "revocation" and self.notice is not None else {act}
+        return any(acts & role.acts and self.reached(role, signers) for role in self.roles.values())
 
     def knows(self, act: str) -> bool:
         """Whether any role may sign this act."""
@@ -186,7 +189,7 @@ class Trust:
             name
             for name in known
             if (self._holds(name) != after._holds(name) or self._rights(name) - after._rights(name))
-            and not self._speakers(name).intersection(signers)
+            and not self.speakers(name).intersection(signers)
         )
 
     def _holds(self, organisation: str) -> tuple[dict[str, Json], set[VerifyKey]]:
@@ -203,7 +206,8 @@ class Trust:
             rights |= {(name, "threshold", str(role.threshold)) for _ in held[:1]}
         return rights
 
-    def _speakers(self, organisation: str) -> set[str]:
+    def speakers(self, organisation: str) -> set[str]:
+        """The keys with which an organisation agrees to a change of what it holds."""
         own = {keyid for keyid, name in self.organisations.items() if name == organisation}
         return own & self.roles[ROOT_ROLE].keys or own
 
@@ -258,7 +262,7 @@ def _succeeds(before: Trust, after: Trust, envelope: Envelope) -> None:
     if before.notice is not None and after.notice is None:
         raise NotTrustedError("the trust root has an older format than the current one", expected="format 2")
     _require_role(before, envelope, after.notice is not None, f"trust root version {before.version}")
-    if (after.origin, after.log.public) != (before.origin, before.log.public):
+    if after.origin != before.origin or (after.log != before.log and before.notice is None):
         raise NotTrustedError("the trust root is for another log", expected=before.origin, found=after.origin)
 
 

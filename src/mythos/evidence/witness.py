@@ -158,12 +158,12 @@ class Witness:
     Args:
         database: the file for its checkpoints. They must survive restarts, or it could cosign a fork.
         key: a cosigner key (0x04).
-        logs: for every origin, the keys that may sign its checkpoints.
+        logs: for every origin, the keys that may sign its checkpoints. It may change.
     """
 
     def __init__(self, database: Path, key: SigningKey, logs: Mapping[str, Collection[VerifyKey]]) -> None:
         self.key = key
-        self._logs = dict(logs)
+        self._logs = logs
         self._lock = threading.Lock()
         self._db = sqlite3.connect(database, isolation_level=None, check_same_thread=False, timeout=10)
         self._db.execute("PRAGMA journal_mode=WAL")

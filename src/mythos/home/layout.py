@@ -104,9 +104,10 @@ def _stem(name: str) -> str:
 
 
 def state_folder(home: Home) -> Path:
-    """The default folder for a home's replicas: in the user's state folder, named after the log's key."""
+    """The default folder for a home's replicas: in the user's state folder, by the log's first key."""
     base = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
-    key = home.key("owner", "log").with_suffix(".pub").read_bytes()
+    path = home.key("owner", "log").with_suffix(".first")  # there once the key was replaced
+    key = (path if path.exists() else path.with_suffix(".pub")).read_bytes()
     return base / "mythos" / hashlib.sha256(key.strip()).hexdigest()[:16]
 
 

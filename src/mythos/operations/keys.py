@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import hmac
 import json
-from collections.abc import Sequence
+import logging
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -16,8 +17,11 @@ from mythos.errors import EvidenceError, InputError
 from mythos.evidence.estate import Card, Holder, PublicKey
 from mythos.evidence.note import COSIGNATURE, SigningKey, VerifyKey
 from mythos.evidence.predicates import HpkeKey
+from mythos.evidence.recovery import RECOVERY
 from mythos.home.layout import PARTIES, Home, check_party
 from mythos.home.party import Party, own_keys
+
+_LOG: Final = logging.getLogger(__name__)
 
 OWN_WITNESS: Final = "owner-witness"
 """The key name of the owner's witness, which runs inside the log service."""
@@ -40,6 +44,7 @@ def new(
     key_name: str | None = None,
     kind: str | None = None,
     hpke: bool = False,
+    recovery: bool = False,
 ) -> Made:
     """Make a signing key, or return the one that exists.
 
@@ -49,11 +54,19 @@ def new(
         key_name: the name inside the key. Default: `name`.
         kind: `note` or `cosigner`. Default: a cosigner if the name ends with `witness`.
         hpke: also make a key for receiving shares.
+        recovery: also make a spare key, with which the organisation can replace a lost one.
     """
     check_party(party.home, party.name)
     path = party.home.key(party.name, name)
+    if recovery:
+        spare = party.home.key(party.name, party.name + RECOVERY)
+        if not spare.with_suffix(".pub").exists():  # its private half may be offline already
+            new(party, spare.stem)
+            _LOG.info("move %s off this machine; bring it back only to replace a lost key", spare)
     if not path.exists():
         cosigner = kind == "cosigner" if kind else path.stem.endswith("witness")
+        lost = path.with_suffix(".pub")  # the successor of a lost key keeps its name
+        key_name = key_name or (lost.read_text(encoding="utf-8").partition("+")[0] if lost.exists() else None)
         _write(path, SigningKey.generate(key_name or path.stem, cosigner=cosigner))
     key = SigningKey.parse(read_private(path).decode()).verify_key
     write_atomic(path.with_suffix(".pub"), f"{key}\n".encode())
@@ -81,6 +94,12 @@ def rotate(party: Party, name: str | None = None) -> Made:
 
 
 def _write(path: Path, key: SigningKey | HpkePrivateKey) -> None:
+    if (
+        path.name == "log.key"
+        and path.with_suffix(".pub").exists()
+        and not path.with_suffix(".first").exists()
+    ):
+        write_atomic(path.with_suffix(".first"), path.with_suffix(".pub").read_bytes())  # names the replicas
     write_private(path, f"{key.to_text()}\n".encode())
 
 
@@ -156,6 +175,22 @@ def own_witness(party: Party) -> SigningKey:
     return own_keys(party.home, party.name, OWN_WITNESS)[0]
 
 
+def spares(home: Home, cards: Sequence[Path], holders: Mapping[str, Holder]) -> list[Holder]:
+    """Find the recovery keys that go with these keys: on the cards that have them, or in this home."""
+    found: list[Holder] = []
+    wanted = {holder.key.name for holder in holders.values()}
+    for card in map(read_card, cards):
+        keys = [VerifyKey.parse(text) for text in (*(key.vkey for key in card.keys), *card.witnesses)]
+        if any(key.name in wanted for key in keys):
+            found += [Holder(key, card.organisation) for key in keys if key.name.endswith(RECOVERY)]
+    for name, holder in holders.items():
+        if (path := home.path / name / "keys" / f"{name}{RECOVERY}.pub").exists():
+            found.append(
+                Holder(VerifyKey.parse(path.read_text(encoding="utf-8").strip()), holder.organisation)
+            )
+    return list({holder.key: holder for holder in reversed(found)}.values())
+
+
 def holder_of(
     party: Party, name: str, organisation: str, cards: Sequence[Path] = (), country: str | None = None
 ) -> Holder:
@@ -168,6 +203,8 @@ def holder_of(
         if holder := read_card(path).holder(name):
             return holder
     path = party.home.path / party.name / "keys" / f"{name}.key"
+    if not path.exists() and not name.endswith(RECOVERY):  # `root` and `log` are in the owner's folder
+        path = next((other for other in party.home.path.glob("*/keys/*.key") if other.stem == name), path)
     if not path.exists():
         raise InputError(
             f"no key {name!r}, neither here nor on a card",

@@ -21,15 +21,17 @@ from mythos.evidence.estate import (
     in_format_2,
     next_root,
     policy_text,
+    with_recovery,
 )
 from mythos.evidence.note import SigningKey, VerifyKey
 from mythos.evidence.policy import Policy, admit
 from mythos.evidence.predicates import TrustRoot
+from mythos.evidence.recovery import RECOVERY, fatal_losses, refuse_sole_control
 from mythos.evidence.statement import Envelope, Statement
 from mythos.evidence.trust import Trust, rotate
 from mythos.home.layout import Home
-from mythos.home.party import Party, acts_of, own_keys
-from mythos.operations.keys import OWN_WITNESS, holder_of, own_witness, read_card
+from mythos.home.party import Party, acts_of, own_keys, policy_of
+from mythos.operations.keys import OWN_WITNESS, holder_of, own_witness, read_card, spares
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
@@ -106,10 +108,28 @@ def init(
             verifier=Digest.of(verifier.build()),
         )
         root = next_root(root, holders["host"].key, [DATA_CENTRE], version=1, now=root.issued_at)
+        everybody = holders | {key.name: Holder(key, name) for key, name in witnesses.items()}
+        for spare in spares(home, cards, everybody):
+            root = with_recovery(root, spare)
+        _examine(root)
         write_atomic(path, _sign_with_all(home, root).to_bytes())
         write_atomic(home.policy, policy_text(root).encode())
     envelope = Envelope.parse(path.read_bytes())
     return SignedRoot(path, envelope, _waiting_for(envelope, None))
+
+
+def _examine(root: TrustRoot) -> None:
+    """Refuse a trust root that one organisation could change, and warn of keys that must not be lost."""
+    trust = Trust.parse(root.to_dict())
+    refuse_sole_control(trust)
+    losses = fatal_losses(trust) if trust.notice is not None else {}
+    for keyid, consequence in losses.items():
+        _LOG.warning("warning: if the key %s is lost, %s", keyid, consequence)
+    if losses:
+        _LOG.warning(
+            "To survive that, its party makes a spare (`mythos keys new --recovery`) and sends a new card, "
+            "which goes into the next trust root: `mythos trust add PARTY-recovery --card FILE`."
+        )
 
 
 def _witnesses(
@@ -166,13 +186,16 @@ def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None 
     if out.exists() and out != file:
         existing = Envelope.parse(out.read_bytes())
     root = TrustRoot.of(Statement.parse(payload))
-    _LOG.info("%s", "\n".join(lines(root)))
+    current = in_force(party)[0] if root.version > 1 else None
+    changes = ["", *(f"CHANGE {line}" for line in differences(current, root))] if current else []
+    _LOG.info("%s", "\n".join([*lines(root), *changes]))
+    _examine(root)
     if existing is not None and existing.payload != payload:
         raise InputError(
             f"{out} contains signatures for a different trust root", advice="Choose another --out."
         )
     signed = existing or Envelope(payload, ())
-    for key in _signers(party, name or ("root" if party.name == "owner" else party.name), root):
+    for key in _signers(party, name or ("root" if party.name == "owner" else party.name), root, current):
         signed = signed.add_signature(key)
     write_atomic(out, signed.to_bytes())
     if root.version == 1 and not party.home.policy.exists():
@@ -181,13 +204,13 @@ def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None 
     return SignedRoot(out, signed)
 
 
-def _signers(party: Party, name: str, root: TrustRoot) -> list[SigningKey]:
-    """Return the keys a party signs a trust root with: its current key and, in a rotation, the old one."""
-    first, *former = own_keys(party.home, party.name, name)
-    if root.version == 1 or not former:
-        return [first]
-    known = root.keys.keys() | in_force(party)[0].keys.keys()
-    return [key for key in (first, *former) if key.id in known] or [first]
+def _signers(party: Party, name: str, root: TrustRoot, current: TrustRoot | None) -> list[SigningKey]:
+    """Return the keys a party signs a trust root with: its own, a replaced one, and a spare if it is here."""
+    keys = own_keys(party.home, party.name, name)
+    if party.home.key(party.name, party.name + RECOVERY).exists():
+        keys += own_keys(party.home, party.name, party.name + RECOVERY)
+    known = root.keys.keys() | (current.keys.keys() if current else set[str]())
+    return [key for key in keys if key.id in known] or keys[:1]
 
 
 def publish(party: Party, file: Path | None = None) -> SignedRoot:
@@ -199,9 +222,9 @@ def publish(party: Party, file: Path | None = None) -> SignedRoot:
     if envelope is None:
         raise InputError(f"{path} is not a signed trust root", advice="Sign it: mythos trust sign")
     signed, client = SignedRoot(path, envelope), party.client()
-    announced = signed.announced  # refuses any other statement before it is logged
+    refuse_sole_control(Trust.parse(signed.root.to_dict()))
     [place] = client.append([envelope.to_bytes()])
-    if announced:
+    if signed.announced:
         write_atomic(announcement_checkpoint(path), client.wait(place.index + 1).encode())
     return replace(signed, index=place.index)
 
@@ -213,15 +236,37 @@ def announcement_checkpoint(path: Path) -> Path:
 
 def in_force(party: Party) -> tuple[TrustRoot, list[TrustRoot]]:
     """Return the trust root in force according to the log, and any announced successors."""
-    roots = [TrustRoot.of(envelope.statement()) for envelope in _roots(party)]
-    enacted = [root for root in roots if root.notice or not root.without]
-    if not enacted:
-        raise InputError("the log has no trust root yet", advice="Run: mythos trust publish")
-    return enacted[-1], [root for root in roots if root not in enacted and root.version > enacted[-1].version]
+    roots = _roots(party)
+    current = _enacted(roots)[-1]
+    return current, [root for root, trusted in roots if not trusted and root.version > current.version]
 
 
-def _roots(party: Party) -> list[Envelope]:
-    return [act for act in acts_of(party.home, party.log) if act.statement().act == TrustRoot.NAME]
+def _enacted(roots: Sequence[tuple[TrustRoot, bool]]) -> list[TrustRoot]:
+    if enacted := [root for root, trusted in roots if trusted]:
+        return enacted
+    raise InputError("the log has no trust root yet", advice="Run: mythos trust publish")
+
+
+def _roots(party: Party) -> list[tuple[TrustRoot, bool]]:
+    """Read the log's trust roots, and whether each came into force.
+
+    They vouch for each other, from the policy's root keys on, so the checkpoint's signatures are not asked
+    for: it may be the log's own key that was lost. A home without a policy takes the log's word.
+    """
+    try:
+        acts = acts_of(party.home, party.log)
+    except NotTrustedError:
+        acts = acts_of(party.home, party.log or party.home.address("log"))  # by its address: unsigned will do
+    policy, trust = policy_of(party.home) if party.home.policy.exists() else None, None
+    roots: list[tuple[TrustRoot, bool]] = []
+    for envelope in (act for act in acts if act.statement().act == TrustRoot.NAME):
+        root = TrustRoot.of(envelope.statement())
+        trusted = bool(root.notice) or not root.without
+        if policy is not None:
+            entry, trust = admit(policy, trust, -1, envelope.to_bytes())
+            trusted = entry.trusted
+        roots.append((root, trusted))
+    return roots
 
 
 def write_policy(party: Party, out: Path | None = None) -> str:
@@ -231,12 +276,7 @@ def write_policy(party: Party, out: Path | None = None) -> str:
         raise NoTrustError(
             f"no policy at {path}", advice="Install one that you were given: mythos trust accept"
         )
-    policy, trust, trusted = Policy.parse(path.read_bytes()), None, list[TrustRoot]()
-    for envelope in _roots(party):
-        entry, trust = admit(policy, trust, -1, envelope.to_bytes())
-        if entry.trusted:
-            trusted.append(TrustRoot.of(entry.statement))
-    text = policy_text(*trusted)
+    text = policy_text(*_enacted(_roots(party)))
     write_atomic(out or path, text.encode())
     return text
 
@@ -324,6 +364,15 @@ def _folder(home: Home) -> Path:
     return private_folder(home.party("owner") / "trust")
 
 
+def differences(before: TrustRoot, after: TrustRoot) -> list[str]:
+    """List the lines of a trust root's display that go (-) and that come (+)."""
+    old, new = (
+        lines(replace(root, version=after.version, issued_at=after.issued_at)) for root in (before, after)
+    )
+    gone = [f"- {line.strip()}" for line in old if line not in new]
+    return [*gone, *(f"+ {line.strip()}" for line in new if line not in old)]
+
+
 def lines(root: TrustRoot) -> list[str]:
     """Format a trust root for display: who may sign what, with which keys."""
     output = [f"trust root {root.version} of {root.log.origin}, {root.issued_at}"]
@@ -332,6 +381,7 @@ def lines(root: TrustRoot) -> list[str]:
             "; thresholds count organisations, a change that one has not signed needs "
             f"{root.notice_seconds} s of notice"
         )
+    output.append(f"  the log signs with {VerifyKey.parse(root.log.key).id}")
     for name, role in root.roles.items():
         output.append(f"  {name:12} {role.threshold} of {', '.join(role.keys)}: {', '.join(role.acts)}")
     for keyid, key in root.keys.items():

@@ -9,11 +9,12 @@ from pathlib import Path
 
 from mythos._base.files import write_atomic
 from mythos.errors import InputError
-from mythos.evidence.estate import Holder, next_root, with_successor, with_witness, without_key
+from mythos.evidence.estate import Holder, next_root, with_recovery, with_successor, with_witness, without_key
 from mythos.evidence.note import Checkpoint, Note, VerifyKey, encode64
-from mythos.evidence.predicates import Notice, Signed, TrustRoot
+from mythos.evidence.predicates import LogIdentity, Notice, Signed, TrustRoot
+from mythos.evidence.recovery import RECOVERY
 from mythos.home.party import Party
-from mythos.operations.keys import holder_of, read_card
+from mythos.operations.keys import holder_of, read_card, spares
 from mythos.operations.trust import announcement_checkpoint, in_force, read_draft, read_envelope
 from mythos.units import Instant
 
@@ -57,12 +58,17 @@ def add(
     key = holder.key if isinstance(holder, Holder) else holder
     if isinstance(holder, Holder) and key.cosigns:
         root = with_witness(root, key, holder.organisation, version=root.version, now=root.issued_at)
-        return Draft(root, f"{name} is witness", ("witness",))
-    if not roles:
+    elif isinstance(holder, Holder) and name.endswith(RECOVERY):
+        root = with_recovery(root, holder)
+    elif roles:
+        root = next_root(root, holder, roles, version=root.version, now=root.issued_at)
+    else:
         raise InputError("no role given for the key", advice="Add --role NAME.")
-    root = next_root(root, holder, roles, version=root.version, now=root.issued_at)
-    held = tuple(role for role, definition in root.roles.items() if key.id in definition.keys)
-    return Draft(root, f"{name} is {', '.join(held)}", held)
+    for spare in spares(party.home, cards, {name: holder}) if isinstance(holder, Holder) else ():
+        root = with_recovery(root, spare)
+    held = [role for role, definition in root.roles.items() if key.id in definition.keys]
+    held = ["witness"] if key.cosigns else held
+    return Draft(root, f"{name} is {', '.join(held) or 'a spare key'}", tuple(held))
 
 
 def remove(root: TrustRoot, name: str) -> Draft:
@@ -72,15 +78,39 @@ def remove(root: TrustRoot, name: str) -> Draft:
 
 
 def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ()) -> Draft:
-    """Replace a key with the new one of the same name, from a card or from this home."""
-    former = _signing_key_id(root, name)
-    holder = holder_of(Party(party.home, name), name, root.keys[former].organisation, cards)
+    """Replace a key with the new one of the same name, from a card or from this home.
+
+    The log's key is called `log`, or by the log's origin.
+    """
+    log, witnessing = VerifyKey.parse(root.log.key), root.witness_organisations or {}
+    if name in {"log", log.name, log.id}:
+        former = log.id
+        found = (holder for card in cards if (holder := read_card(card).holder(log.name)))
+        holder = next(found, None) or holder_of(party, "log", "")
+        root = replace(root, log=LogIdentity(root.log.origin, str(holder.key)))
+    else:
+        former = _key_id(root, name)
+        name, organisation = (
+            former.partition("+")[0],
+            witnessing.get(former) or root.keys[former].organisation,
+        )
+        holder = replace(
+            holder_of(Party(party.home, name), name, organisation, cards), organisation=organisation
+        )
+        if former in witnessing:
+            root = without_key(root, former, version=root.version, now=root.issued_at)
+            root = with_witness(root, holder.key, organisation, version=root.version, now=root.issued_at)
+        else:
+            holder = replace(holder, country=root.keys[former].country)
+            root = with_successor(root, former, holder, version=root.version, now=root.issued_at)
     if holder.key.id == former:
         raise InputError(
             f"there is no new key: {former} is already in the trust root", advice="Run: mythos keys rotate"
         )
-    holder = replace(holder, country=root.keys[former].country)
-    root = with_successor(root, former, holder, version=root.version, now=root.issued_at)
+    if holder.key.name != former.partition("+")[0]:
+        raise InputError(
+            "the new key has another name", expected=former.partition("+")[0], found=holder.key.name
+        )
     return Draft(root, f"{holder.key.id} replaces {former}")
 
 
@@ -126,8 +156,6 @@ def _signing_key_id(root: TrustRoot, name: str) -> str:
     keyid = _key_id(root, name)
     if keyid not in root.keys:
         raise InputError(
-            f"{keyid} is a witness, which has no roles and cannot be rotated in one step",
-            advice=f"To replace it, add the new key with `mythos trust add {name} --card FILE`, "
-            f"then run `mythos trust remove {keyid}`.",
+            f"{keyid} is a witness, which has no roles", advice=f"To replace it: mythos trust rotate {name}"
         )
     return keyid

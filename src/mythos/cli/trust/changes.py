@@ -80,6 +80,8 @@ def add(
 ) -> None:
     r"""Draft a trust root that adds the key NAME or gives it more roles. A witness needs no role.
 
+    An approver also gets a say in the trust root, and may revoke. A recovery key on its card comes along.
+
     \b
     mythos trust add data-holder --organisation Clinic --role approver --role data-holder --out next.json
     mythos trust add auditor --card auditor.json --role approver --out next.json
@@ -121,7 +123,8 @@ def rotate(
 ) -> None:
     r"""Draft a trust root that replaces the key NAME with a new key of the same name.
 
-    Approvals by the old key remain valid, and running engines keep their lease.
+    Grants that the old key approved or was named in remain valid. NAME can also be a witness, or `log`;
+    every party then runs `mythos trust policy`. For a lost key, make the new one with `mythos keys new`.
 
     \b
     mythos keys rotate --as approver-b

@@ -1,0 +1,182 @@
+"""Assemble the services that a party runs: the log, a witness, a release service."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, cast
+
+from mythos._base.files import read_private
+from mythos._base.http import Reply
+from mythos.custody import Approver
+from mythos.custody.hardware import Examiner
+from mythos.errors import NetworkError, NoTrustError
+from mythos.evidence.clock import SteadyClock, span
+from mythos.evidence.log import Log, Quota
+from mythos.evidence.note import SigningKey, VerifyKey
+from mythos.evidence.policy import Policy
+from mythos.evidence.publish import Ask, Publisher
+from mythos.evidence.replica import Replica, acts_of
+from mythos.evidence.tiles import Projection
+from mythos.evidence.witness import Witness
+from mythos.home.layout import Home, hardware_folder
+from mythos.home.party import Party, follower, hpke_key, key_pairs, own_keys
+from mythos.home.replicas import writable_replica
+from mythos.operations.keys import OWN_WITNESS, own_witness
+from mythos.units import Instant
+
+if TYPE_CHECKING:
+    from starlette.applications import Starlette
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+def approver(party: Party, mirrors: Sequence[str] = ()) -> Approver:
+    """Assemble a party's custody of key shares."""
+    home, name, client = party.home, party.name, party.client()
+    return Approver(
+        folder=home.party(name),
+        key=party.key,
+        hpke=hpke_key(home, name),
+        log=client,
+        follower=follower(home, client, name, mirrors),
+        every=lambda: key_pairs(home, name),
+        examiner=Examiner(hardware_folder(home, name)),
+    )
+
+
+class _Logs(Mapping[str, list[VerifyKey]]):
+    """The log keys of a policy file, by origin. It is read anew, so that a replaced key needs no restart."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+
+    def _read(self) -> dict[str, list[VerifyKey]]:
+        logs = _policy(self._path).logs
+        return {log.name: [key for key in logs if key.name == log.name] for log in logs}
+
+    def __getitem__(self, origin: str) -> list[VerifyKey]:
+        return self._read()[origin]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._read())
+
+    def __len__(self) -> int:
+        return len(self._read())
+
+
+def _policy(path: Path) -> Policy:
+    if not path.exists():
+        raise NoTrustError(
+            f"no policy at {path}", advice="Make one with `mythos trust init`, or give --policy."
+        )
+    return Policy.parse(path.read_bytes())
+
+
+def witness(party: Party, name: str | None = None, policy: Path | None = None) -> Starlette:
+    """Assemble a witness of the logs that a policy lists. Default: the home's policy."""
+    from mythos.services.witness import witness_app  # Starlette: only for who serves
+
+    logs = _Logs(policy or party.home.policy)
+    origins, key = ", ".join(logs), own_keys(party.home, party.name, name)[0]
+    made = Witness(party.home.party(party.name) / f"{name or party.name}.db", key, logs)
+    _LOG.info("witness %s for %s", key.name, origins)
+    if last := made.latest:
+        since = time.time() - last
+        _LOG.info(
+            "cosigned last at %s, %s %s",
+            Instant(last * 1_000_000),
+            span(since),
+            "ago" if since >= 0 else "from now",
+        )
+    return witness_app(made, SteadyClock(last))
+
+
+def open_log(party: Party, name: str = "log", policy: Path | None = None, quota: Quota | None = None) -> Log:
+    """Open the home's log as its writer, with whichever of its keys the trust root names."""
+    home, trusted = party.home, _policy(policy or party.home.policy)
+
+    def keys() -> list[SigningKey]:
+        return own_keys(home, party.name, name)
+
+    log = Log.open(home.log, keys()[0], policy=trusted, quota=quota)
+    if log.trust and log.trust.log != log.key.verify_key:
+        _LOG.warning(
+            "the trust root names the key %s, not here. Readers refuse this log until one names %s: "
+            "mythos trust rotate log",
+            log.trust.log.id,
+            log.key.id,
+        )
+    return log
+
+
+def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path | None = None) -> Starlette:
+    """Assemble the service of an open log, which publishes it and asks the witnesses."""
+    from mythos.services.log import News, log_app  # Starlette: only for who serves
+
+    projection, news = Projection(party.home.log), News()
+    copy = _open_replica(log, replica, party.home) if replica else None
+
+    def changed() -> None:
+        news.notify()
+        if copy is not None and copy.copy():
+            _LOG.warning("log replica: %s", copy.problem or "writable again")
+
+    own = [(OWN_WITNESS, _own_witness(party, log))] if witnesses else []  # none while a log is repaired
+    publisher = Publisher(log, projection, cast(Policy, log.policy), [*witnesses, *own], changed)
+    return log_app(log, projection, publisher, news)
+
+
+def _own_witness(party: Party, log: Log) -> Ask:
+    """Run the owner's witness in this process. It counts towards the owner's organisation."""
+    logs = {log.key.name: [log.key.verify_key]}
+    made = Witness(party.home.party(party.name) / f"{OWN_WITNESS}.db", own_witness(party), logs)
+    clock = SteadyClock(made.latest)
+
+    def ask(body: bytes) -> Reply:
+        listed = log.trust.witnesses if log.trust else ()
+        if made.key.verify_key not in listed:
+            keys = own_keys(party.home, party.name, OWN_WITNESS)
+            made.key = next((key for key in keys if key.verify_key in listed), made.key)
+        if made.key.verify_key not in listed:
+            if lost := next((other for other in listed if other.name == OWN_WITNESS), None):
+                files = party.home.key(party.name, OWN_WITNESS).with_suffix(".*")
+                advice = f"Copy {files} from the former home or a later backup."
+                raise NetworkError(f"this home lacks the private key {lost.id}", advice=advice)
+            raise NetworkError(
+                "the trust root does not list this witness", advice="Run: mythos trust upgrade"
+            )
+        logs[log.key.name] = [log.key.verify_key]
+        return made.add_checkpoint(body, seconds=int(clock()))
+
+    return ask
+
+
+def _lost_keys(home: Home, log: Log) -> list[str]:
+    """Return the IDs of trusted keys for which this home has only a different key of the same name."""
+    paths = home.path.glob("*/keys/*.key")
+    own = [SigningKey.parse(read_private(path).decode()) for path in paths if path.name != "transcripts.key"]
+    names, ids = {key.name for key in own}, {key.id for key in own}
+    trusted = log.trust.keys if log.trust else {}
+    return sorted(key.id for key in trusted.values() if key.name in names and key.id not in ids)
+
+
+def _open_replica(log: Log, folder: Path, home: Home) -> Replica:
+    """Open the log's replica, then recover and report any entries that a restored home lacks."""
+    copy = Replica(writable_replica(home, folder), log)
+    copy.own(home.path)
+    if missing := copy.bring_back():
+        acts = acts_of(missing)
+        summary = ", ".join(f"{count} {act}" for act, count in acts.most_common())
+        _LOG.warning(
+            "restored: %d entries that this home lacked are back from %s: %s", len(missing), folder, summary
+        )
+        if lost := _lost_keys(home, log):
+            advice = "replace each: mythos keys rotate, mythos trust rotate"
+            _LOG.warning(
+                "restored: private keys made after the backup are lost: %s; %s", ", ".join(lost), advice
+            )
+    copy.copy()  # the first copy of a long log is slow: do it before clients are waiting
+    return copy
