@@ -13,32 +13,16 @@ import pytest
 
 pytest.importorskip("torch", reason="extra missing: pip install 'mythos-hub[torch]'")
 pytest.importorskip("peft", reason="extra missing: pip install 'mythos-hub[training]'")
+from tests.engines.families import FAMILIES, write_file
 from tests.estate import free_port
 from tests.model.folders import make_folder, make_tokenizer
 from tests.weights.hub import running
 
 from mythos.operations.up.model import PRESETS
 from mythos.train import read_corpus
-from mythos.weights import identify
+from mythos.weights import REPOSITORIES, identify
 
 pytestmark = pytest.mark.e2e
-
-
-THINKING = (
-    "{% for m in messages %}<|im_start|>{{ m['role'] }}\n{{ m['content'] }}<|im_end|>\n{% endfor %}"
-    "{% if add_generation_prompt %}<|im_start|>assistant\n"
-    "{% if enable_thinking is defined and enable_thinking is false %}<think>\n\n</think>\n\n{% endif %}{% endif %}"
-)
-"""A chat template with Qwen3's switch: without thinking, the answer begins after an empty thought."""
-
-COUNTED = """
-import os, sys
-from mythos.engines.llama import Llama, LoadOptions
-weights = os.open(sys.argv[1], os.O_RDONLY)
-llama = Llama.start(weights, alias="m", listen=sys.argv[2], options=LoadOptions(context=256, slots=1, threads=1))
-print(llama.generate("count", {"messages": [{"role": "user", "content": "Hi"}]}, lambda _: False).prompt_tokens, flush=True)
-os._exit(0)
-"""
 
 
 def mythos(folder: Path, *argv: str, expected: int = 0, **env: str) -> str:
@@ -101,23 +85,14 @@ def test_a_folder_is_adapted_exported_and_served(family: str, folder: Path) -> N
 
 
 @pytest.mark.slow
-def test_a_new_home_takes_its_model_from_the_hub_and_keeps_it(folder: Path) -> None:
-    """The default way of a new home, with a small model of the same architecture and chat template."""
-    tokenizer = make_tokenizer([d.text for d in read_corpus("bundled").documents[:30]], "qwen2")
-    make_folder(folder / "qwen", "qwen3", tokenizer)
-    counted: list[int] = []
-    for template in (THINKING.replace("enable_thinking is false", "false"), THINKING):
-        (folder / "qwen" / "chat_template.jinja").write_text(template)
-        (folder / "q.gguf").unlink(missing_ok=True)
-        mythos(folder, *"model export qwen --out q.gguf --licence Apache-2.0 --no-log --json".split())
-        argv = [sys.executable, "-c", COUNTED, str(folder / "q.gguf"), str(folder / f"{len(counted)}.sock")]
-        counted.append(int(subprocess.run(argv, capture_output=True, text=True, check=True).stdout))
-    assert counted[1] > counted[0], "an empty thought stands before the answer"
-
-    up = ("up", "--home", "home", "--port", str(free_port()), "--once", "Hello", "--json")
+def test_a_home_takes_qwen3_from_the_hub_and_keeps_it(folder: Path) -> None:
+    """With tiny weights under the default model's real template."""
+    file = write_file(folder / "q.gguf", FAMILIES["qwen3"])
+    up = ["up", "--home", "home", "--port", str(free_port()), "--once", "Hello", "--json"]
+    up += ["--model", REPOSITORIES["qwen3"], "--facts", str(PRESETS / "qwen3.yaml")]
     with running() as hub:
-        hub.repositories["Qwen/Qwen3-1.7B-GGUF"] = {"Qwen3-1.7B-Q8_0.gguf": (folder / "q.gguf").read_bytes()}
+        hub.repositories["Qwen/Qwen3-1.7B-GGUF"] = {"Qwen3-1.7B-Q8_0.gguf": file.read_bytes()}
         first = json.loads(mythos(folder, *up, HF_ENDPOINT=hub.address))
-    assert first["verified"] is True
-    assert first["weights"] == str(identify(folder / "q.gguf").root)
+    assert (first["verified"], first["answer"].isalpha()) == (True, True)
+    assert first["weights"] == str(identify(file).root)
     assert json.loads(mythos(folder, *up, HF_ENDPOINT="http://127.0.0.1:9"))["weights"] == first["weights"]

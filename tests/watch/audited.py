@@ -7,6 +7,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, replace
 
 import httpx
+import pytest
 from click.testing import CliRunner
 from tests.estate import WHEN, Served, grant_request, settled, signed
 from tests.hub.conftest import PATIENT, PlainOpener
@@ -21,6 +22,7 @@ from mythos.hub.server import Settings, listen, serve
 from mythos.hub.serving.answer import Limits
 from mythos.hub.storage.store import Store, open_store
 from mythos.units import Instant
+from mythos.watch.acceptance import Exact
 from mythos.weights import identify
 
 
@@ -66,7 +68,7 @@ class Audited:
 
 
 @contextlib.contextmanager
-def audited(original, *, serves=None, seeded=True, **settings):
+def audited(original, *, serves=None, seeded=True, fewest_tokens=1, **settings):
     """A hub that was granted `original`, and claims to serve it even if it `serves` another file."""
     weights = identify(original).root
 
@@ -74,7 +76,8 @@ def audited(original, *, serves=None, seeded=True, **settings):
         async def open(self):
             return replace(await super().open(), weights=weights)
 
-    with settled() as world, ThreadPoolExecutor(1) as thread:
+    with settled() as world, ThreadPoolExecutor(1) as thread, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Exact, "FEWEST_TOKENS", fewest_tokens)  # the tiny model may end at its first token
         world.client.wait(world.client.append([grant_entry(weights)])[0].index + 1)
         folder, follower = world.home.party("host"), Follower(world.client, world.policy)
         opener = Opener(

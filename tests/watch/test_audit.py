@@ -3,6 +3,7 @@
 from dataclasses import replace
 from types import SimpleNamespace
 
+import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -10,20 +11,24 @@ from tests.estate import KEYS, POLICY, WEIGHTS, WHEN, ZERO, MemoryLog, signed
 from tests.watch.audited import grant_entry
 
 from mythos.custody.approver import Follower
+from mythos.engines.contract import Sampling
 from mythos.errors import EvidenceError, InconsistentError, InputError
 from mythos.evidence import receipt
+from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
-from mythos.evidence.predicates import ReceiptBatch, Usage
+from mythos.evidence.predicates import Incident, ReceiptBatch, Usage
 from mythos.evidence.statement import Subject, canonical
 from mythos.hub.backends.seeds import SeedKeys, epoch_of
 from mythos.hub.http.audit import OPENED, Opened
 from mythos.units import Digest
 from mythos.watch.acceptance import Exact
 from mythos.watch.answers import Checked
-from mythos.watch.audit import Scope, conclude, draw, recheck, scope_of
+from mythos.watch.audit import Result, Scope, conclude, draw, recheck, scope_of
 from mythos.watch.history import History
 from mythos.watch.hub_client import read_transcript
+from mythos.watch.incidents import WITHDRAWAL, standing
 from mythos.watch.leak import Assumptions, estimate
+from mythos.watch.margins import pooled, score
 
 HUB = KEYS["host"].id
 
@@ -157,6 +162,60 @@ def leak(entries, *reports):
 
 def test_an_audit_of_nothing_does_not_pass():
     assert EMPTY.verdict == "incomplete"
+
+
+@pytest.mark.parametrize(
+    ("tokens", "skipped", "verdict"),
+    [
+        ([64], [], "licensed-model"),
+        ([63], [], "incomplete"),
+        ([40, 40], ["embeddings"] * 2 + ["empty answer"] * 9, "licensed-model"),
+        ([400, 400], ["embeddings"] * 3, "incomplete"),
+    ],
+)
+def test_a_pass_needs_enough_tokens_and_half_of_the_sample(tokens, skipped, verdict):
+    [logged], token = history_of(batch(1)).batches, score([np.float32([9, 0])], [0], Sampling(0), b"")
+    checked = [
+        *(Checked(pooled([token] * count)) for count in tokens),
+        *(Checked(skipped=why) for why in skipped),
+    ]
+    results = [Result(logged, place, 10, one) for place, one in enumerate(checked)]
+    assert conclude(Scope([logged], [], 3), results, Exact(), WEIGHTS, WHEN).verdict == verdict
+
+
+def test_only_its_own_auditor_withdraws_an_incident():
+    def incident(kind, by, acts=()):
+        return signed(
+            Incident(kind, "info", HUB, "why", acts, WHEN, WHEN), Subject("model", WEIGHTS), by=[by]
+        )
+
+    alarm, report = incident("changed-model", "approver-a"), replace(PASSED, verdict="changed-model")
+    for by, verdict in {
+        "host": "changed-model",
+        "approver-b": "changed-model",
+        "approver-a": "incomplete",
+    }.items():
+        history = history_of(alarm, incident(WITHDRAWAL, by, (Digest(leaf_hash(alarm)),)))
+        assert standing(report, history).verdict == verdict
+
+
+def test_the_covered_share_is_of_bytes_and_a_limit_is_advised_only_if_the_hub_can_live_with_it():
+    entries = [batch(1), usage(3_000_000), batch(2, hour=1), usage(1_000_000, 1)]
+    passed = replace(
+        PASSED, rechecked=200, sampled=200, answers=200, rechecked_bytes=900, bits={"embeddings": 800}
+    )
+
+    def after(days, size):
+        return estimate(
+            history_of(*entries), [passed], WEIGHTS, size, Assumptions(), WHEN.plus(days * 86_400)
+        )
+
+    small = after(1, 10**9)
+    assert small.covered_share == pytest.approx(0.9 * 3 / 4)
+    assert (small.thin, small.needed_limit, small.advised_limit) == (True, 4_000_000, None)
+    assert after(1, 10**12).advised_limit is None, "a thin estimate carries no advice"
+    assert after(7, 10**12).advised_limit == after(7, 10**12).audited_limit > 4_000_000
+    assert after(1, 10**13).advised_limit == after(1, 10**13).safe_limit
 
 
 def test_the_sample_is_scaled_to_all_answers_and_other_hours_count_in_full():

@@ -66,7 +66,7 @@ def test_an_honest_hub_passes_whatever_is_asked(tiny):
         ),
         ("responses", {"input": "Hi", "max_output_tokens": 16}),
     ]
-    with audited(tiny) as hub, ThreadPoolExecutor(4) as pool:
+    with audited(tiny, fewest_tokens=64) as hub, ThreadPoolExecutor(4) as pool:
         hub.run("seed")
         responses = list(pool.map(lambda more: hub.chat(**more), chats))
         responses += [
@@ -88,14 +88,18 @@ def test_an_honest_hub_passes_whatever_is_asked(tiny):
         )
 
         assert "No new answers" in hub.run("verify").stdout
-        hub.chat()
-        assert hub.verify()["answers"] == 1
-        assert [(one.verdict, one.sampled) for one in hub.logged(Audit)] == [
-            ("licensed-model", 22),
-            ("licensed-model", 1),
+        hub.chat(max_tokens=1)
+        assert "only 1 tokens" in hub.verify()["findings"][0]["reason"]
+        assert [(one.verdict, one.answers, one.rechecked, one.tokens) for one in hub.logged(Audit)] == [
+            ("licensed-model", 22, 21, report["tokens"]),
+            ("incomplete", 1, 1, 1),
         ]
         assert not hub.logged(Incident)
-        assert "Could have leaked in 23 answers" in hub.run("leak").stdout
+        leak = hub.run("leak").stdout
+        assert leak.startswith("Audits cover")
+        assert all(
+            words in leak for words in ("in 23 answers", "too thin", "No limit that a hub can live with")
+        )
 
 
 @pytest.mark.slow
@@ -143,6 +147,20 @@ def test_a_requantised_model_is_an_incident(tiny, tmp_path):
         )
         assert [(one.kind, one.severity) for one in hub.logged(Incident)] == [("changed-model", "critical")]
         assert hub.run("verify").exit_code == 1, "asking again does not clear it"
+
+        [number] = [one["number"] for one in json.loads(hub.run("incidents", "--json").stdout)["incidents"]]
+        for message, more in {"needs a reason": [" "], "only the auditor": ["No", "--as", "host"]}.items():
+            with pytest.raises(InputError, match=message):
+                hub.run("withdraw", number, "--reason", *more)
+        hub.run("withdraw", number, "--reason", "We gave it\nthis file.")
+        assert (
+            hub.logged(Incident)[-1].description == f"incident {number} is withdrawn: We gave it this file."
+        )
+        assert "US-CA" not in (listed := hub.run("incidents").stdout)
+        assert "(withdrawn)" in listed
+        assert hub.verify()["verdict"] == "incomplete", "it no longer accuses, and does not clear"
+        with pytest.raises(InputError, match="already withdrawn"):
+            hub.run("withdraw", number, "--reason", "Again")
 
 
 @pytest.mark.slow

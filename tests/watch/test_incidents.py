@@ -17,7 +17,7 @@ from mythos.evidence.predicates import Audit, Incident
 from mythos.regimes import shipped
 from mythos.units import Digest, Instant
 from mythos.watch.audit import VERDICTS
-from mythos.watch.incidents import deadlines
+from mythos.watch.incidents import WITHDRAWAL, deadlines
 
 
 def test_deadlines_follow_the_date_and_the_determination():
@@ -31,7 +31,10 @@ def test_deadlines_follow_the_date_and_the_determination():
 
 def test_each_period_is_the_one_that_its_instrument_states():
     day, pack = Instant.parse("2027-01-01T00:00:00Z"), shipped()
-    duties = {one.id: " ".join(duty.en for duty in one.obligations) for one in pack.instruments}
+    duties = {
+        law.id: " ".join(f"{duty.en} {duty.due.en if duty.due else ''}" for duty in law.obligations)
+        for law in pack.instruments
+    }
     timed = [one for one in deadlines(day, None, pack) if one.due]
     assert len(timed) == 3
     for one in timed:
@@ -96,7 +99,14 @@ def test_a_hub_that_keeps_refusing_is_one_incident(tiny, monkeypatch):
 
 def test_the_page_keeps_alarms_visible_and_names_as_text():
     def act(verdict):
-        predicate = {"verdict": verdict, "kind": verdict, "hub": "<i>", "sampled": 20, "suite": "any"}
+        predicate = {
+            "verdict": verdict,
+            "kind": verdict,
+            "hub": "<i>",
+            "sampled": 20,
+            "suite": "any",
+            "tokens": 713,
+        }
         predicate |= dict.fromkeys(("auditedAt", "reportedAt"), str(WHEN))
         return SimpleNamespace(index=7, leaf=Digest.of(b""), predicate=predicate, organisations=["<i>"])
 
@@ -104,7 +114,27 @@ def test_the_page_keeps_alarms_visible_and_names_as_text():
     incidents = [act("changed-model"), act("hub-unreachable"), act("engine-ended")]
     page = audits_page(audits, incidents, Visitor("en")).decode()
     assert "<strong>The licensed model answered." in page
+    assert "with 713 tokens" in page
     assert "Alarms so far: 2" in page
     assert "<i>" not in page
     assert "2件" in audits_page(audits, incidents, Visitor("ja")).decode()
     assert b"No audit" in audits_page([], [], Visitor("en"))
+
+
+def test_the_page_is_not_green_without_evidence_and_only_the_auditor_withdraws():
+    def page(verdict, withdrawn_by):
+        def act(predicate, signer="auditor+1"):
+            leaf = Digest.of(getattr(predicate, "kind", "").encode())
+            return SimpleNamespace(
+                index=7, leaf=leaf, predicate=predicate.to_dict(), organisations=[], signers=[signer]
+            )
+
+        alarm = act(Incident("changed-model", "critical", "host", "", (), WHEN, WHEN))
+        withdrawal = act(Incident(WITHDRAWAL, "info", "host", "", (alarm.leaf,), WHEN, WHEN), withdrawn_by)
+        audit = act(Audit("host", "exact", (), 20, 20, verdict, None, WHEN))
+        return audits_page([audit], [alarm, withdrawal], Visitor("en")).decode()
+
+    assert "<strong>Passed, but the audit does not say how much" in page("licensed-model", "host+1")
+    assert "Withdrawn" not in page("changed-model", "host+1")
+    assert "<strong>Withdrawn by the auditor" in page("changed-model", "auditor+2")
+    assert "Awaiting review" not in page("changed-model", "auditor+2")

@@ -8,7 +8,8 @@ from typing import Final
 from mythos.console.page import Visitor, render
 from mythos.dossier.acts import Act
 from mythos.watch.drift.evidence import clusters_in
-from mythos.watch.incidents import DRIFT, DRIFT_SUITE, HARMLESS, REPORT
+from mythos.watch.history import key_name
+from mythos.watch.incidents import DRIFT, DRIFT_SUITE, HARMLESS, REPORT, WITHDRAWAL
 
 _TONES: Final = {
     "licensed-model": "clear",
@@ -20,6 +21,8 @@ _TONES: Final = {
     "missing-transcript": "barred",
     "changed-model": "barred",
     "hidden-message": "barred",
+    "unstated": "open",
+    "withdrawn": "open",
 }
 _SHOWN: Final = 24
 
@@ -33,6 +36,22 @@ def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visito
         for report in reports
         for leaf in report["acts"]
     }
+    withdrawn = {
+        str(alarm.leaf): alarm
+        for act in incidents
+        if act.predicate["kind"] == WITHDRAWAL
+        for alarm in alarms
+        if str(alarm.leaf) in act.predicate["acts"] and _signers(alarm) & _signers(act)
+    }
+    states |= dict.fromkeys(withdrawn, "withdrawn")
+    taken_back = {(alarm.predicate["kind"], alarm.predicate["reportedAt"]) for alarm in withdrawn.values()}
+
+    def result(audit: Act) -> str:
+        verdict = audit.predicate["verdict"]
+        if (verdict, audit.predicate["auditedAt"]) in taken_back:
+            return "withdrawn"
+        return "unstated" if verdict == "licensed-model" and "tokens" not in audit.predicate else verdict
+
     waiting = [act for act in alarms if str(act.leaf) not in states]
     drifting = [act for act in waiting if act.predicate["kind"] == DRIFT]
     return render(
@@ -43,6 +62,7 @@ def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visito
         of_use=[act for act in audits if act.predicate["suite"] == DRIFT_SUITE],
         alarms=sorted(alarms, key=lambda act: (str(act.leaf) in states, -act.index)),
         states=states,
+        result=result,
         waiting=waiting,
         drifting=drifting,
         clusters=[
@@ -54,3 +74,7 @@ def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visito
         DRIFT=DRIFT,
         SHOWN=_SHOWN,
     )
+
+
+def _signers(act: Act) -> set[str]:
+    return set(map(key_name, act.signers))

@@ -302,8 +302,11 @@ audit:
   fields:
     hub: {en: "Hub", ja: "ハブ"}
     suite: {en: "Suite", ja: "検査項目"}
+    answers: {en: "Answers", ja: "回答数", unit: number}
     sampled: {en: "Sampled", ja: "抽出数", unit: number, sum: true}
     opened: {en: "Opened", ja: "開示数", unit: number, sum: true}
+    rechecked: {en: "Answers re-checked", ja: "再検証した回答数", unit: number, sum: true}
+    tokens: {en: "Tokens re-checked", ja: "再検証したトークン数", unit: number, sum: true}
     verdict: {en: "Verdict", ja: "結論"}
     recordDigest: {en: "Full record", ja: "全記録"}
 incident:

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final, Literal
 
 from mythos._base.linux import memory_file
+from mythos._base.resources import memory_limits
 from mythos.custody.hardware.machine import Machine
 from mythos.engines.platforms import PLATFORM, Requirement, is_at_least
 from mythos.errors import MachineError
@@ -102,8 +103,8 @@ def _meminfo() -> dict[str, int]:
 
 
 def free_memory() -> Bytes:
-    """The memory that is free for new processes; 0 where the kernel does not say."""
-    return Bytes(_meminfo().get("MemAvailable", 0))
+    """Return the memory that is free, within a container's limit; 0 where the kernel does not say."""
+    return Bytes(min([_meminfo().get("MemAvailable", 0), *memory_limits()]))
 
 
 def swap() -> Bytes:

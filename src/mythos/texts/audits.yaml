@@ -4,7 +4,10 @@ method: {en: "An auditor draws answers at random and recomputes them with the or
 none: {en: "No audit has been logged yet.", ja: "監査の記録はまだありません。"}
 latest: {en: "Latest audit: hub {hub}, {time}.", ja: "直近の監査：ハブ{hub}、{time}。"}
 licensed-model: {en: "The licensed model answered.", ja: "許諾されたモデルが回答しました。"}
-incomplete: {en: "Answers could not be re-checked.", ja: "再検証できない回答がありました。"}
+evidence: {en: "Of {answers} answers, {drawn} were drawn and {rechecked} re-checked, with {tokens} tokens.", ja: "回答{answers}件のうち{drawn}件を抽出し、{rechecked}件（{tokens}トークン）を再検証しました。"}
+unstated: {en: "Passed, but the audit does not say how much it re-checked.", ja: "合格ですが、再検証した量が記録されていません。"}
+withdrawn: {en: "Withdrawn by the auditor", ja: "監査人が撤回"}
+incomplete: {en: "Too little could be re-checked for a verdict.", ja: "再検証できた回答が足りず、判定できません。"}
 hub-unreachable: {en: "The auditor could not reach the hub.", ja: "監査人がハブに接続できませんでした。"}
 missing-transcript: {en: "Records of answers are missing or were changed.", ja: "回答の記録に欠落または改変があります。"}
 changed-model: {en: "The model or its settings were changed.", ja: "モデルまたはその設定が変更されています。"}
@@ -51,4 +54,6 @@ hub: {en: "Hub", ja: "ハブ"}
 by: {en: "Signed by", ja: "署名者"}
 number: {en: "Incident number", ja: "インシデント番号"}
 drawn: {en: "Answers drawn", ja: "抽出した回答数"}
+rechecked: {en: "Answers re-checked", ja: "再検証した回答数"}
+tokens: {en: "Tokens re-checked", ja: "再検証したトークン数"}
 source: {en: "The audited hub itself serves this page. For proof, verify the model's dossier.", ja: "このページは監査対象のハブ自身が表示しています。証明が必要な場合はモデルの全記録を検証してください。"}

@@ -41,6 +41,8 @@ class Exact:
     """For a hub that computes the same logits as the auditor: every token must be the prescribed one."""
 
     MODE: ClassVar[str] = "exact"
+    FEWEST_TOKENS: ClassVar[int] = 64
+    """For a pass. Weights that change only one token in twelve then escape one audit in 250."""
 
     def accepts(self, answers: Sequence[Scores]) -> bool:
         """Whether no token differs."""
@@ -64,6 +66,8 @@ class Calibration(Record):
     """
 
     MODE: ClassVar[str] = "statistical"
+    FEWEST_TOKENS: ClassVar[int] = 300
+    """For a pass: the window in which `bench/watch.py` finds other weights every time."""
 
     version: int
     weights: Digest

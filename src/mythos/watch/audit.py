@@ -18,7 +18,7 @@ from mythos.evidence.statement import Statement, Subject, canonical
 from mythos.hub.backends.seeds import CONTRACT, epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.acceptance import Rule
-from mythos.watch.answers import NOT_SEEDED, Checked, Checker, Verdict
+from mythos.watch.answers import EMPTY, NOT_SEEDED, Checked, Checker, Verdict
 from mythos.watch.history import History, Logged
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled
@@ -27,7 +27,7 @@ Batch = Logged[ReceiptBatch]
 
 VERDICTS: Final[dict[Verdict, str]] = {
     "licensed-model": "The licensed model answered.",
-    "incomplete": "The audit is incomplete: answers could not be re-checked.",
+    "incomplete": "The audit is incomplete: too little could be re-checked.",
     "missing-transcript": "Transcripts are missing or were changed.",
     "changed-model": "The model or its settings were changed.",
     "hidden-message": "Answers contain tokens that could carry a message.",
@@ -62,6 +62,7 @@ class Report(Record):
         skipped: sampled answers whose request cannot be re-checked, by reason.
         bits: what the sampled answers could carry, by channel.
         largest_answer: the most bits that a sampled answer would carry without any check.
+        rechecked_bytes: of the answers that were re-checked; reports of 0.2 lack it.
     """
 
     version: int
@@ -83,6 +84,7 @@ class Report(Record):
     largest_rank: int
     bits: dict[str, Count]
     largest_answer: Count
+    rechecked_bytes: int = 0
 
     def to_bytes(self) -> bytes:
         """Canonical JSON."""
@@ -216,8 +218,10 @@ def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Diges
         if setting := rule.setting(total):
             reason += f", as with {setting}"
         findings.append(Finding(verdict, reason, worst.batch.predicate.batch, worst.place))
-    if not answers and not findings:
-        findings.append(Finding("incomplete", "no answer in the sample can be re-checked"))
+    # An answer that a grammar dictates was re-checked too, although it has no scores.
+    rechecked = [result for result in results if not (result.checked.problem or result.checked.skipped)]
+    if not findings:
+        findings += _lacking(results, len(rechecked), len(total.margins), rule)
     findings.sort(key=lambda finding: get_args(Verdict).index(finding.verdict))
     bits["tokens"] = math.ceil(rule.bits(total))
     sizes = (max(8 * (one.size or 0), sum(one.checked.bits.values())) for one in results)
@@ -233,7 +237,7 @@ def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Diges
         answers=sum(batch.predicate.count for batch in scope.batches),
         sampled=len(results),
         opened=sum(one.size is not None for one in results),
-        rechecked=len(answers),
+        rechecked=len(rechecked),
         skipped=dict(Counter(one.checked.skipped for one in results if one.checked.skipped)),
         tokens=len(total.margins),
         mismatches=len(total.mismatches),
@@ -241,7 +245,20 @@ def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Diges
         largest_rank=max(total.ranks, default=0),
         bits={channel: Count(value) for channel, value in bits.items()},
         largest_answer=Count(math.ceil(max(sizes, default=0))),
+        rechecked_bytes=sum(result.size or 0 for result in rechecked),
     )
+
+
+def _lacking(results: Sequence[Result], answers: int, tokens: int, rule: Rule) -> Iterator[Finding]:
+    """Say why so many re-checked answers and tokens are too little evidence for a pass, if they are."""
+    drawn = sum(result.checked.skipped != EMPTY for result in results)
+    if 2 * answers < drawn:
+        yield Finding(
+            "incomplete", f"only {answers} of {drawn} drawn answers can be re-checked; a pass needs half"
+        )
+    if tokens < rule.FEWEST_TOKENS:
+        needed = f"a pass needs {rule.FEWEST_TOKENS}: draw more, with --at-least or --since"
+        yield Finding("incomplete", f"only {tokens} tokens were re-checked; {needed}")
 
 
 def statements(report: Report, results: Sequence[Result], hub: str, subject: Subject) -> list[Statement]:
@@ -275,5 +292,8 @@ def statements(report: Report, results: Sequence[Result], hub: str, subject: Sub
         )
     drawn = tuple(sorted({one.batch.predicate.batch for one in results})[:_MAX_LISTED])
     suite, digest = f"{CONTRACT}/{report.mode}", Digest.of(report.to_bytes())
-    acts.append(Audit(hub, suite, drawn, report.sampled, report.opened, report.verdict, digest, now))
+    evidence = {"answers": report.answers, "rechecked": report.rechecked, "tokens": report.tokens}
+    acts.append(
+        Audit(hub, suite, drawn, report.sampled, report.opened, report.verdict, digest, now, **evidence)
+    )
     return [act.statement(subject) for act in acts]

@@ -30,11 +30,12 @@ _ACTS: Final = {ReceiptBatch.NAME, Usage.NAME, Audit.NAME, Incident.NAME}
 
 @dataclass(frozen=True, slots=True)
 class Logged(Generic[_P]):
-    """A statement with its index in the log, its leaf hash and its size in bytes."""
+    """A statement with its index in the log, its leaf hash, its size in bytes and its signers' key names."""
 
     index: int
     leaf: Digest
     size: int
+    signers: tuple[str, ...]
     subject: Subject
     predicate: _P
 
@@ -105,7 +106,7 @@ class History:
         leaf, statement = Digest(entry.leaf), entry.statement
         if not entry.trusted or leaf in self._seen:  # a hub sends an entry again when it missed the reply
             return
-        where = (index, leaf, len(data), statement.subjects[0])
+        where = (index, leaf, len(data), tuple(map(key_name, entry.signers)), statement.subjects[0])
         own = self.hub in map(key_name, entry.signers)
         about = key_name(str(statement.predicate.get("hub"))) == self.hub and trust.may(
             entry.signers, Audit.NAME

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.resources import files
 from typing import Final
 
@@ -14,10 +14,14 @@ from mythos.evidence.predicates import Determination, Incident
 from mythos.evidence.predicates.codec import Record
 from mythos.regimes import Pack
 from mythos.units import Digest, Instant
+from mythos.watch.audit import Finding, Report
 from mythos.watch.history import History, Logged
 
 REPORT: Final = "incident-report"
 """The kind of the statement that signs a report."""
+
+WITHDRAWAL: Final = "incident-withdrawal"
+"""The kind of the statement by which an auditor takes back an incident of its own."""
 
 HARMLESS: Final = " (harmless)"
 """Ends the description of a report that finds a drift alarm harmless."""
@@ -37,6 +41,7 @@ _FIRST_STEP: Final = {
 _STEPS: Final = (
     "Have the host keep its transcripts before they expire: mythos backup",
     "Re-check every answer since then: mythos watch verify --percent 100 --since TIME",
+    "If the alarm was false, stop here: mythos watch withdraw NUMBER --reason TEXT",
     "Decide whether to end the grant: mythos grant revoke",
     "Estimate what could have leaked: mythos watch leak",
     "Have a lawyer decide whether this must be reported, and to whom.",
@@ -82,6 +87,38 @@ def reviews(history: History) -> dict[Digest, bool]:
     """For each incident with a signed report, by leaf hash: whether the latest one finds it harmless."""
     reports = (one.predicate for one in history.incidents if one.predicate.kind == REPORT)
     return {leaf: report.description.endswith(HARMLESS) for report in reports for leaf in report.acts}
+
+
+def alarms(history: History) -> list[Logged[Incident]]:
+    """List the incidents themselves, without the reports and withdrawals that follow them."""
+    return [logged for logged in history.incidents if logged.predicate.kind not in {REPORT, WITHDRAWAL}]
+
+
+def withdrawals(history: History) -> dict[Digest, str]:
+    """For each incident that its own auditor has withdrawn, by leaf hash: what the withdrawal says."""
+    signers = {logged.leaf: set(logged.signers) for logged in alarms(history)}
+    return {
+        leaf: logged.predicate.description
+        for logged in history.incidents
+        if logged.predicate.kind == WITHDRAWAL
+        for leaf in logged.predicate.acts
+        if signers.get(leaf, set()).intersection(logged.signers)
+    }
+
+
+def standing(report: Report, history: History) -> Report:
+    """Return a report as it counts today: once its incident is withdrawn, it neither accuses nor clears."""
+    withdrawn = withdrawals(history)
+    for logged in alarms(history):
+        incident = logged.predicate
+        if logged.leaf in withdrawn and (incident.kind, incident.reported_at) == (
+            report.verdict,
+            report.audited_at,
+        ):
+            return replace(
+                report, verdict="incomplete", findings=(Finding("incomplete", withdrawn[logged.leaf]),)
+            )
+    return report
 
 
 def checklist(logged: Logged[Incident]) -> list[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -31,6 +31,14 @@ CHANNELS: Final = {
 }
 
 _DAYS_A_YEAR: Final = 365.25
+_UNCHECKED: Final = ("unchecked-text", "logprobs-and-errors", "embeddings")
+_FEWEST_ANSWERS: Final = 200
+_FEWEST_DAYS: Final = 7
+"""Below either an estimate is thin: it misses rare large answers, or the peaks of a week."""
+
+_LEAST_LIMIT: Final = 1_000_000
+"""Bytes a day below which no limit is advised: a few dozen streamed answers."""
+
 _STATEMENT_BITS: Final = 256
 """What an engine can influence in a statement that the front writes: one digest, or a few counters."""
 
@@ -65,6 +73,11 @@ class Leak:
         granted_years: that a copy takes if every byte that the grant allows carries weights.
         safe_limit: bytes a day at which a copy takes the wanted time even then.
         audited_limit: the same if traffic and audits stay as they were; None without an audited, stated hour.
+        covered_share: of the bytes sent, those of re-checkable answers in batches that passed an audit.
+        rechecked: the answers on which the estimate rests; `thin` if they or the `days` are few.
+        needed_limit: the least that the hub can live with: the bytes of its busiest day, or a floor.
+        advised_limit: `safe_limit`, or else `audited_limit` if the estimate is not thin; None if the hub
+            could live with neither.
     """
 
     copy_bits: int
@@ -80,6 +93,11 @@ class Leak:
     granted_years: float | None
     safe_limit: int
     audited_limit: int | None
+    covered_share: float
+    rechecked: int
+    thin: bool
+    needed_limit: int
+    advised_limit: int | None
 
 
 def estimate(
@@ -111,6 +129,15 @@ def estimate(
     days = max(now.since(began), 3600) / 86_400
     bits_a_day = copy / (assumed.years * _DAYS_A_YEAR)
     bytes_a_bit = max(sum(sent.values()) / max(total, 1), 1 / 8)
+    safe = int(bits_a_day / 8)
+    with_audits = int(bits_a_day * bytes_a_bit) if audited & sent.keys() else None
+    rechecked = sum({report.entries: report.rechecked for report in passed.values()}.values())
+    thin = rechecked < _FEWEST_ANSWERS or days < _FEWEST_DAYS
+    by_day: defaultdict[int, int] = defaultdict(int)
+    for hour, count in sent.items():
+        by_day[hour // 24] += count
+    needed = max([_LEAST_LIMIT, *by_day.values()])
+    livable = (limit for limit in (safe, None if thin else with_audits) if limit and limit >= needed)
     return Leak(
         copy_bits=copy,
         ceiling_bits=8 * (sum(sent.values()) + sum(one.size for one in (*batches, *usage))),
@@ -123,8 +150,32 @@ def estimate(
         years=copy / total * days / _DAYS_A_YEAR if total else None,
         granted_limit=granted,
         granted_years=copy / 8 / granted / _DAYS_A_YEAR if granted else None,
-        safe_limit=int(bits_a_day / 8),
-        audited_limit=int(bits_a_day * bytes_a_bit) if audited & sent.keys() else None,
+        safe_limit=safe,
+        audited_limit=with_audits,
+        covered_share=_covered_share(batches, passed, sent),
+        rechecked=rechecked,
+        thin=thin,
+        needed_limit=needed,
+        advised_limit=next(livable, None),
+    )
+
+
+def _covered_share(batches: Sequence[Batch], passed: dict[int, Report], sent: Mapping[int, int]) -> float:
+    """Weigh each hour's share of re-checkable bytes by its usage, or until that is stated by its answers."""
+    answers: defaultdict[int, int] = defaultdict(int)
+    covered: defaultdict[int, float] = defaultdict(float)
+    for batch in batches:
+        hour, count = epoch_of(batch.predicate.from_), batch.predicate.count
+        answers[hour] += count
+        if (report := passed.get(batch.index)) is not None:
+            checked = report.rechecked_bytes or report.tokens  # a token has a byte at least
+            unchecked = sum(report.bits.get(channel, 0) for channel in _UNCHECKED) / 8
+            covered[hour] += count * checked / max(checked + unchecked, 1)
+    stated = sum(count for hour, count in answers.items() if hour in sent)
+    mean = sum(sent.values()) / stated if stated else 1
+    sizes = {hour: count * mean for hour, count in answers.items()} | dict(sent)
+    return sum(sizes[hour] * count / max(answers[hour], 1) for hour, count in covered.items()) / max(
+        sum(sizes.values()), 1
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar
 
 from mythos.evidence.predicates.codec import Predicate
@@ -11,7 +11,11 @@ from mythos.units import Digest, Instant
 
 @dataclass(frozen=True, slots=True)
 class Audit(Predicate):
-    """Receipts of a hub were re-checked; `record_digest` is the digest of the auditor's full record."""
+    """Receipts of a hub were re-checked; `record_digest` is the digest of the auditor's full record.
+
+    Of the `answers` in the audited time, `sampled` were drawn and `rechecked` recomputed, with so many
+    `tokens`. End-use checks, and the audits of 0.2 and earlier, state none of the three.
+    """
 
     NAME: ClassVar[str] = "audit"
 
@@ -23,6 +27,9 @@ class Audit(Predicate):
     verdict: str
     record_digest: Digest | None
     audited_at: Instant
+    answers: int | None = field(default=None, kw_only=True)
+    rechecked: int | None = field(default=None, kw_only=True)
+    tokens: int | None = field(default=None, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)

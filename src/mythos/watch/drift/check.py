@@ -26,7 +26,7 @@ from mythos.watch.drift.texts import text_of
 from mythos.watch.drift.topics import COVERED
 from mythos.watch.folder import AuditFolder
 from mythos.watch.hub_client import HubClient
-from mythos.watch.incidents import DRIFT, DRIFT_SUITE, reviews
+from mythos.watch.incidents import DRIFT, DRIFT_SUITE, reviews, withdrawals
 from mythos.watch.watcher import Watcher
 
 VERDICTS: Final = {
@@ -147,8 +147,8 @@ class DriftCheck:
         )
 
     def _apply_reviews(self, state: State) -> bool:
-        """Resume the streams whose alarm has a signed report; whether there were any."""
-        reports = reviews(self.watcher.history)
+        """Resume the streams whose alarm has a report or was withdrawn; whether there were any."""
+        reports = reviews(self.watcher.history) | dict.fromkeys(withdrawals(self.watcher.history), True)
         done = [leaf for leaf in state.waiting if Digest.parse(leaf) in reports]
         for leaf in done:
             state.monitor.detector(state.alarms[leaf].tenant).release(harmless=reports[Digest.parse(leaf)])

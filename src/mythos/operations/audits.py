@@ -1,0 +1,294 @@
+"""What an auditor does about a hub: give it seed keys, audit it, and deal with the incidents that follow."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import secrets
+from collections.abc import Callable, Generator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import quote
+
+from mythos._base.files import write_atomic
+from mythos._base.http import Peer
+from mythos.errors import FormatError, InputError, MalformedError
+from mythos.evidence.predicates import Incident
+from mythos.evidence.statement import canonical
+from mythos.home.party import Party, hpke_key
+from mythos.regimes import Pack, shipped
+from mythos.units import Digest, Instant
+from mythos.watch import incidents as follow_up
+from mythos.watch.acceptance import Calibration, Exact, Rule
+from mythos.watch.audit import Report
+from mythos.watch.drift.check import State, open_request
+from mythos.watch.folder import AuditFolder
+from mythos.watch.history import History, Logged, key_name
+from mythos.watch.hub_client import HubClient
+from mythos.watch.incidents import DRIFT, HARMLESS, REPORT, WITHDRAWAL, Deadline
+from mythos.watch.leak import Assumptions, Leak, estimate
+from mythos.watch.reference import gguf_of, open_reference
+from mythos.watch.watcher import Watcher
+from mythos.weights import identify, resolve
+
+_LONGEST_REASON: Final = 500
+
+
+@dataclass(frozen=True, slots=True)
+class Sample:
+    """What is drawn, and what it is checked against.
+
+    Attributes:
+        original: the plain weights, as a path or a name.
+        percent: the share of answers; `at_least` so many are drawn.
+        context: the hub's.
+        threads: 0 means one for each core.
+    """
+
+    original: str
+    percent: float
+    at_least: int
+    context: int
+    threads: int
+
+
+@dataclass(frozen=True, slots=True)
+class Listed:
+    """An incident, and what has become of it. `harmless` is None without a signed report."""
+
+    logged: Logged[Incident]
+    harmless: bool | None
+    withdrawal: str | None
+    deadlines: list[Deadline]
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the incident's fields, with its number and its state."""
+        return self.logged.predicate.to_dict() | {
+            "number": self.logged.index,
+            "reportSigned": self.harmless is not None,
+            "harmless": bool(self.harmless),
+            "withdrawal": self.withdrawal,
+            "deadlines": [deadline.to_dict() for deadline in self.deadlines],
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class DriftEvidence:
+    """What stands behind a drift alarm. A request's text is None if the hub did not open it."""
+
+    test: str
+    clusters: dict[str, int]
+    tenants: list[str]
+    requests: list[dict[str, str | None]]
+
+
+@dataclass(frozen=True, slots=True)
+class Auditor:
+    """A party as the auditor of the hub whose key is named `hub`, and which answers at `urls`."""
+
+    party: Party
+    hub: str
+    urls: Sequence[str] = ()
+
+    @property
+    def folder(self) -> AuditFolder:
+        """Open what the auditor keeps about this hub."""
+        return AuditFolder(self.party.home.party(self.party.name) / f"watch-{quote(self.hub, safe='')}")
+
+    def history(self) -> History:
+        """Read what the witnessed log holds about the hub."""
+        history, log = History(self.hub), self.party.client()
+        history.update(log, self.party.follower(log).update())
+        return history
+
+    @contextlib.contextmanager
+    def client(self) -> Generator[HubClient]:
+        """Connect to the hub."""
+        with contextlib.ExitStack() as stack:
+            # `serve` prints the address with /v1.
+            peers = [stack.enter_context(Peer(re.sub(r"/v1/?$", "", url))) for url in self.urls]
+            yield HubClient(self.hub, peers, self.party.key, hpke_key(self.party.home, self.party.name))
+
+
+def seed(auditor: Auditor, hours: int) -> Instant:
+    """Give the hub seed keys for so many hours, and return when they run out."""
+    with auditor.client() as hub:
+        return auditor.folder.deliver(hub, hours, Instant.now())
+
+
+@contextlib.contextmanager
+def watching(auditor: Auditor, sample: Sample, progress: Callable[[int, int], None]) -> Generator[Watcher]:
+    """Load the original weights for audits. `progress` is told how many answers are done, and were drawn."""
+    party, history = auditor.party, auditor.history()
+    path = resolve(sample.original, party.home.cache)
+    weights = identify(path).root
+    history.grant(weights)  # refuse the wrong file before it is loaded
+    log, drawn = party.client(), (sample.percent, sample.at_least)
+    with (
+        auditor.client() as hub,
+        open_reference(gguf_of(path), context=sample.context, threads=sample.threads) as reference,
+    ):
+        yield Watcher(
+            log, party.follower(log), history, hub, auditor.folder, reference, weights, *drawn, progress
+        )
+
+
+def verify(watcher: Watcher, rule: Rule, since: Instant | None) -> tuple[Report, bool]:
+    """Audit the new answers, or else fetch the last report; return it, and whether it is new."""
+    if (report := watcher.audit(rule, Instant.now(), since)) is not None:
+        return report, True
+    if since or (report := watcher.last_report()) is None:
+        raise InputError(
+            "the log has no answers of this hub to audit",
+            advice="Answers count from the first seed key on, and reach the log within a minute.",
+        )
+    return follow_up.standing(report, watcher.history), False
+
+
+def calibrate(
+    auditor: Auditor, sample: Sample, since: Instant | None, out: Path, progress: Callable[[int, int], None]
+) -> Calibration:
+    """Measure how a hub that is known to be honest rounds, and write that to `out`."""
+    if not out.parent.is_dir():
+        raise InputError(f"there is no folder {out.parent}")
+    with watching(auditor, sample, progress) as watcher:
+        calibration = watcher.calibrate(Instant.now(), since)
+    write_atomic(out, canonical(calibration.to_dict()) + b"\n")
+    return calibration
+
+
+def read_rule(calibration: Path | None) -> Rule:
+    """Read the file of a statistical audit; without one, audits are exact."""
+    if calibration is None:
+        return Exact()
+    try:
+        with calibration.open("rb") as file:
+            return Calibration.from_dict(json.loads(file.read(4096)))
+    except (ValueError, RecursionError, MalformedError) as error:
+        raise FormatError(
+            f"{calibration} is not a calibration", advice="Make one: mythos watch calibrate"
+        ) from error
+
+
+def leak(auditor: Auditor, original: str, assumed: Assumptions) -> Leak:
+    """Estimate how much of a model could have left inside the hub's answers."""
+    manifest, history = identify(resolve(original, auditor.party.home.cache)), auditor.history()
+    reports = [
+        follow_up.standing(report, history) for report in auditor.folder.reports(history, manifest.root)
+    ]
+    return estimate(history, reports, manifest.root, manifest.size or 0, assumed, Instant.now())
+
+
+def incidents(auditor: Auditor) -> list[Listed]:
+    """List what auditors have logged against the hub."""
+    history, pack = auditor.history(), shipped()
+    if not history.grants:
+        raise InputError(
+            f"this log has no grant to a hub {auditor.hub!r}", advice="Check --log and --hub-key."
+        )
+    reviews, withdrawals = follow_up.reviews(history), follow_up.withdrawals(history)
+    return [
+        Listed(
+            logged, reviews.get(logged.leaf), withdrawals.get(logged.leaf), _deadlines(logged, history, pack)
+        )
+        for logged in follow_up.alarms(history)
+    ]
+
+
+def evidence(auditor: Auditor, number: int) -> tuple[Logged[Incident], DriftEvidence | None]:
+    """Find an incident. For a drift alarm, also read its requests from the hub, if that has an address."""
+    history = auditor.history()
+    logged = _incident(history, number)
+    if logged.predicate.kind != DRIFT:
+        return logged, None
+    alarm = State.load(auditor.folder, logged.subject.digest).alarms.get(str(logged.leaf))
+    if alarm is None:
+        raise InputError(
+            "only the auditor who raised this alarm has its evidence", advice="Check --as and --home."
+        )
+    batches, requests = {batch.index: batch for batch in history.batches}, list[dict[str, str | None]]()
+    suspects = sorted(alarm.suspects, key=lambda suspect: (suspect.topic, -suspect.score))
+    with auditor.client() as hub:
+        for suspect in suspects if auditor.urls else ():
+            opened = open_request(hub, batches[suspect.entry], suspect.place)
+            requests.append(
+                {"topic": suspect.topic, "tenant": suspect.tenant, "text": opened[1] if opened else None}
+            )
+    return logged, DriftEvidence(
+        alarm.test, alarm.clusters, sorted({suspect.tenant for suspect in suspects}), requests
+    )
+
+
+def report(
+    auditor: Auditor, number: int, note: str, out: Path, *, harmless: bool, escape: Callable[[str], str]
+) -> tuple[Digest, int]:
+    """Write a report, each line through `escape`, and return its digest and the entry that signs it."""
+    if out.exists() or not out.parent.is_dir():
+        raise InputError(f"cannot write {out}", expected="a new file in an existing folder")
+    history = auditor.history()
+    logged = _incident(history, number)
+    if harmless and logged.predicate.kind != DRIFT:
+        raise InputError(
+            "--harmless is only for drift alarms",
+            found=logged.predicate.kind,
+            advice=f"If the alarm was false: mythos watch withdraw {number} --reason TEXT",
+        )
+    note = f"Found harmless.\n{note}" if harmless else note
+    lines = follow_up.report_lines(logged, _deadlines(logged, history, shipped()), note)
+    # The random id keeps anyone from guessing the note by the logged digest.
+    lines += ["", f"Report {secrets.token_hex(16)} by {auditor.party.key.id}"]
+    data = "".join(f"{escape(line)}\n" for line in lines).encode(errors="replace")
+    write_atomic(out, data)
+    digest = Digest.of(data)
+    description = f"report on incident {number}: {digest}{HARMLESS if harmless else ''}"
+    return digest, _sign(auditor.party, logged, REPORT, description, digest)
+
+
+def withdraw(auditor: Auditor, number: int, reason: str) -> int:
+    """Sign that an incident of this auditor's was a false alarm, and return the index of that entry."""
+    reason, history = " ".join(reason.split()), auditor.history()
+    logged = _incident(history, number)
+    if not 0 < len(reason) <= _LONGEST_REASON or not reason.isprintable():
+        raise InputError(
+            "a withdrawal needs a reason", expected=f"1 to {_LONGEST_REASON} printable characters"
+        )
+    if key_name(auditor.party.key.id) not in logged.signers:
+        raise InputError(
+            "only the auditor who logged an incident can withdraw it",
+            expected=" or ".join(logged.signers),
+            found=key_name(auditor.party.key.id),
+        )
+    if logged.leaf in follow_up.withdrawals(history):
+        raise InputError(f"incident {number} is already withdrawn")
+    description = f"incident {number} is withdrawn: {reason}"
+    return _sign(auditor.party, logged, WITHDRAWAL, description, logged.leaf)
+
+
+def _sign(party: Party, logged: Logged[Incident], kind: str, description: str, name: Digest) -> int:
+    """Log a statement about an incident once for each `name`, and wait until it is witnessed."""
+    act = replace(
+        logged.predicate,
+        kind=kind,
+        severity="info",
+        description=description,
+        acts=(logged.leaf,),
+        reported_at=Instant.now(),
+    )
+    place = party.act(f"{kind}:{name}", act.statement(logged.subject))
+    party.client().wait(place.index + 1)
+    return place.index
+
+
+def _incident(history: History, number: int) -> Logged[Incident]:
+    for logged in follow_up.alarms(history):
+        if logged.index == number:
+            return logged
+    raise InputError(f"there is no incident {number}", advice="List them: mythos watch incidents")
+
+
+def _deadlines(logged: Logged[Incident], history: History, pack: Pack) -> list[Deadline]:
+    return follow_up.deadlines(
+        logged.predicate.reported_at, history.determinations.get(logged.subject.digest), pack
+    )
