@@ -12,6 +12,7 @@ Publishing and witnessing happen afterwards: see `mythos.evidence.publish`.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import threading
 import time
@@ -128,9 +129,16 @@ class Log:
     """
 
     def __init__(
-        self, store: Store, key: SigningKey, policy: Policy | None, quota: Quota | None, lock: int
+        self,
+        store: Store,
+        key: SigningKey,
+        policy: Policy | None,
+        quota: Quota | None,
+        lock: int,
+        keys: Callable[[], Sequence[SigningKey]] | None = None,
     ) -> None:
         self.key = key
+        self._keys = keys
         self.policy = policy
         self._store = store
         self._quota = quota
@@ -143,11 +151,13 @@ class Log:
         self.tree = StoredTree(store, 0 if head is None else head.size)
         self._frontier = Frontier() if head is None else Frontier.unpack(head.size, head.edge)
         self._checkpoint = self._sign(self._frontier) if head is None else Note.parse(head.checkpoint)
-        self._check(head)
         self.trust: Trust | None = None
         for index in store.roots():
             if policy is not None:
                 _, self.trust = policies.admit(policy, self.trust, index, self.entries(index, index + 1)[0])
+        self.key = self._key_for(self.trust)
+        self._check(head)
+        self._checkpoint = self._sign(self._frontier)
 
     @classmethod
     def open(
@@ -158,6 +168,7 @@ class Log:
         policy: Policy | None,
         quota: Quota | None = None,
         open_database: Callable[[Path], Connection] = connect,
+        keys: Callable[[], Sequence[SigningKey]] | None = None,
     ) -> Self:
         """Open or create the log in `folder`, as its only writer.
 
@@ -168,6 +179,8 @@ class Log:
                 the trust root. With `None` any bytes are accepted, and the caller must check them.
             quota: the rate limit per signing key, or `None` for no limit.
             open_database: how to open SQLite.
+            keys: gives all keys of the log, of which the one that the trust root names signs. If that one is
+                lost, `key` signs, so that a trust root which names it can be appended.
 
         Raises:
             LogLockedError: another process is the writer.
@@ -182,7 +195,7 @@ class Log:
                 advice="Send entries to its service (--log ADDRESS), or stop it first.",
             ) from error
         try:
-            return cls(Store(folder / "log.db", open_database), key, policy, quota, lock_fd)
+            return cls(Store(folder / "log.db", open_database), key, policy, quota, lock_fd, keys)
         except BaseException:
             os.close(lock_fd)
             raise
@@ -301,8 +314,15 @@ class Log:
         """Refuse further entries, because a witness has seen a checkpoint that this log does not have."""
         self._stopped = reason
 
-    def _sign(self, frontier: Frontier) -> Note:
-        return Checkpoint(self.key.name, frontier.size, frontier.root()).sign(self.key)
+    def _key_for(self, trust: Trust | None) -> SigningKey:
+        if trust is None or self._keys is None or trust.log == self.key.verify_key:
+            return self.key
+        with contextlib.suppress(MythosError, OSError):  # a commit must not fail over a key file
+            return next((key for key in self._keys() if key.verify_key == trust.log), self.key)
+        return self.key
+
+    def _sign(self, frontier: Frontier, key: SigningKey | None = None) -> Note:
+        return Checkpoint(self.key.name, frontier.size, frontier.root()).sign(key or self.key)
 
     def _check(self, head: Head | None) -> None:
         """Check that frontier, leaves and checkpoint agree. A mismatch means damage or the wrong key."""
@@ -312,7 +332,9 @@ class Log:
                 expected=f"{self._frontier.size} entries, root {self._frontier.root().hex()}",
                 found=f"{self.tree.size} entries, root {self.tree.root().hex()}",
             )
-        if head is not None and head.checkpoint != str(self._sign(self._frontier)):
+        own = self._sign(self._frontier)
+        replaced = self._keys is not None and self._checkpoint.text == own.text
+        if head is not None and head.checkpoint != str(own) and not replaced:
             raise LogCorruptError(
                 "the stored checkpoint does not match this key and tree",
                 expected=self.key.id,
@@ -386,7 +408,8 @@ class Log:
         frontier = self._frontier.copy()
         for _, leaf in entries:
             frontier.append(leaf)
-        checkpoint = self._sign(frontier)
+        key = self.key if trust is self.trust else self._key_for(trust)
+        checkpoint = self._sign(frontier, key)
         growth = self.tree.grown([leaf for _, leaf in entries])
         try:
             self._store.commit(
@@ -404,7 +427,7 @@ class Log:
                 request.error, request.done = error, True
             return
         self.tree.adopt(growth)
-        self._frontier, self._checkpoint, self.trust = frontier, checkpoint, trust
+        self._frontier, self._checkpoint, self.trust, self.key = frontier, checkpoint, trust, key
         for request in requests:
             request.done = True
         self.committed()

@@ -101,7 +101,7 @@ def open_log(party: Party, name: str = "log", policy: Path | None = None, quota:
     def keys() -> list[SigningKey]:
         return own_keys(home, party.name, name)
 
-    log = Log.open(home.log, keys()[0], policy=trusted, quota=quota)
+    log = Log.open(home.log, keys()[0], policy=trusted, quota=quota, keys=keys)
     if log.trust and log.trust.log != log.key.verify_key:
         _LOG.warning(
             "the trust root names the key %s, not here. Readers refuse this log until one names %s: "

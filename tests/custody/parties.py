@@ -1,0 +1,427 @@
+"""Six homes in one process, acting through `operations`, on a clock that a test moves.
+
+The log, the approvers and the engine's half of a release are the real ones. What stands in is the network,
+the witnesses' databases, and the hub's front, which only signs and relays.
+"""
+
+import contextlib
+import functools
+import hashlib
+import json
+import logging
+import os
+import secrets
+import shutil
+import tempfile
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pytest
+from tests.weights.test_formats import GOOD
+
+from mythos._base.http import Reply
+from mythos.custody import EngineRelease, Lease, ReleaseRequest, RenewalRequest, request_digest, sign_message
+from mythos.custody.keys import HpkePrivateKey, HpkePublicKey
+from mythos.dossier.verdicts import verdicts
+from mythos.errors import GrantError, LogError, MythosError, NetworkError
+from mythos.evidence import policy as policies
+from mythos.evidence import statement
+from mythos.evidence.client import refusal
+from mythos.evidence.note import Note, SigningKey, VerifyKey, cosign
+from mythos.evidence.predicates import Determination, Leg, Predicate
+from mythos.evidence.statement import Envelope, Statement, Subject
+from mythos.home.layout import Home
+from mythos.home.party import Party, own_keys, policy_of
+from mythos.operations import dossiers, grants, keys, revocation, sealing, services, trust, trust_changes
+from mythos.units import Digest, Instant
+
+START = Instant.parse("2026-06-12T12:00:00Z")
+LEASE, HEAD_AGE, NOTICE = 3600, 1800, 600
+ORGANISATIONS = {
+    "owner": "Developer",
+    "approver-a": "Developer",
+    "approver-b": "Ministry",
+    "auditor": "Auditor",
+    "host": "Operator",
+    "witness": "Observatory",
+}
+APPROVERS = ("approver-a", "approver-b", "auditor")
+RELEASES = {name: name for name in APPROVERS}
+KEYS = {name: name for name in ORGANISATIONS} | dict.fromkeys(("root", "log", "owner-witness"), "owner")
+"""Every key, and the party that has it."""
+
+
+class Network:
+    """The log and the release services, as their clients see them."""
+
+    address = "log"
+
+    def __init__(self, estate):
+        self.estate, self.away, self.head, self.log = estate, False, (None, ""), None
+
+    def start(self):
+        self.stop()
+        self.log = services.open_log(self.estate.party("owner"))
+
+    def stop(self):
+        if self.log:
+            self.log.close()
+
+    def reach(self):
+        if self.away:
+            raise NetworkError("no answer from the log")
+        return self.log
+
+    def checkpoint(self, state="published"):
+        log = self.reach()
+        if state != "witnessed":
+            return str(log.checkpoint)
+        moment = (log.size, self.estate.now, self.estate.changes)
+        if self.head[0] != moment:
+            witnesses = [key for key in self.estate.cosigners() if key.verify_key in log.trust.witnesses]
+            if log.trust.cosigned([key.verify_key for key in witnesses]):
+                lines = [
+                    cosign(key, log.checkpoint.text, self.estate.now.micros // 10**6) for key in witnesses
+                ]
+                self.head = moment, str(log.checkpoint.with_signatures(lines))
+        return self.head[1]
+
+    def wait(self, size, state="witnessed", _timeout=0):
+        if int(self.checkpoint(state).split("\n")[1]) < size:
+            raise LogError("not witnessed in time", code="timeout")
+        return self.checkpoint(state)
+
+    def status(self):
+        return {"acknowledged": self.reach().size}
+
+    def joint(self, indices, size):
+        return self.reach().tree.joint(indices, size)
+
+    def __getattr__(self, name):  # append, entries, inclusion, consistency
+        return lambda *arguments: getattr(self.reach(), name)(*arguments)
+
+    def another(self):
+        return self
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        pass
+
+    @contextlib.contextmanager
+    def peer(self, address, **_):
+        def request(_method, path, body=b""):
+            if (approver := self.estate.services.get(address)) is None:
+                raise NetworkError(f"no answer from {address}")
+            routes = {"/v1/share": approver.deposit, "/v1/revoke": approver.revoke}
+            try:
+                return Reply(200, "", routes.get(path, lambda _: approver.judge())(body))
+            except GrantError as error:
+                return Reply(403, "", json.dumps(refusal(error)).encode())
+
+        yield type("Peer", (), {"request": staticmethod(request)})
+
+
+@dataclass
+class Engine:
+    """Weights that are open at the hub."""
+
+    grant: Digest
+    request: bytes
+    lease: Lease
+    renewals: int = 0
+
+
+class Estate:
+    """The parties of the how-to, and an auditor who may join."""
+
+    def __init__(self, folder):
+        self.folder, self.now, self.changes = folder, START, 0
+        self.network, self.services, self.warnings = Network(self), {}, []
+        self.members = [name for name in ORGANISATIONS if name != "auditor"]
+        self.weights, self.law = None, None
+
+    def party(self, name):
+        return Party(Home(self.folder / name), name, "log")
+
+    def cosigners(self):
+        """The witnesses that have a key, and know the log's."""
+        found = own_keys(self.party("owner").home, "owner", "owner-witness")
+        observatory = self.party("witness").home
+        known = self.network.log.key.verify_key in policy_of(observatory).logs
+        return found + (own_keys(observatory, "witness") if known else [])
+
+    def card(self, name):
+        keys.card(self.party(name), ORGANISATIONS[name], path := self.folder / f"{name}.json")
+        return path
+
+    def found(self, *, spares):
+        """Make keys and the trust root, seal a model, and find that nothing bars its route."""
+        owner = self.party("owner")
+        for name, party in KEYS.items():
+            spare = spares and name not in {"approver-a", "owner"} and party == name
+            keys.new(self.party(party), name, hpke=name in APPROVERS, recovery=spare)
+        cards = [self.card(name) for name in self.members[1:]]
+        developer = dict.fromkeys(("owner", "root"), "Developer")
+        first = trust.init(owner.home, organisations=developer, cards=cards, notice=NOTICE).path
+        for name in self.members[1:]:
+            trust.sign(self.party(name), first) if name in APPROVERS else trust.accept(
+                self.party(name).home, first
+            )
+        self.start()
+        trust.publish(owner)
+        (self.folder / "model.gguf").write_bytes(GOOD)
+        sealed = sealing.seal(owner, self.folder / "model.gguf", self.folder / "sealed", name="model")
+        self.weights = sealed.manifest.weights.root
+        self.law = self.determine(barred=False)
+
+    def start(self):
+        self.network.start()
+        for name in set(self.members) & set(APPROVERS):
+            self.restart(name)
+
+    def restart(self, name):
+        self.services[name] = replace(services.approver(self.party(name)), clock=lambda: self.now)
+
+    def log(self, act, party):
+        signed = Envelope.sign(act.statement(Subject("model", self.weights)), self.party(party).key)
+        return self.network.append([signed.to_bytes()])[0]
+
+    def determine(self, *, barred):
+        zero, day = Digest(bytes(32)), str(self.now)[:10]
+        self.now = self.now.plus(1)
+        law = Determination(
+            day, (Leg("US", "JP", "transfer"),), zero, zero, (), barred, (), (), zero, self.now
+        )
+        return self.log(law, "owner").index
+
+    def request(self, **changes):
+        terms = {"weights": "model", "name": "model", "sealed": self.folder / "sealed", "hub": "host"}
+        terms |= {"determination": self.law, "lease": LEASE, "head_age": HEAD_AGE, "days": 1}
+        file = self.folder / f"request-{secrets.token_hex(4)}.json"
+        grants.request(self.party("owner"), grants.Terms(**terms | changes), file)
+        return file
+
+    def approve(self, name, file):
+        """Approve a request, and return the text that the approver was shown."""
+        reviewed = grants.review(self.party(name), file)
+        grants.approve(self.party(name), reviewed)
+        return "\n".join(text for _, text in reviewed.shown)
+
+    def issue(self, file):
+        return grants.issue(self.party("owner"), file, releases=RELEASES).grant.leaf
+
+    def grant(self, approvers=APPROVERS[:2], **changes):
+        file = self.request(**changes)
+        for name in approvers:
+            self.approve(name, file)
+        return self.issue(file)
+
+    def revoke(self, name, target, reason="withdrawn", tell=()):
+        return revocation.revoke(self.party(name), str(target), reason, releases={to: to for to in tell})
+
+    def state(self, grant, name="owner"):
+        return dict(grants.show(self.party(name), str(grant)))["state"]
+
+    def _ask(self, method, message):
+        """Send the hub's message to every release service, and return the answers by approver."""
+        signed, answers = sign_message(message, self.weights, self.party("host").key), {}
+        for name, approver in self.services.items():
+            with contextlib.suppress(MythosError):
+                answers[name] = getattr(approver, method)(signed)
+        return signed, answers
+
+    def open(self, grant):
+        """Ask for the shares. Return who gave one, and the engine if those were enough."""
+        engine = EngineRelease(lambda: self.now.since(START))
+        asked = ReleaseRequest(grant, "host", engine.public, secrets.token_hex(16), None, self.now)
+        signed, answers = self._ask("release", asked)
+        with contextlib.suppress(MythosError):
+            manifest = (self.folder / "sealed" / "seal.json").read_bytes()
+            _, lease = engine.combine(list(answers.values()), request=signed, manifest=manifest)
+            return set(answers), Engine(grant, signed, lease)
+        return set(answers), None
+
+    def renew(self, engine):
+        """Ask for a renewal, and return who gave one."""
+        engine.renewals += 1
+        asked = RenewalRequest(engine.grant, Digest.of(engine.request), engine.renewals, self.now)
+        _, answers = self._ask("renew", asked)
+        with contextlib.suppress(MythosError):
+            engine.lease = engine.lease.renewed_by_any(answers.values(), self.now.since(START))
+        return set(answers)
+
+    def wait(self, seconds):
+        """Let time pass; the release services do what they do by themselves."""
+        for approver in self.services.values():
+            with contextlib.suppress(MythosError):
+                approver.catch_up()
+        self.now = self.now.plus(seconds)
+
+    def dossier(self, reached=APPROVERS):
+        """Return the dossier's answers by question."""
+        releases = {name: name for name in reached}
+        passport = dossiers.collect(
+            self.party("owner"), weights=str(self.weights), releases=releases
+        ).passport
+        return {verdict.question: verdict.answer.text("en") for verdict in verdicts(passport)}
+
+    def change(self, change, without=()):
+        """Draft the next trust root and have it signed by all who can, announced if need be, and published."""
+        owner, draft = self.party("owner"), self.folder / "next.json"
+        change(trust_changes.begin(owner)).write(draft, without)
+        if (published := self._publish(draft, without)).announced:
+            self.now = self.now.plus(NOTICE + 1)
+            trust_changes.enact(owner, published.path).write(draft, without)
+            self._publish(draft, without)
+        self.changes += 1
+
+    def _publish(self, draft, without):
+        signed = self.folder / f"signed-{secrets.token_hex(4)}.dsse"
+        for name in self.members:
+            can_sign = name != "witness" or self.party(name).home.key(name, "witness-recovery").exists()
+            if can_sign and ORGANISATIONS[name] not in without:
+                self.warnings.clear()
+                trust.sign(self.party(name), draft, out=signed)
+        return trust.publish(self.party("owner"), signed)
+
+    def join(self):
+        owner, cards = self.party("owner"), [self.card("auditor")]
+        self.change(lambda root: trust_changes.add(owner, root, "auditor", roles=["approver"], cards=cards))
+        trust.write_policy(owner, self.folder / "auditor.policy")
+        trust.accept(self.party("auditor").home, self.folder / "auditor.policy")
+        self.members.append("auditor")
+        self.restart("auditor")
+
+    def leave(self, name):
+        def remove(root):
+            for keyid in [
+                keyid for keyid, key in root.keys.items() if key.organisation == ORGANISATIONS[name]
+            ]:
+                root = trust_changes.remove(root, keyid).root
+            return trust_changes.Draft(root)
+
+        self.change(remove)
+        self.members.remove(name)
+        del self.services[name]
+
+    def replace_key(self, name, *, lost):
+        """Rotate a key, or lose it and make another, and do what the how-to says."""
+        party, in_force = self.party(KEYS[name]), self.network.log.trust
+        old = own_keys(party.home, party.name, name)[0].id
+        if lost:
+            for path in party.home.key(party.name, name).parent.glob(f"{name}.*"):
+                path.unlink() if path.suffix not in {".pub", ".first"} else None
+            keys.new(party, name, hpke=name in APPROVERS)
+            self.changes += 1
+            self.network.start() if name == "log" else None
+            self.restart(name) if name in APPROVERS else None
+        else:
+            keys.rotate(party, name)
+        speaks = in_force.speakers(ORGANISATIONS[party.name]) - ({old} if lost else set())
+        cards = [self.card(party.name)]
+        self.change(
+            lambda root: trust_changes.rotate(self.party("owner"), root, name, cards),
+            without=() if speaks else [ORGANISATIONS[party.name]],
+        )
+        for member in self.members if name == "log" or name.endswith("witness") else ():
+            trust.write_policy(self.party(member))
+
+
+class Stage:
+    """Makes estates, each a copy of one that was founded once; `current` is the one that the product sees."""
+
+    def __init__(self, folder):
+        self.folder, self.current, self.founded = folder, None, {}
+
+    def estate(self, *, spares=False, auditor=False):
+        if (spares, auditor) not in self.founded:
+            self._use(Estate(self.folder / f"founded-{spares}-{auditor}")).found(spares=spares)
+            self.current.join() if auditor else None
+            self.founded[spares, auditor] = self.current
+        model, copy = self.founded[spares, auditor], self._use(Estate(self.folder / "estate"))
+        shutil.rmtree(copy.folder, ignore_errors=True)
+        shutil.copytree(model.folder, copy.folder)
+        copy.now, copy.weights, copy.law = model.now, model.weights, model.law
+        copy.members, copy.warnings = [*model.members], [*model.warnings]
+        copy.start()
+        return copy
+
+    def _use(self, estate):
+        if self.current:
+            self.current.network.stop()
+        self.current = estate
+        return estate
+
+
+@contextlib.contextmanager
+def stage():
+    """Put the network and the clock of the current estate in the place of the real ones."""
+    in_memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+    with tempfile.TemporaryDirectory(dir=in_memory) as folder, pytest.MonkeyPatch.context() as patch:
+        made, handler = Stage(Path(folder)), logging.Handler(logging.WARNING)
+        handler.emit = lambda record: made.current.warnings.append(record.getMessage())
+        patch.setattr(logging.getLogger("mythos.operations"), "handlers", [handler])
+        patch.setattr(logging.getLogger("mythos.operations"), "propagate", False)
+        patch.setattr(Instant, "now", lambda: made.current.now)
+        patch.setattr(Home, "address", lambda _, service: service)
+        patch.setattr(dossiers, "release_services", lambda _: {})
+        patch.setattr("mythos.home.party.LogClient", lambda *_, **__: made.current.network)
+        for module in ("operations.grants", "dossier.take"):
+            patch.setattr(f"mythos.{module}.Peer", lambda *a, **k: made.current.network.peer(*a, **k))
+        _remember(patch)
+        try:
+            yield made
+        finally:
+            made._use(None)
+
+
+def _remember(patch):
+    """Answer pure functions from memory: every party verifies the same entries, again and again."""
+    admit, admitted = policies.admit, {}
+
+    def admit_once(policy, before, index, data):
+        key = (policy.roots, id(before), data)
+        if key not in admitted:
+            if len(admitted) > 5000:
+                admitted.clear()
+            admitted[key] = (*admit(policy, before, index, data), before)  # `before` is kept, and so its id
+        return replace(admitted[key][0], index=index), admitted[key][1]
+
+    for module in ("evidence.policy", "evidence.verify", "custody.record", "operations.trust"):
+        patch.setattr(f"mythos.{module}.admit", admit_once)
+    remember = functools.lru_cache(4096)
+    for kind in (
+        HpkePrivateKey,
+        HpkePublicKey,
+        SigningKey,
+        VerifyKey,
+        policies.Policy,
+        Envelope,
+        Statement,
+        Note,
+    ):
+        patch.setattr(kind, "parse", remember(kind.parse))
+    for kind, name in ((VerifyKey, "verify"), (SigningKey, "sign"), (HpkePrivateKey, "open")):
+        patch.setattr(kind, name, remember(getattr(kind, name)))
+    patch.setattr("mythos.evidence.statement.act_name", remember(statement.act_name))
+    patch.setattr(hashlib, "pbkdf2_hmac", remember(hashlib.pbkdf2_hmac))
+    patch.setattr(Predicate, "of", classmethod(_by_identity(Predicate.of.__func__)))
+    for module in ("approval", "grant", "history"):
+        patch.setattr(f"mythos.custody.{module}.request_digest", _by_identity(request_digest))
+    patch.setattr("mythos.custody.record._digest", _by_identity(request_digest))
+
+
+def _by_identity(function):
+    known = {}
+
+    def remembered(*arguments):
+        key = tuple(map(id, arguments))
+        if key not in known:
+            if len(known) > 5000:
+                known.clear()
+            known[key] = function(*arguments), arguments  # they are kept, and so their ids
+        return known[key][0]
+
+    return remembered
