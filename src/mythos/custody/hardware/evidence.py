@@ -121,6 +121,11 @@ def renewal_about(grant: Digest, release_request: Digest, renewal: int) -> Json:
     return {"act": "renewal", "grant": str(grant), "releaseRequest": str(release_request), "renewal": renewal}
 
 
+def front_about(grant: Digest, certificate: bytes) -> Json:
+    """Return the data that evidence for a tenant is bound to; the certificate (DER) holds the TLS key."""
+    return {"act": "front", "grant": str(grant), "tlsCertificate": str(Digest.of(certificate))}
+
+
 def gpu_nonce(about: Json, nonces: Sequence[str]) -> bytes:
     """Return the 32-byte nonce for a GPU report."""
     return hashlib.sha256(canonical({"about": about, "nonces": list(nonces)})).digest()
