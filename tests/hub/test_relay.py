@@ -165,7 +165,7 @@ def test_endings_are_passed_on_as_what_they_are(hub):
     busy = hub.post(MESSAGES, GOOD[MESSAGES], lambda _: (429, {"retry-after": "17"}, b"secret"))
     assert (busy.status_code, busy.headers["retry-after"], busy.json()["error"]["type"]) == (
         429,
-        "2",
+        "17",
         "rate_limit_error",
     )
     wrong = hub.post(CHAT, GOOD[CHAT] | {"min_p": 0.1}, lambda _: (400, {}, b"secret: unknown min_p"))
@@ -311,6 +311,13 @@ def held_open(hub, stack, key, count, **fields):
     ]
     stack.callback(ended.set)
     return [answer.status_code for answer in answers]
+
+
+def test_a_tenant_with_long_answers_shuts_nobody_out(tmp_path):
+    with relayed(tmp_path, slots=2, queue=0) as hub, ExitStack() as stack:
+        other = hub.store.add_key("other", "use", Instant.now())
+        assert held_open(hub, stack, other, 2) == [200, 429]
+        assert hub.post(CHAT, GOOD[CHAT]).status_code == 200
 
 
 def test_a_limit_on_tokens_holds_for_requests_sent_at_once(hub):

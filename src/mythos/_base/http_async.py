@@ -33,6 +33,7 @@ class Response:
 
     def __init__(self, transport: asyncio.Transport) -> None:
         self.status = 0
+        self.headers: dict[str, str] = {}
         self.complete = self.reusable = self._has_length = self._closed = False
         self._transport = transport
         self._parser = httptools.HttpResponseParser(self)
@@ -86,8 +87,9 @@ class Response:
         if self.complete:
             raise ValueError("a response without a request")
 
-    def on_header(self, name: bytes, _value: bytes) -> None:
-        """Note whether the body's end is announced."""
+    def on_header(self, name: bytes, value: bytes) -> None:
+        """Keep a header under its name in lower case, and note whether the body's end is announced."""
+        self.headers[name.decode("latin-1").lower()] = value.decode("latin-1")
         self._has_length |= name.lower() in {b"content-length", b"transfer-encoding"}
 
     def on_headers_complete(self) -> None:

@@ -69,6 +69,9 @@ _CONNECTIONS: Final = 4096
 _FILES: Final = 2 * _CONNECTIONS
 """Descriptors: a connection takes one, and whatever else the hub opens has room beside them."""
 
+_IDLE: Final = 75
+"""Seconds for which an idle connection stays open: longer than clients and load balancers reuse one."""
+
 _YOUNG_OBJECTS: Final = 10_000
 """New objects before a garbage collection. By default a few running requests are enough to start one."""
 
@@ -77,7 +80,7 @@ _STOPPING: Final = Problem(503, "The hub is stopping.", "stopping", kind="servic
 
 
 _METHODS: Final = ("GET", "POST")
-_SHOWN: Final = ("x-mythos-receipt", "retry-after")
+_SHOWN: Final = ("x-mythos-receipt", "x-mythos-left-out", "retry-after")
 
 
 @dataclass(frozen=True, slots=True)
@@ -211,6 +214,8 @@ async def serve(
             queue=limits.queue,
             patience=limits.queue_seconds,
             gate=settings.watch.refusal if settings.watch else lambda _tenant: None,
+            share=limits.tenant_share,
+            tenants=store.tenants,
         )
         hub = str(settings.signer.verify_key)
         usage = UsageRecord(store, lambda: _served(keeper))
@@ -311,6 +316,7 @@ async def _answering(
         ws="none",
         lifespan="off",
         limit_concurrency=_CONNECTIONS,
+        timeout_keep_alive=_IDLE,
         timeout_graceful_shutdown=5,
         server_header=False,
     )

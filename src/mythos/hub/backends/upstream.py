@@ -155,7 +155,9 @@ class _RemoteEngine:
                             yield frame
                     last = decoder.finish()
                 else:
-                    refused = refusal(response.status, await _read(response), request)
+                    refused = refusal(
+                        response.status, await _read(response), request, response.headers.get("retry-after")
+                    )
                     last = refused or _failure(f"HTTP {response.status}")
         except OSError as error:
             last = _failure(type(error).__name__)

@@ -32,6 +32,7 @@ from mythos.units import Instant
 __all__ = ["BatchRow", "Caller", "KeyRow", "ReceiptRow", "Store", "open_store"]
 
 _ROOM: Final = 1 << 18  # bytes of a trial write: more than the receipt of an ordinary answer
+_FRESH: Final = 200_000  # microseconds for which the list of tenants is kept: a full hub asks at every turn
 _FORMATS: Final = (
     """
 CREATE TABLE keys(
@@ -141,6 +142,7 @@ class Store:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-db")
         self._waiting: list[_Write] = []
         self._writing = self._was_full = False
+        self._tenants: tuple[int, list[str]] = 0, []
 
     def _prepare(self) -> None:
         for pragma in ("journal_mode=WAL", "synchronous=FULL", "secure_delete=ON", "busy_timeout=5000"):
@@ -318,6 +320,15 @@ class Store:
             )
             for row in rows
         ]
+
+    def tenants(self) -> list[str]:
+        """Name the tenants that have a valid key for the API. Not blocked by writers."""
+        now = Instant.now().micros
+        if not 0 <= now - self._tenants[0] < _FRESH:
+            sql = """SELECT DISTINCT tenant FROM keys
+                WHERE scope='use' AND revoked IS NULL AND (ends IS NULL OR ends>?)"""
+            self._tenants = now, [row[0] for row in self._reader.execute(sql, (now,))]
+        return self._tenants[1]
 
     def has_keys(self) -> bool:
         """Whether any key was ever made."""
