@@ -21,6 +21,7 @@ from mythos.home.replicas import writable_replica
 from mythos.hub import open_store
 from mythos.hub.storage.replica import Replica, note_replica
 from mythos.operations.keys import own_witness
+from mythos.operations.serve.config import hub_settings
 from mythos.operations.services import _lost_keys
 from mythos.units import Instant
 
@@ -290,3 +291,20 @@ def test_a_backup_from_before_the_owners_witness_gives_the_same_key(home, tmp_pa
     keys = [own_witness(Party(Home(tmp_path / name), "owner")).verify_key for name in ("home", "again")]
     assert keys[0] == keys[1]
     assert keys[0].cosigns
+
+
+def test_a_copy_does_not_call_the_services_that_its_original_remembered(home, tmp_path):
+    (home.path / "mythos.toml").write_text('log = "https://log.example"\n')
+    run("backup", tmp_path / "b", "--home", home.path)
+    run("restore", tmp_path / "b", "--home", tmp_path / "drill", "--accept-loss")
+    with pytest.raises(MythosError, match="a service of its original"):
+        hub_settings(Home(tmp_path / "drill"), "host", None, {})
+    assert hub_settings(Home(tmp_path / "drill"), "host", None, {"log": "unix:own"}).log == "unix:own"
+
+
+def test_settings_with_a_mistake_are_restored_too(home, tmp_path):
+    (home.path / "mythos.toml").write_text("replica = \n")
+    run("backup", tmp_path / "b", "--home", home.path)
+    assert not document("restore", tmp_path / "b", "--home", tmp_path / "again", "--accept-loss")[
+        "laterKnown"
+    ]

@@ -127,6 +127,18 @@ def test_a_lease_that_ends_without_renewal_is_the_end_and_says_so() -> None:
     assert len(script.engines) == 1
 
 
+@pytest.mark.parametrize(("seconds", "code"), [(-1, "lease_ended"), (60, "killed")])
+def test_a_kill_after_the_leases_end_is_its_timer(seconds, code):
+    script = Script(seconds)
+
+    async def act(keeper):
+        script.engines[0].set_result(Ended("killed", "SIGKILL"))
+        await asyncio.sleep(0.05)
+
+    play(script, act, renew=False)
+    assert script.told[0] == code
+
+
 def test_renewals_come_at_half_of_what_is_left_and_again_when_they_fail() -> None:
     script = Script(seconds=60, renewals=2)
 

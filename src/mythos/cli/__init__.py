@@ -9,6 +9,7 @@ from __future__ import annotations
 import importlib
 import io
 import logging
+import os
 import sys
 from difflib import get_close_matches
 from typing import Final
@@ -173,6 +174,10 @@ def main() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")  # what an encoding lacks is shown, not a defect
+    # Of the clients that we use, some read the one variable and some the other.
+    if bundle := os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE"):
+        os.environ.setdefault("SSL_CERT_FILE", bundle)
+        os.environ.setdefault("REQUESTS_CA_BUNDLE", bundle)
     try:
         status: object = cli.main(standalone_mode=False)
         sys.exit(status if isinstance(status, int) else 0)

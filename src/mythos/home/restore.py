@@ -95,12 +95,14 @@ def _copy(backup: Backup, target: Path) -> None:
 
 def _settle(backup: Backup, staged: Home, home: Home, given: Path | None, accept_loss: bool) -> Restored:
     """Find the replica, and cut the restored files off from one that is not theirs."""
-    expected = given or _configured_replica(staged, home)
-    if expected:
-        found = expected.is_dir() and not _is_empty(expected)  # an empty one is a disk that is not mounted
-    else:
-        expected = state_folder(staged) if _log_key(staged.path) else None
-        found = expected is not None and expected.is_dir()
+    expected, found = None, False
+    with contextlib.suppress(FormatError):  # a mistake in the settings must not prevent a restore
+        if expected := given or _configured_replica(staged, home):
+            found = expected.is_dir() and not _is_empty(
+                expected
+            )  # an empty one is a disk that is not mounted
+        elif _read(staged.path / "owner" / "keys" / "log.pub"):
+            found = (expected := state_folder(staged)).is_dir()
     replica = expected if found and original_of(staged) is None else None
     if replica is None and not accept_loss:
         raise InputError(
@@ -131,10 +133,6 @@ def _living_original(backup: Backup, staged: Home, replica: Path | None) -> Path
         return None
     keys = [path.relative_to(staged.path) for path in staged.path.glob("*/keys/*.pub")]
     return last if any(_read(last / key) == _read(staged.path / key) for key in keys) else None
-
-
-def _log_key(home: Path) -> bytes:
-    return _read(home / "owner" / "keys" / "log.pub")
 
 
 def _read(path: Path) -> bytes:

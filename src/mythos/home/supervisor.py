@@ -348,7 +348,7 @@ def refusal(address: str) -> str:
 def _get(address: str) -> tuple[int, bytes]:
     try:
         url = where(address)
-        with Peer(f"{url.scheme}://{url.netloc}", timeout=5) as peer:
+        with Peer(f"{url.scheme}://{url.netloc}", timeout=5, direct=True) as peer:
             reply = peer.request("GET", url.path or "/")
             return reply.status, reply.body
     except (InputError, NetworkError):

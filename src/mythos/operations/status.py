@@ -95,7 +95,7 @@ def _ask_hub(found: Status, url: str | None) -> None:
     if "hub" not in found.running:
         return
     try:
-        with Peer(url or "", timeout=_SECONDS) as peer:
+        with Peer(url or "", timeout=_SECONDS, direct=True) as peer:
             reply = peer.request("GET", "/readyz")
         document = json.loads(reply.body)
         if reply.status == 200:

@@ -93,7 +93,7 @@ class _Keys:
 
     def __init__(self, transmitter: Transmitter, jwks: dict[str, Any]) -> None:
         self.jwks, self.problem, self.read_at = jwks, "", time.monotonic()
-        self._transmitter, self._lock = transmitter, asyncio.Lock()
+        self.source, self._lock = transmitter, asyncio.Lock()
 
     async def refresh(self) -> None:
         """Return once the keys have been read after this call began. On failure keep them and set `problem`.
@@ -101,7 +101,7 @@ class _Keys:
         Anybody can cause this, so callers share one reading. They wait for it rather than being refused:
         else a stranger's tokens would use up the readings that a real signal needs.
         """
-        asked, uri, file = time.monotonic(), self._transmitter.jwks_uri, self._transmitter.file
+        asked, uri, file = time.monotonic(), self.source.jwks_uri, self.source.file
         async with self._lock:
             if self.read_at > asked:
                 return
@@ -111,7 +111,7 @@ class _Keys:
                 if uri:
                     self.jwks = await asyncio.to_thread(fetch_jwks, uri)
                 elif file:
-                    _, self.jwks = await asyncio.to_thread(read_transmitter, file)
+                    self.source, self.jwks = await asyncio.to_thread(read_transmitter, file)
                 self.problem = ""
             except (MythosError, OSError) as error:
                 self.problem = str(error)
@@ -213,7 +213,7 @@ class Signals:
         if time.monotonic() - self._warned.get(reason, -_WARN_EVERY) >= _WARN_EVERY:
             self._warned[reason] = time.monotonic()
             cause = f"Its keys cannot be read: {problem}" if problem else text
-            if reason in _OF_KEYS and not self._transmitter.jwks_uri:
+            if reason in _OF_KEYS and not self._keys.source.jwks_uri:
                 cause += " If the provider has a new key, give its jwks_uri in the configuration."
             _LOG.warning(
                 "a Shared Signal was not applied (%s), so a revocation may be lost. %s", reason, cause

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from mythos.errors import InputError
 from mythos.home.layout import Home
-from mythos.home.replicas import writable_replica
+from mythos.home.replicas import original_of, writable_replica
 from mythos.home.settings import DEFAULTS, FILE, TABLE, HomeSettings, check_paths, read_settings
 
 _SEALED: Final = {"grant", "sealed", "adapter", "adapter_grant", "ray", "engines"}
@@ -38,6 +38,12 @@ def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, An
         name = "hub" if (party, hub) == ("host", None) else f"hub-{party}-{hub or ''}"
         settings = replace(settings, replica=settings.replica / name)
     check_paths(settings, TABLE.keys() - {"facts"})
+    for name in ("log", "releases", "directives") if original_of(home) else ():
+        if getattr(settings, name) and name not in given:
+            raise InputError(
+                f"this home is a copy, and {name} in {FILE} names a service of its original",
+                advice=f"Remove that line, or give {TABLE[name].option} to write there all the same.",
+            )
     return replace(settings, replica=settings.replica and writable_replica(home, settings.replica))
 
 

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn
 
+from mythos._base import proxy
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.clock import check_clock
@@ -105,6 +106,8 @@ def running(
     life.supervisor.grace += settings.drain
     log = LogClient(home.address("log"))
     try:
+        if proxies := proxy.notice():
+            life.say(f"Downloads and other parties: {proxies}.")
         if gap := check_clock(home):
             life.say(gap)
         replica = prepare(life, settings.replica)
