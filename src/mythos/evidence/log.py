@@ -16,13 +16,14 @@ import contextlib
 import os
 import threading
 import time
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from hashlib import sha256
 from itertools import zip_longest
 from pathlib import Path
 from typing import Final, Self
 
+from mythos._base.bucket import TokenBucket
 from mythos._base.files import lock, private_folder
 from mythos.errors import (
     InputError,
@@ -50,7 +51,7 @@ MAX_KEY: Final = 200
 
 
 class Quota:
-    """A token bucket that limits entries per signing key. Only verified signatures count.
+    """Limits entries per signing key. Only verified signatures count.
 
     Args:
         per_minute: the rate, which is also the burst size.
@@ -60,7 +61,7 @@ class Quota:
     def __init__(self, per_minute: int = 600_000, clock: Callable[[], float] = time.monotonic) -> None:
         self.per_minute = per_minute
         self._clock = clock
-        self._left: dict[str, tuple[float, float]] = {}
+        self._buckets = defaultdict[str, TokenBucket](lambda: TokenBucket.per_minute(self.per_minute))
         self._lock = threading.Lock()
 
     def take(self, wanted: Mapping[str, int]) -> None:
@@ -71,20 +72,16 @@ class Quota:
         """
         with self._lock:
             now = self._clock()
-            left = {key: self._available(key, now) - count for key, count in wanted.items()}
-            for key, rest in left.items():
-                if rest < 0:
+            for key in wanted:
+                if self._buckets[key].level(now) < wanted[key]:
                     raise QuotaError(
                         "a signer exceeded its quota",
                         expected=f"at most {self.per_minute} entries a minute",
                         found=f"{wanted[key]} more by {key}",
                         advice="Wait a minute, or raise the log's quota.",
                     )
-            self._left |= {key: (rest, now) for key, rest in left.items()}
-
-    def _available(self, key: str, now: float) -> float:
-        rest, since = self._left.get(key, (float(self.per_minute), now))
-        return min(self.per_minute, rest + max(0.0, now - since) * self.per_minute / 60)
+            for key, count in wanted.items():
+                self._buckets[key].take(now, count)
 
 
 class _Request:
