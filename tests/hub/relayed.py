@@ -6,7 +6,7 @@ import json
 import threading
 from base64 import b64decode
 from concurrent.futures import Future
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
@@ -78,10 +78,11 @@ class Relayed:
 
 
 @contextlib.contextmanager
-def relayed(folder, slots=8, **limits):
-    """Run both. The hub has no log, so its receipts stay pending."""
+def relayed(folder, slots=8, settings=None, **limits):
+    """Run both. Unless `settings` name a log, the hub has none, so its receipts stay pending."""
     (folder / "keys").mkdir(exist_ok=True)
-    settings = Settings(folder, f"unix:{folder}/log", KEYS["host"], slots, limits=Limits(**limits))
+    usual = Settings(folder, f"unix:{folder}/log", KEYS["host"], slots, limits=Limits(**limits))
+    settings = replace(usual, **(settings or {}))
     sock, ready, stop = listen("127.0.0.1", 0), Future(), asyncio.Event()
     url = f"http://127.0.0.1:{sock.getsockname()[1]}"
     with ThreadingHTTPServer(("127.0.0.1", 0), _Scripted) as server, asyncio.Runner() as runner:

@@ -242,13 +242,13 @@ def _ending(choice: Choice) -> Json:
 
 def _block(block: Passage | Call) -> Json:
     if isinstance(block, Call):
-        return {"type": "tool_use", "id": block.carrying_id, "name": block.name, "input": _input(block)}
+        return {"type": "tool_use", "id": block.carrying_id, "name": block.name, "input": input_of(block)}
     if block.kind == "reasoning":
         return {"type": "thinking", "thinking": block.text, "signature": _SIGNATURE if block.text else ""}
     return {"type": "text", "text": block.text}
 
 
-def _input(call: Call) -> Json:
+def input_of(call: Call) -> Json:
     """Parse a call's arguments. Broken ones stay visible, or the client would run the tool with none."""
     try:
         return schema(json.loads(call.arguments or "{}"), "input")
@@ -313,7 +313,10 @@ class Messages:
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
         """Write the message in one document."""
         [choice] = choices
-        return self._message([*map(_block, choice.blocks or [Passage("text")])], usage) | _ending(choice)
+        message = self._message([*map(_block, choice.blocks or [Passage("text")])], usage) | _ending(choice)
+        # The receipt commits to the arguments as the model wrote them, and `input` has only their value.
+        written = {"mythos": {"arguments": [call.arguments for call in choice.calls]}}
+        return message | written if choice.calls else message
 
     def _message(self, blocks: list[Json], usage: Usage) -> Json:
         return {
