@@ -109,6 +109,7 @@ class Settings:
         tls: serve HTTPS with this context.
         observers: called with the measurements of every finished request.
         auditor: looks up who may deliver seed keys and open transcripts; None for a hub without audits.
+        routes: makes further routes that need no key, but the hub's state.
     """
 
     folder: Path
@@ -134,6 +135,7 @@ class Settings:
     tls: ssl.SSLContext | None = None
     observers: Sequence[Observer] = ()
     auditor: Callable[[], Auditor] | None = None
+    routes: Callable[[Parts], Sequence[Route]] = field(default=lambda _parts: (), kw_only=True)
 
 
 def listen(host: str, port: int) -> socket.socket:
@@ -231,7 +233,7 @@ async def serve(
         signals = settings.signals(enforcement) if enforcement and settings.signals else ()
         callers = Callers(store, enforcement.key_refusal if enforcement else None)
         console = settings.console(parts, callers) if settings.console else ()
-        more = (*signals, *audit, *settings.pages, *console)
+        more = (*signals, *audit, *settings.pages, *settings.routes(parts), *console)
         app: ASGIApp = Counted(
             create_app(parts, store, _LOOPBACK | settings.names, more, callers=callers), usage
         )
