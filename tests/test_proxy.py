@@ -15,6 +15,7 @@ from mythos._base.http import Peer
 from mythos._base.http_async import AsyncPeer
 from mythos._base.proxy import notice, proxy_for
 from mythos.errors import InputError, NetworkError
+from mythos.home.supervisor import answers
 from mythos.hub.server import new_loop
 
 
@@ -29,9 +30,9 @@ def by_sync(address):
         return [peer.request("GET", "/a").body for _ in range(2)]
 
 
-def by_async(address, loop=None):
+def by_async(address, loop=None, **options):
     async def twice():
-        peer = AsyncPeer(address)
+        peer = AsyncPeer(address, **options)
         try:
             return [(await peer.request("GET", "/a", b"", seconds=EVER))[1] for _ in range(2)]
         finally:
@@ -90,6 +91,14 @@ def test_an_unknown_ca_is_refused_with_advice_also_in_a_tunnel(server, get, monk
             with pytest.raises(NetworkError, match="SSL_CERT_FILE"):
                 get(server.address)
     assert not server.requests
+
+
+def test_a_service_that_mythos_started_is_asked_directly(server, monkeypatch):
+    with network.proxy() as proxy:
+        monkeypatch.setenv(server.variable, proxy.address)
+        assert answers(f"{server.address}/base/a")
+        assert by_async(f"{server.address}/base", direct=True) == [b"hi"] * 2
+    assert not proxy.requests
 
 
 @pytest.mark.parametrize(

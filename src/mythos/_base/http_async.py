@@ -132,14 +132,17 @@ class AsyncPeer:
     Args:
         address: `unix:PATH`, `http://HOST:PORT[/PREFIX]` or https.
         headers: sent with every request.
+        direct: use no proxy, because Mythos itself started the server.
     """
 
-    def __init__(self, address: str, headers: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, address: str, headers: Mapping[str, str] | None = None, *, direct: bool = False
+    ) -> None:
         self.address = address
         self._url = url = where("http://localhost" if address.startswith("unix:") else address)
         self._tls = ssl.create_default_context() if url.scheme == "https" else None
         self._prefix = quote(url.path.rstrip("/"), safe="/%:+,;=")
-        self._proxy = None if address.startswith("unix:") else proxy_for(url)
+        self._proxy = None if direct or address.startswith("unix:") else proxy_for(url)
         self._forwarded = self._proxy is not None and not self._tls  # else it is direct, or a tunnel
         if self._forwarded:
             self._prefix = f"http://{authority(url.hostname or '', url.port)}{self._prefix}"

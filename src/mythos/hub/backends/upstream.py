@@ -89,7 +89,7 @@ class Upstream:
             async with asyncio.timeout(_CONNECT), client.stream("GET", "/models") as response:
                 status, body = response.status, await _read(response)
         except OSError as error:
-            raise NetworkError(f"cannot reach {self.url}", found=type(error).__name__) from error
+            raise client.unanswered(error) from error
         if status in {401, 403}:
             raise InputError(f"{self.url} rejected the API key", advice="Check --upstream-key-file.")
         if status >= 500 or status == 429:
