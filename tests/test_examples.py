@@ -2,17 +2,17 @@
 
 import subprocess
 import sys
-from pathlib import Path
+
+from tests.weights.test_formats import GOOD
 
 
-def test_the_life_of_a_model_ends_with_a_flipped_byte_refused(root: Path, smollm2: Path) -> None:
-    done = subprocess.run(
-        [sys.executable, str(root / "examples" / "life_of_a_model.py"), str(smollm2)],
-        capture_output=True,
-        text=True,
-    )
+def test_the_life_of_a_model_ends_with_a_revocation(root, tmp_path):
+    (model := tmp_path / "tiny.gguf").write_bytes(GOOD)
+    example = root / "examples" / "life_of_a_model.py"
+    done = subprocess.run([sys.executable, example, model], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-    facts = dict(line.split(None, 1) for line in done.stdout.splitlines())
-    assert "the very weights: True" in facts["release"]
-    assert "verified: True" in facts["dossier"]
-    assert "verified: False" in done.stdout.splitlines()[-1]
+    *approvals, granted, revoked = done.stdout.splitlines()
+    assert [line.partition(" reads: ")[0] for line in approvals] == ["approver-a", "approver-b"]
+    assert granted.startswith("granted until")
+    assert revoked == "revoked: licence withdrawn"
+    assert len(example.read_text().splitlines()) < 60

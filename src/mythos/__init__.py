@@ -30,8 +30,8 @@ Two commands tell the whole story: `mythos up` and `mythos verify dossier.json`.
     for finding in determine(facts, date(2026, 12, 21), shipped()).findings:
         print(finding.instrument.id, finding.outcome)
 
-docs/reference/python-api.md lists the names that are kept stable, and examples/life_of_a_model.py uses them
-to seal, grant and verify a model.
+docs/reference/python-api.md lists the names that are kept stable. examples/life_of_a_model.py seals, grants
+and revokes a model with `mythos.operations`, whose names are not promised yet.
 """
 
 from mythos import _moved

@@ -1,6 +1,6 @@
 """A temporary deployment for drills: two witnesses, a log, two release services, sealed random weights.
 
-Services run as separate processes, started with the commands that an operator would use. Other commands run
+Services run as separate processes, started with the commands that an operator would use. The parties act
 in this process. Engines are `holder` processes, controlled through the hub's own engine client.
 """
 
@@ -40,9 +40,10 @@ from mythos.evidence.note import Checkpoint, Note, SigningKey, encode64
 from mythos.evidence.predicates import Determination, Leg, Predicate, Usage
 from mythos.evidence.statement import Envelope, Subject
 from mythos.home.layout import Home
-from mythos.home.party import signing_key
+from mythos.home.party import Party, signing_key
 from mythos.home.supervisor import Supervisor
 from mythos.model.gguf import write_gguf
+from mythos.operations import grants, keys, sealing, trust
 from mythos.operations.up.journal import APPROVERS
 from mythos.units import Digest, Instant
 
@@ -126,15 +127,11 @@ class Estate:
         """Where an approver's release service listens."""
         return self.home.address(f"release-{approver}")
 
-    def command(self, *argv: str) -> dict[str, Any]:
-        """Run `mythos ARGV --json` in this process and return its parsed output."""
-        from mythos.cli import cli
-
-        out = io.StringIO()
-        with contextlib.redirect_stdout(out), contextlib.redirect_stderr(io.StringIO()):
-            cli.main([*argv, "--home", str(self.home.path), "--json"], standalone_mode=False)
-        document: dict[str, Any] = json.loads(out.getvalue())
-        return document
+    @contextmanager
+    def acting(self, name: str = "owner") -> Generator[Party]:
+        """Act as a party, without the warnings that a real estate would get."""
+        with Party(self.home, name) as party, contextlib.redirect_stderr(io.StringIO()):
+            yield party
 
     def start(self, *names: str, witnesses: Sequence[str] = WITNESSES) -> None:
         """Start services by name and wait until all of them answer; the log asks `witnesses`."""
@@ -198,18 +195,27 @@ class Estate:
     def approved(self, lease: int, *, opens: int = 10) -> Path:
         """A request that both organisations approved, for leases of at least so many seconds."""
         file = private_folder(self.home.party("owner") / "requests") / f"{secrets.token_hex(4)}.json"
-        self.command(
-            *("grant", "request", "--weights", str(self.weights), "--name", _MODEL, "--hub", "host"),
-            *("--sealed", str(self.sealed), "--determination", str(self.law), "--days", "2"),
-            *("--lease", str(max(lease, math.ceil(self.pace))), "--opens", str(opens), "--out", str(file)),
+        terms = grants.Terms(
+            weights=str(self.weights),
+            name=_MODEL,
+            sealed=self.sealed,
+            hub="host",
+            determination=self.law,
+            days=2,
+            lease=max(lease, math.ceil(self.pace)),
+            opens=opens,
         )
-        for approver in APPROVERS:
-            self.command("grant", "approve", str(file), "--as", approver, "--yes")
+        with self.acting() as owner:
+            grants.request(owner, terms, file)
+        for name in APPROVERS:
+            with self.acting(name) as approver:
+                grants.approve(approver, grants.review(approver, file))
         return file
 
     def granted(self, lease: int) -> Digest:
         """A grant in force, with its shares at the approvers."""
-        return Digest.parse(self.command("grant", "issue", str(self.approved(lease)))["grant"])
+        with self.acting() as owner:
+            return grants.issue(owner, self.approved(lease)).grant.leaf
 
     def launch(self, shift: float = 0.0) -> Engine:
         """Start an engine process whose wall clock is wrong by `shift` seconds."""
@@ -375,16 +381,16 @@ def settle(estate: Estate) -> None:
     """Set up keys, trust root, services, sealed random weights and a determination that allows them."""
     began = time.monotonic()
     for party, name in _KEYS:
-        hpke = ["--hpke"] if name in APPROVERS else []
-        estate.command("keys", "new", "--as", party, "--name", name, *hpke)
-    estate.command("trust", "init")
+        keys.new(Party(estate.home, party), name, hpke=name in APPROVERS)
+    with estate.acting():
+        trust.init(estate.home)
     estate.start(*WITNESSES, "log", *(f"release-{name}" for name in APPROVERS))
-    estate.command("trust", "publish")
     model = private_folder(estate.home.party("owner") / "model") / f"{_MODEL}.gguf"
     weights = np.frombuffer(secrets.token_bytes(_BYTES), np.uint8).astype(np.float32)
     write_gguf(model, {"general.architecture": "none"}, {"random": weights}, "f32")
-    sealed = estate.command("seal", str(model), "--out", str(estate.sealed), "--name", _MODEL)
-    estate.weights = Digest.parse(sealed["weights"])
+    with estate.acting() as owner:
+        trust.publish(owner)
+        estate.weights = sealing.seal(owner, model, estate.sealed, name=_MODEL).subject.digest
     zero_digest = Digest(bytes(32))
     law = Determination(
         on="2026-01-01",

@@ -31,6 +31,7 @@ class Sealed:
     """A seal and its place in the log. `original` is the digest of the weights before they were marked."""
 
     manifest: SealManifest
+    subject: Subject
     leaf: Digest
     index: int
     original: Digest | None = None
@@ -80,9 +81,9 @@ def seal(
         manifest, original = _seal_marked(job, model, name, weights)
     else:
         manifest = _seal(job, model, _digest(job, model, weights))
-    statement = manifest.predicate().statement(Subject(name, manifest.weights.root))
-    place = party.act(f"seal:{manifest.digest}", statement)
-    return Sealed(manifest, Digest(place.leaf_hash), place.index, original)
+    subject = Subject(name, manifest.weights.root)
+    place = party.act(f"seal:{manifest.digest}", manifest.predicate().statement(subject))
+    return Sealed(manifest, subject, Digest(place.leaf_hash), place.index, original)
 
 
 def _digest(job: _Job, model: Path, stated: str | None) -> Digest:
