@@ -67,11 +67,11 @@ def test_it_warns_before_half_is_passed(seconds: float, code: str | None) -> Non
     assert not refused, "nobody is refused unless the site's file says so"
 
 
-def test_it_refuses_from_the_share_that_the_site_states_and_over_the_line_alone() -> None:
+def test_it_refuses_from_the_share_that_the_site_states_at_any_size() -> None:
     assert told({"cn-a": 49, "jp": 51}, refuse_from="0.49")[1] == {"cn-a"}
     assert told({"cn-a": 48.9, "jp": 51.1}, refuse_from="0.49")[1] == frozenset()
     assert told({"jp": 99, "cn-a": 1}, refuse_from="0.49")[1] == frozenset()
-    assert told({"cn-a": 99, "jp": 1}, count=757, refuse_from="0.49")[1] == frozenset()
+    assert told({"cn-a": 99, "jp": 1}, count=1, refuse_from="0.49")[1] == {"cn-a"}
     assert told({"cn-a": 99, "jp": 1}, count=758, refuse_from="0.49")[1] == {"cn-a"}
 
 
@@ -138,3 +138,11 @@ def test_nothing_is_lost_or_counted_twice(uses: list[tuple[int, str, int]]) -> N
         assert sum(one.seconds for one in sums.values()) == sum(n for *_, n in uses) / 8
     text = str([row.to_dict() for row in tally.rows()])
     assert not any(name in text for name in ("cn-a", "moved", "Acme", "acme")), "nobody's name"
+
+
+def test_a_main_user_calls_for_action_at_any_size_and_control_counts_beside_headquarters() -> None:
+    table = "tenant,parent,headquarters,since,evidence,checked,controlled_from\nky,Shell,KY,,register,2026-12-01,{}\n"
+    for control, acts in (("JP cn", [True]), ("JP", []), ("", [])):
+        owners = read_owners(table.format(control).encode(), today=date(2026, 12, 21))
+        found = judge(site(1), RULE, count([Use(DAY, "ky", 10, 1.0)], owners), [])
+        assert ([notice.act for notice in found.notices], found.serves) == (acts, bool(acts))

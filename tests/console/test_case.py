@@ -24,17 +24,17 @@ def page(language: str = "en", **query: str) -> str:
 @pytest.mark.parametrize(
     ("query", "verdict", "against"),
     [
-        ({}, "clear", set()),
-        ({"on": "2023-12-21"}, "clear", set()),
+        ({}, "partial", set()),
+        ({"on": "2023-12-21"}, "partial", set()),
         ({"on": "2025-06-21"}, "paper", {"US-EAR-4E091", "US-EAR-3A090-WORLDWIDE"}),
         ({"on": "2025-06-21", "operations": "1e25"}, "paper", {"US-EAR-3A090-WORLDWIDE"}),
         ({"owners": "CN"}, "barred", {"US-EAR-744.24", "US-EAR-744.24-SERVICE"}),
         ({"owners": "unknown"}, "barred", {"US-EAR-744.24", "US-EAR-744.24-SERVICE"}),
-        ({"site": "SG"}, "barred", {"US-EAR-3A090-NAMED", "SG-NO-NUMBER"}),
+        ({"site": "SG"}, "barred", {"US-EAR-3A090-NAMED", "SG-NO-NUMBER", "SG:export_models"}),
         (
             {"site": "SG", "on": "2026-11-18"},
             "open",
-            {"SG-NO-NUMBER", "US-EAR-3A090-WORLDWIDE", "US-EAR-4E091"},
+            {"SG-NO-NUMBER", "SG:export_models", "US-EAR-3A090-WORLDWIDE", "US-EAR-4E091"},
         ),
     ],
 )
@@ -68,6 +68,8 @@ def test_an_order_refuses_exactly_whom_it_names() -> None:
 def test_the_page_says_it_in_both_languages() -> None:
     english, japanese = page(owners="CN"), page("ja", owners="CN")
     assert "Not without a licence." in english
+    assert "CN duties of AI providers, personal data" in english
+    assert "CN AI提供者の義務" in japanese
     assert "許可なしにはできません。" in japanese
     assert 'lang="ja"' in japanese
     assert len(english) < 150_000

@@ -303,3 +303,12 @@ def test_the_browser_test_would_see_a_request_and_a_complaint(tmp_path: Path) ->
     _, logged, asked = visit(page, "--dump-dom")
     assert asked == ["http://example.invalid/x.png"]
     assert "CONSOLE" in logged
+
+
+def test_a_determination_with_gaps_is_not_shown_as_clear(story: Story, dossier: Make) -> None:
+    story.trust()
+    story.determination(coverage=[{"country": "JP", "subject": "personal_data", "state": "not_examined"}])
+    text = safe(render(dossier(story), audience="all")).text
+    assert "not examined: JP personal data" in text
+    assert "未調査: JP 個人データ" in text
+    assert "Not barred" not in text

@@ -254,9 +254,9 @@ def test_append_signs_keeps_the_document_and_acts_once(
     assert json.loads(kept)["date"] == "2026-02-01"
 
 
-def test_weights_must_be_a_digest(facts: str, tmp_path: Path) -> None:
+def test_weights_that_no_log_knows_are_refused(facts: str, tmp_path: Path) -> None:
     argv = ("--on", "2026-02-01", "--append", "--weights", "mine", "--name", "m", "--home", str(tmp_path))
-    assert isinstance(call("determine", facts, *argv).exception, InputError)
+    assert isinstance(call("determine", facts, *argv).exception, MythosError)
 
 
 @pytest.mark.parametrize("verb", ["cases", "lint"])

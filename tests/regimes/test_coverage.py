@@ -59,6 +59,15 @@ def test_new_facts_and_old_records_bar_nothing(on):
     assert ("US", "embargoes") in states(result, "out_of_date")
 
 
+def test_the_route_from_the_united_states_to_japan_is_covered_whole():
+    result = ask("US:JP:weights,US:JP:hardware,US:JP:api,JP:JP:api", KNOWN | {"data_jp_personal": True})
+    assert states(result, "not_examined") == set()
+    assert {entry.subject for leg in result.coverage for entry in leg} >= SUBJECTS.keys()
+    assert any(
+        "no longer needed" in duty.due.en for f in result.findings for duty in f.obligations if duty.due
+    )
+
+
 def test_only_facts_that_can_change_the_answer_are_missed():
     assert states(ask("US:JP:weights", KNOWN), "not_stated") == set()
     assert states(ask("US:UA:weights", KNOWN), "not_stated") == {("", "occupied_region")}

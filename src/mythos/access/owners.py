@@ -8,7 +8,8 @@ its parent changed:
     acme,Example Group,SG,2026-12-10,announcement of 10 December 2026,2026-12-11
     initech,,,,did not answer on 3 November 2026,
 
-An empty parent or country means unknown. Dates are in UTC. Extra columns are ignored.
+An empty parent or country means unknown. Dates are in UTC. The optional column `controlled_from` has the
+countries where those who control the tenant are located. Other columns are ignored.
 """
 
 from __future__ import annotations
@@ -16,9 +17,10 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
+from difflib import get_close_matches
 from typing import Final, Literal, NamedTuple
 
 from mythos.access import tables
@@ -33,6 +35,7 @@ PRESUMED: Final = frozenset({"no_owner", "owner_gap", "two_parents", "no_evidenc
 """Doubts that leave a tenant's owner unknown until an officer resolves them."""
 
 COLUMNS: Final = ("tenant", "parent", "headquarters", "since", "evidence", "checked")
+_CONTROL: Final = "controlled_from"
 _MAX_BYTES: Final = 64 << 20
 _DAY: Final = re.compile(r"(\d{4})[-/.](\d{1,2})[-/.](\d{1,2})\Z", re.ASCII)
 _MAX_DAYS_AHEAD: Final = 1
@@ -46,13 +49,15 @@ class Line(NamedTuple):
     since: date
     evidence: str
     checked: date | None
+    control: tuple[str, ...] = ()
 
 
 class Owner(NamedTuple):
-    """A tenant's owner on a day: the parent's normalised name (empty if unknown) and country."""
+    """A tenant's owner on a day: the parent's normalised name (empty if unknown), country and control."""
 
     group: str
     country: str | None
+    control: frozenset[str] = frozenset()
 
 
 _UNKNOWN_OWNER: Final = Owner("", None)
@@ -102,8 +107,9 @@ class Owners:
         return "old_evidence" if (on - max(evidence_dates)).days > days else ""
 
 
-def _owner(lines: Iterable[Line]) -> Owner:
-    owners = {Owner(plain(line.parent), line.country) for line in lines}
+def _owner(lines: Collection[Line]) -> Owner:
+    control = frozenset(code for line in lines for code in line.control)
+    owners = {Owner(plain(line.parent), line.country, control) for line in lines}
     return owners.pop() if len(owners) == 1 else _UNKNOWN_OWNER
 
 
@@ -125,9 +131,12 @@ def read_owners(data: bytes, *, today: date, where: str = "owners") -> Owners:
     text = tables.decode(data, where)
     if (table := tables.table(text, COLUMNS, where)) is None:
         raise tables.wrong_header(text, COLUMNS, where)
-    return Owners.of(
-        [_line({name: row[name].strip() for name in COLUMNS}, at, today) for row, at in table.rows]
+    if _CONTROL not in table.header and (near := get_close_matches(_CONTROL, table.header, cutoff=0.85)):
+        raise AccessError(f"{where}: unknown column {near[0]!r}", expected=_CONTROL)
+    cells = (
+        ({name: row.get(name, "").strip() for name in (*COLUMNS, _CONTROL)}, at) for row, at in table.rows
     )
+    return Owners.of([_line(row, at, today) for row, at in cells])
 
 
 def _line(cells: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
@@ -144,7 +153,9 @@ def _line(cells: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
     code = cells["headquarters"].upper()
     headquarters = country(code, where=f"{at}: headquarters") if code else None
     since = _day(cells["since"], f"{at}: since") or date.min
-    return cells["tenant"], Line(cells["parent"], headquarters, since, cells["evidence"], checked)
+    codes = re.findall(r"[^\s,;]+", cells[_CONTROL].upper())
+    control = tuple(country(code, where=f"{at}: {_CONTROL}") for code in codes)
+    return cells["tenant"], Line(cells["parent"], headquarters, since, cells["evidence"], checked, control)
 
 
 def _day(text: str, where: str) -> date | None:

@@ -21,17 +21,18 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, cast
 
 from mythos._base import strict_yaml
-from mythos.access.owners import PRESUMED, Owners
+from mythos.access.owners import PRESUMED, Owner, Owners
 from mythos.access.site import Site
+from mythos.errors import RegimeError
 from mythos.evidence.predicates import ServedCountry
 from mythos.evidence.statement import canonical
-from mythos.regimes import shipped
+from mythos.regimes import Pack, shipped
 from mythos.regimes.scalar import number
 from mythos.units import Digest
 
 _FILE: Final = Path(__file__).with_name("served.yaml")
 _EPOCH: Final = date(1970, 1, 1)
-_LISTED: Final = "its parent is or may be in a listed country"
+_LISTED: Final = "it is or may be owned or controlled from a listed country"
 _MILLI: Final = 1000
 
 
@@ -56,6 +57,7 @@ class Rule:
         countries: the headquarters countries that the rule covers.
         open: what its text leaves open, by the setting that answers it.
         unverified: points not checked against a source.
+        since: its first day.
     """
 
     cite: str
@@ -65,6 +67,7 @@ class Rule:
     countries: frozenset[str]
     open: Mapping[str, str]
     unverified: tuple[str, ...]
+    since: date | None = None
 
     @property
     def holds(self) -> bool:
@@ -76,23 +79,41 @@ class Rule:
         """The digest of the country list, which an officer's disposition refers to."""
         return Digest.of(canonical(sorted(self.countries)))
 
+    def reaches(self, part: Sum) -> bool:
+        """Whether a group is headquartered in a listed country, or controlled from one."""
+        return not self.countries.isdisjoint((*part.countries, *part.control))
 
-@cache
-def rule_on(day: date) -> Rule:
-    """The rule on a day, from its instrument."""
-    config = cast("dict[str, Any]", strict_yaml.loads(_FILE.read_bytes(), where=_FILE.name))
-    instrument = shipped()[config["instrument"]]
-    conditions = {leaf.fact: leaf for _, leaf in instrument.leaves()}
-    state, countries = instrument.at(day), conditions["headquartered_in"].with_["countries"]
+
+def rule_on(day: date, pack: Pack | None = None) -> Rule:
+    """The rule on a day, from its instrument in a pack; by default the shipped one.
+
+    Raises:
+        RegimeError: the instrument lacks the threshold or the list of countries.
+    """
+    config = _config()
+    instrument = (pack or shipped())[config["instrument"]]
+    leaves = [(clause.kind, leaf) for clause in instrument.clauses for _, leaf in clause.leaves("")]
+    lines = [leaf.value for kind, leaf in leaves if (kind, leaf.fact) == ("threshold", "site_tpp")]
+    lists = [leaf.with_["countries"] for _, leaf in leaves if leaf.fact == "headquartered_in"]
+    if len(lines) != 1 or not isinstance(lines[0], Fraction) or not lists:
+        expected = "one threshold on site_tpp, and a clause on headquartered_in"
+        raise RegimeError(f"hubs cannot read their limits from {instrument.id}", expected=expected)
+    state = instrument.at(day)
     return Rule(
         cite=instrument.cite,
         state=state.state if state else "",
-        line=int(conditions["site_tpp"].value),
+        line=int(lines[0]),
         share=number(config["main_user"]["more_than"], "more_than"),
-        countries=frozenset(countries),
+        countries=frozenset(lists[0]),
         open=config["open"],
         unverified=instrument.unverified,
+        since=instrument.status[0].from_,
     )
+
+
+@cache
+def _config() -> dict[str, Any]:
+    return cast("dict[str, Any]", strict_yaml.loads(_FILE.read_bytes(), where=_FILE.name))
 
 
 @dataclass(slots=True)
@@ -103,11 +124,13 @@ class Sum:
     countries: dict[str | None, None] = field(default_factory=dict[str | None, None])
     tokens: int = 0
     seconds: float = 0.0
+    control: set[str] = field(default_factory=set[str])
 
-    def add(self, use: Use, country: str | None) -> None:
+    def add(self, use: Use, owner: Owner) -> None:
         """Add one tenant's usage for one day."""
         self.tenants.add(use.tenant)
-        self.countries[country] = None
+        self.countries[owner.country] = None
+        self.control.update(owner.control)
         self.tokens += use.tokens
         self.seconds += use.seconds
 
@@ -165,8 +188,8 @@ def count(uses: Iterable[Use], owners: Owners) -> Tally:
 
     def add(use: Use) -> None:
         owner = owners.of_tenant(use.tenant, _EPOCH + timedelta(use.day))
-        countries[owner.country].add(use, owner.country)
-        parents[owner.group or f"?{use.tenant}"].add(use, owner.country)
+        countries[owner.country].add(use, owner)
+        parents[owner.group or f"?{use.tenant}"].add(use, owner)
 
     for use in uses:
         if (totals := single_owner.get(use[1])) is None:
@@ -250,24 +273,20 @@ def judge(site: Site, rule: Rule, tally: Tally, flags: Collection[Flag]) -> Judg
         return Judgement(tuple(notices), frozenset(), serves=False)
     presumed_listed = {flag.tenant for flag in open_flags if flag.doubt in PRESUMED}
     presumed_listed |= {flag.tenant for flag in flags if flag.resolved == "true-match"}
-    listed = [
-        part
-        for part in tally.parents.values()
-        if part.countries.keys() & rule.countries or part.tenants & presumed_listed
-    ]
+    listed = [part for part in tally.parents.values() if rule.reaches(part) or part.tenants & presumed_listed]
     together = _judge_together(site, rule, tally, listed) if over else Judgement((), frozenset(), False)
     notices += together.notices
     refused, serves = set(together.refused), together.serves
-    for part in listed:
+    for part in listed:  # the test of the main user has no floor: it holds at a site of any size
         share = tally.share(part)
         values = {"tenants": ", ".join(sorted(part.tenants))[:200], "percent": percent(share)}
         who = f"{values['tenants']}: {values['percent']} % of the computing"
         if share > rule.share:
             serves = True
-            notices.append(Notice("main_user", f"{who}, over half; {_LISTED}", act=over, values=values))
+            notices.append(Notice("main_user", f"{who}, over half; {_LISTED}", act=True, values=values))
         elif share >= rule.share * site.warned_from:
-            notices.append(Notice("near_main_user", f"{who}, near half; {_LISTED}", act=over, values=values))
-        if over and site.refused_from is not None and share >= site.refused_from:
+            notices.append(Notice("near_main_user", f"{who}, near half; {_LISTED}", act=True, values=values))
+        if site.refused_from is not None and share >= site.refused_from:
             refused |= part.tenants
     return Judgement(tuple(notices), frozenset(refused), serves)
 

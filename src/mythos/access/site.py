@@ -120,6 +120,7 @@ class Site:
         near: the fraction of the TPP and main-user thresholds at which warnings start.
         refuse_from: the usage share at which hubs refuse a user that the rule covers; by default
             nobody is refused.
+        country: where the site is, for a memo.
     """
 
     name: str
@@ -131,6 +132,7 @@ class Site:
     evidence_days: str = "365"
     near: str = "0.8"
     refuse_from: str | None = None
+    country: str | None = None
 
     @property
     def own_tpp(self) -> int:

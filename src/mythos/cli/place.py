@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 import click
 
 from mythos._base.extras import require
 from mythos.cli._options import json_option
 from mythos.cli._output import emit
-from mythos.cli.regimes import load_pack, regimes_option
+from mythos.cli.regimes import with_law
+
+if TYPE_CHECKING:
+    from mythos.regimes import Pack
 
 _T = TypeVar("_T")
 
@@ -44,7 +46,7 @@ _T = TypeVar("_T")
     metavar="PERCENT",
     help="Accept a placement proven to be this close to the optimum.",
 )
-@regimes_option
+@with_law
 @json_option
 def command(
     plan: Path,
@@ -53,7 +55,7 @@ def command(
     what_if: bool,
     time_limit: int,
     gap: float,
-    folder: Path | None,
+    pack: Pack,
     as_json: bool,
 ) -> None:
     r"""Find the cheapest sites that may lawfully serve your demand, and the limits that bind.
@@ -66,25 +68,17 @@ def command(
     mythos place plan.yaml --on 2027-03-01 --json
     """
     require("place", "mythos place")
-    from mythos._base.files import write_atomic
-    from mythos.place import picture, place, read_problem, report, with_what_ifs
+    from mythos.operations import placement
+    from mythos.place import report
     from mythos.regimes.scalar import day
 
+    def show(result: report.Document) -> None:
+        if not as_json:  # people get the placement at once; the what-ifs take much longer
+            emit(result, as_json=False, line=report.text(result) + "\n")
+
     law_of = day(on, "--on") if on else datetime.now(UTC).date()
-    pack = load_pack(folder)
-    problem = read_problem(plan, pack)
-    if map_file:
-        picture.positions(problem)  # refuse before the search, not after it
-    deadline = time.monotonic() + time_limit
-    answer = place(problem, law_of, pack, seconds=time_limit, gap=gap / 100)
-    result = report.document(answer)
-    if not as_json:  # people get the placement at once; the what-ifs take much longer
-        emit(result, as_json=False, line=report.text(result) + "\n")
-    if map_file:
-        write_atomic(map_file, picture.draw(problem, result).encode())
-    if what_if:
-        answer = with_what_ifs(answer, seconds=deadline - time.monotonic(), gap=gap / 100, progress=_progress)
-        result = report.document(answer)
+    search = placement.Search(time_limit, gap / 100, _progress if what_if else None)
+    result = placement.plan(plan, law_of, pack, search, map_file, show)
     emit(result, as_json=as_json, line=report.what_if_text(result))
 
 

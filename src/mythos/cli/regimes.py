@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import sys
 from collections.abc import Callable
 from dataclasses import asdict
@@ -12,9 +13,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from mythos.cli._options import FILE, FOLDER, json_option
+from mythos.cli import regimes_memo, regimes_pack
+from mythos.cli._options import FILE, FOLDER, home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting
+from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.regimes import Pack
@@ -51,11 +54,16 @@ regimes_option = click.option(
 )
 
 
-def load_pack(folder: Path | None) -> Pack:
-    """The shipped instruments, and those of `--regimes`."""
-    from mythos.regimes import shipped
+def with_law(function: Callable[..., None]) -> Callable[..., None]:
+    """Add `--home` and `--regimes`; the function receives `pack`, the law that they amount to."""
 
-    return shipped() if folder is None else shipped().with_folder(folder)
+    @functools.wraps(function)
+    def wrapper(*, home: Home, folder: Path | None, **options: Any) -> None:
+        from mythos.home.law import law_of
+
+        function(pack=law_of(home, folder), **options)
+
+    return regimes_option(home_option(wrapper))
 
 
 @click.group(short_help="Which law applies, on a route, on a date.")
@@ -65,8 +73,12 @@ def command() -> None:
     \b
     mythos regimes determine facts.yaml --on 2026-05-02
     mythos regimes determine facts.yaml --on 2026-05-02 --route US:JP:weights,JP:SG:api --json
-    mythos regimes sweep facts.yaml --on 2026-05-02 --out sweep.svg
+    mythos regimes memo --hub "Osaka, JP" --model facts.yaml --customers customers.csv
     """
+
+
+command.add_command(regimes_memo.command)
+command.add_command(regimes_pack.command)
 
 
 @command.command()
@@ -102,9 +114,10 @@ def determine(
     from mythos.errors import InputError
     from mythos.evidence.statement import Subject
     from mythos.home import names
+    from mythos.home.law import law_of
     from mythos.operations import regimes
 
-    pack, question = load_pack(folder), regimes.read_question(facts, route)
+    pack, question = law_of(session.home, folder), regimes.read_question(facts, route)
     body = regimes.answer(question, on, pack)
     if append:
         if weights is None or name is None:
@@ -136,6 +149,8 @@ def _show_verdict(body: dict[str, Any], pack: Pack) -> None:
         click.secho(f"✗ needs_fact {fact}: {pack.vocabulary[fact].en}", fg="red")
     for line in describe(Coverage(**entry) for entry in body["coverage"]):
         click.secho(f"! {line}", fg="yellow")
+    if pack.edition:
+        click.echo(f"law amended by {pack.edition}")
 
 
 def _show_legs(body: dict[str, Any], *, trace: bool) -> None:
@@ -174,9 +189,9 @@ def _show_finding(finding: dict[str, Any], *, trace: bool) -> None:
 
 @command.command()
 @click.argument("file", type=FILE)
-@regimes_option
+@with_law
 @json_option
-def cases(file: Path, folder: Path | None, as_json: bool) -> None:
+def cases(file: Path, pack: Pack, as_json: bool) -> None:
     r"""Check a file of cases, variants included; exit status 1 when any fails.
 
     \b
@@ -185,7 +200,7 @@ def cases(file: Path, folder: Path | None, as_json: bool) -> None:
     from mythos.regimes import check
     from mythos.regimes.pack import load
 
-    result = check(load(file), load_pack(folder), file.name)
+    result = check(load(file), pack, file.name)
     for row in result["failed"]:
         variant = "" if row["variant"] is None else f" variant {row['variant']}"
         say(f"{row['case']}{variant}: {row['instrument']} is {row['got']}, expected {row['expected']}")
@@ -196,17 +211,18 @@ def cases(file: Path, folder: Path | None, as_json: bool) -> None:
 
 @command.command()
 @click.argument("folder", type=FOLDER)
+@home_option
 @json_option
-def lint(folder: Path, as_json: bool) -> None:
+def lint(folder: Path, home: Home, as_json: bool) -> None:
     r"""Check your own instruments (DIR/*.yaml) and their cases (DIR/cases/*.yaml).
 
     \b
     mythos regimes lint my-regimes
     """
+    from mythos.home.law import law_of
     from mythos.regimes import lint as over_folder
-    from mythos.regimes import shipped
 
-    problems = over_folder(folder, shipped())
+    problems = over_folder(folder, law_of(home))
     emit({"problems": problems}, as_json=as_json, line="\n".join(problems) or "nothing is missing")
     if problems:
         sys.exit(1)
@@ -218,11 +234,9 @@ def lint(folder: Path, as_json: bool) -> None:
 @_day("--from", required=False, help_="First day. Default: 2023-10-01.")
 @_day("--to", required=False, help_="Last day. Default: 2028-01-01.")
 @click.option("--out", type=click.Path(path_type=Path, dir_okay=False), help="Write the picture (SVG).")
-@regimes_option
+@with_law
 @json_option
-def sweep(
-    facts: Path, on: date, out: Path | None, folder: Path | None, as_json: bool, **days: date | None
-) -> None:
+def sweep(facts: Path, on: date, out: Path | None, pack: Pack, as_json: bool, **days: date | None) -> None:
     r"""Draw which instruments bind one model over time and over compute.
 
     \b
@@ -231,7 +245,7 @@ def sweep(
     from mythos.operations.regimes import read_question, sweep_over
 
     between = days["from"] or date(2023, 10, 1), days["to"] or date(2028, 1, 1)
-    rows = sweep_over(read_question(facts), on, between, load_pack(folder), out)
+    rows = sweep_over(read_question(facts), on, between, pack, out)
     table = {
         row.instrument.id: {
             "time": [{"from": span.says, "outcome": span.outcome} for span in row.time],
@@ -254,9 +268,9 @@ def sweep(
 @_day("--to", help_="Until this day.")
 @click.option("--facts", type=FILE, help="Show what changed for these facts, not in the texts.")
 @click.option("--route", metavar="FROM:TO[:ACT],…", help="With --facts: legs, as for determine.")
-@regimes_option
+@with_law
 @json_option
-def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bool, **days: date) -> None:
+def diff(facts: Path | None, route: str | None, pack: Pack, as_json: bool, **days: date) -> None:
     r"""Show what changed between two days: in the instruments, or for the facts of a case.
 
     \b
@@ -268,7 +282,6 @@ def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bo
 
     if facts is None and route is not None:
         raise click.UsageError("--route needs --facts FILE")
-    pack = load_pack(folder)
     if facts is None:
         changed = changes(days["from"], days["to"], pack)
     else:
@@ -276,12 +289,17 @@ def diff(facts: Path | None, route: str | None, folder: Path | None, as_json: bo
     rows: list[dict[str, Any]] = []
     lines: list[str] = []
     for change in changed:
-        leg = change.leg and f"{change.leg.from_}:{change.leg.to}:{change.leg.act}"
-        rows.append({**asdict(change), "on": str(change.on), "leg": leg})
+        rows.append(change.to_dict())
         if {change.was, change.becomes} <= set(QUIET) - set(pack[change.instrument].bars_when) and facts:
             continue
         needs = f"needs {', '.join(change.needs)}" if change.needs else ""
-        parts = (str(change.on), leg, change.instrument, f"{change.was or '·'} → {change.becomes}", needs)
+        parts = (
+            str(change.on),
+            rows[-1]["leg"],
+            change.instrument,
+            f"{change.was or '·'} → {change.becomes}",
+            needs,
+        )
         lines.append("  ".join(part for part in parts if part) + f"  ({change.cite})")
     if hidden := len(rows) - len(lines):
         lines.append(f"changes in rules that apply neither before nor after: {hidden} (see --json)")
@@ -302,11 +320,10 @@ def _warn_of_stale(pack: Pack, on: date) -> None:
 
 
 @command.command(name="list")
-@regimes_option
+@with_law
 @json_option
-def list_(folder: Path | None, as_json: bool) -> None:
+def list_(pack: Pack, as_json: bool) -> None:
     """List every instrument, what it is, and until when it was verified."""
-    pack = load_pack(folder)
     rows = [
         {
             "id": rule.id,
@@ -322,15 +339,20 @@ def list_(folder: Path | None, as_json: bool) -> None:
         f"{rule.id:30} verified to {rule.verified_to}  {rule.title.ja or rule.title.en} / {rule.title.en}"
         for rule in pack.instruments
     ]
-    emit({"instruments": rows, "pack": str(pack.digest)}, as_json=as_json, line="\n".join(lines))
+    lines += [f"amended by {pack.edition}"] if pack.edition else []
+    result = {
+        "instruments": rows,
+        "pack": str(pack.digest),
+        "edition": pack.edition and pack.edition.to_dict(),
+    }
+    emit(result, as_json=as_json, line="\n".join(lines))
 
 
 @command.command()
-@regimes_option
+@with_law
 @json_option
-def facts(folder: Path | None, as_json: bool) -> None:
+def facts(pack: Pack, as_json: bool) -> None:
     """Print a template with every fact you can state. Facts left as null are unknown."""
-    pack = load_pack(folder)
     described = {
         name: {"type": fact.type, "one_of": list(fact.one_of), "en": fact.en, "ja": fact.ja}
         for name, fact in pack.vocabulary.items()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from importlib.resources import files
 from typing import Any, Final, Literal, cast
@@ -12,7 +12,8 @@ from typing import Any, Final, Literal, cast
 from mythos._base import strict_yaml
 from mythos.access import Decision, Directive, Directives, Entities, Model, Person, Plan
 from mythos.access.people import read_entities, read_persons
-from mythos.regimes import Determination, Finding, Leg, bars, determine_route, shipped
+from mythos.regimes import Determination, Finding, Leg, Pack, bars, determine_route, shipped
+from mythos.regimes.coverage import gaps
 from mythos.regimes.determine import BINDING
 from mythos.units import Instant
 
@@ -23,11 +24,11 @@ UNKNOWN: Final = "unknown"
 VERIFIED: Final = 30 * 86_400.0
 """Seconds for which the facts about the example's people count as verified."""
 
-Verdict = Literal["clear", "paper", "open", "barred"]
-"""`paper` means that the rules contain a prohibition that is not enforced."""
+Verdict = Literal["clear", "partial", "paper", "open", "barred"]
+"""`partial`: no bar was found, but not everything was examined. `paper`: a prohibition is not enforced."""
 
 
-_VERDICTS: Final[tuple[Verdict, ...]] = ("clear", "paper", "open", "barred")
+_VERDICTS: Final[tuple[Verdict, ...]] = ("clear", "partial", "paper", "open", "barred")
 _ORDER: Final = ("barred", "needs_review", "needs_fact", "paper", "")
 
 
@@ -39,6 +40,7 @@ class Case:
     site: str
     owners: str
     on: date
+    pack: Pack = field(default_factory=shipped, repr=False, compare=False)
 
     @classmethod
     def read(cls, query: Mapping[str, str], today: date) -> Case:
@@ -62,7 +64,7 @@ class Case:
     @property
     def legs(self) -> tuple[Leg, ...]:
         """The weights go abroad, chips go into the data centre, answers go to the customers."""
-        places = shipped().places["us-ear-d5-macau"].codes
+        places = self.pack.places["us-ear-d5-macau"].codes
         known = self.owners != UNKNOWN
         served = {
             "site_tpp": DATA["site_tpp"],
@@ -87,9 +89,9 @@ class Case:
         facts = DATA["facts"] | {
             "ops": self.operations,
             "flop": self.operations,
-            "eu_market": self.site == "DE",
+            "eu_market": "DE" in {self.site, self.owners},
         }
-        return determine_route(self.legs, facts, self.on, shipped())
+        return determine_route(self.legs, facts, self.on, self.pack)
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +119,8 @@ def judge(determination: Determination) -> tuple[Verdict, tuple[Step, ...]]:
         against = paper | blocking
         applicable.sort(key=lambda f: _ORDER.index(against.get(f.instrument.id, "")))
         verdict = _verdict(against.values())
+        if verdict == "clear" and gaps(determination.coverage[n]):
+            verdict = "partial"
         steps.append(Step(cast("Leg", leg).act, verdict, tuple(applicable), frozenset(against)))
     worst = max(_VERDICTS.index(step.verdict) for step in steps)
     return _VERDICTS[worst], tuple(steps)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import date
 from functools import partial
@@ -10,7 +10,8 @@ from typing import Final
 
 from mythos.console.case import DATA, Case, impacts, judge
 from mythos.console.page import Visitor, render
-from mythos.regimes import shipped
+from mythos.regimes import Pack, shipped
+from mythos.regimes.coverage import describe
 from mythos.regimes.determine import Line
 from mythos.texts import Language, phrase, translated
 from mythos.units import Instant
@@ -21,16 +22,19 @@ _COMPARATORS: Final = {
 _SUPERSCRIPT: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
-def case_page(query: Mapping[str, str], now: Instant, visitor: Visitor) -> bytes:
+def case_page(
+    query: Mapping[str, str], now: Instant, visitor: Visitor, law: Callable[[], Pack] | None = None
+) -> bytes:
     """Render the case that the query selects. Invalid values fall back to their defaults.
 
     Args:
         query: operations, site, owners, on (a day), order.
         now: the time; gives the day of the case unless the query has one.
         visitor: the current visitor.
+        law: gives the law as it is now; by default the shipped one.
     """
     language, today = visitor.language, date.fromisoformat(str(now)[:10])
-    case = Case.read(query, today)
+    case = replace(Case.read(query, today), pack=(law or shipped)())
     determination = case.determine()
     verdict, steps = judge(determination)
     applicable = {finding.instrument.id for step in steps for finding in step.findings}
@@ -55,14 +59,15 @@ def case_page(query: Mapping[str, str], now: Instant, visitor: Visitor) -> bytes
         },
         verdict=verdict,
         steps=steps,
+        gaps=describe(determination.gaps, language, case.pack.vocabulary),
         applicable=applicable,
         duties=list(duties.values()),
         others=[finding for finding in determination.findings if finding.instrument.id not in applicable],
         order=order,
         impacts=impacts(order, "the-model", now),
         assumed=[*DATA["facts"].items(), *DATA["hardware"].items(), ("site_tpp", DATA["site_tpp"])],
-        facts=partial(_facts, language=language),
-        comparison=partial(_comparison, language=language),
+        facts=partial(_facts, language=language, pack=case.pack),
+        comparison=partial(_comparison, language=language, pack=case.pack),
         DATA=DATA,
     )
 
@@ -74,12 +79,12 @@ def _power(number: str) -> str:
     return power if factor == "1" else f"{factor} × {power}"
 
 
-def _facts(names: Iterable[str], language: Language) -> str:
-    known = shipped().vocabulary
+def _facts(names: Iterable[str], language: Language, pack: Pack) -> str:
+    known = pack.vocabulary
     return ", ".join(translated(known[name], language) if name in known else name for name in names)
 
 
-def _comparison(line: Line, language: Language) -> str:
+def _comparison(line: Line, language: Language, pack: Pack) -> str:
     """The case's value and, unless the two are equal, the value that the rule compares it with."""
     words = {"true": phrase("case", "yes").text(language), "false": phrase("case", "no").text(language)}
     actual, value = words.get(line.saw, line.saw), words.get(line.value, line.value)
@@ -89,4 +94,4 @@ def _comparison(line: Line, language: Language) -> str:
         return actual
     same = line.comparator == "eq" and actual == value
     text = actual if same else f"{actual} {_COMPARATORS.get(line.comparator, line.comparator)} {value}"
-    return f"{_facts([line.fact], language)}: {text}"
+    return f"{_facts([line.fact], language, pack)}: {text}"

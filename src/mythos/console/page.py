@@ -21,7 +21,7 @@ DIRECTIVES: Final = "/console/directives"
 _MAX_DECIDED: Final = 20_000
 """With more people than this, a page view does not compute everyone's decision."""
 
-SIGNS: Final = {"clear": "✓", "paper": "!", "open": "?", "barred": "✕"}
+SIGNS: Final = {"clear": "✓", "partial": "!", "paper": "!", "open": "?", "barred": "✕"}
 _PAGES: Final = {
     "case": "/",
     "life": "/console/life",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -39,6 +39,9 @@ from mythos.hub.protocol.fields import Problem
 from mythos.hub.storage.store import Caller
 from mythos.units import Digest, Instant
 
+if TYPE_CHECKING:
+    from mythos.regimes import Pack
+
 _FOLDER: Final = Path(__file__).parent
 _WIPE_SECONDS: Final = 10
 """How long the page waits after a revocation, so that it can show the engine gone."""
@@ -65,6 +68,7 @@ def console(
     orders: Orders | None = None,
     live: Live | None = None,
     served: Report | None = None,
+    law: Callable[[], Pack] | None = None,
 ) -> Callable[[Parts, Callers], Sequence[Route]]:
     """Return the factory for a hub's console routes (`Settings.console`).
 
@@ -75,9 +79,10 @@ def console(
         orders: the directives that it obeys.
         live: the example's people, if they may ask this hub and be refused.
         served: reports who the site serves, if the hub has a site file.
+        law: gives the law of the hub's home; by default the shipped one.
     """
     record = Record(log, policy, approvers) if log else None
-    return lambda parts, callers: _Console(parts, callers, policy, record, orders, live, served).routes()
+    return lambda parts, callers: _Console(parts, callers, policy, record, orders, live, served, law).routes()
 
 
 class _Console:
@@ -90,7 +95,9 @@ class _Console:
         orders: Orders | None,
         live: Live | None,
         served: Report | None,
+        law: Callable[[], Pack] | None,
     ) -> None:
+        self._law = law
         self._parts, self._callers, self._policy = parts, callers, policy
         self._record, self._live = record, live
         self._weights: Digest | None = None
@@ -151,7 +158,7 @@ class _Console:
         return page(
             request,
             visitor,
-            await run_in_threadpool(case_page, dict(request.query_params), Instant.now(), visitor),
+            await run_in_threadpool(case_page, dict(request.query_params), Instant.now(), visitor, self._law),
         )
 
     async def _people(self, request: Request) -> Response:

@@ -84,8 +84,8 @@ class Pack:
         return replace(self, adoption=adoption)
 
 
-def read_pack(folder: Path) -> Pack:
-    """Read a pack's folder.
+def read_pack(folder: Path, *, law: Law | None = None) -> Pack:
+    """Read a pack's folder, taking the instruments that it includes from `law`; by default the shipped ones.
 
     Raises:
         DataError: no such pack, or one of its files is wrong; nothing is skipped.
@@ -96,12 +96,16 @@ def read_pack(folder: Path) -> Pack:
     try:
         head: Head = read(Head, load(head_file), head_file.name)
         facts: dict[str, FactType] = read(dict[str, FactType], load(facts_file), facts_file.name)
-        known = regimes()
+        known = law or regimes()
         taken = tuple(known[name] for name in head.law)
         content = (_law_digest(head.law).value, *(_hash(path) for path in (head_file, facts_file)))
+        if taken != tuple(rule for name in head.law for rule in regimes().instruments if rule.id == name) or (
+            known.places != regimes().places
+        ):  # amended law has to be adopted again
+            content = (*content, repr((taken, known.places)).encode())
         base = Law(taken, {**known.vocabulary, **facts}, known.places, Digest.of(b"".join(content)))
         files = [path for path in sorted(folder.glob("*.yaml")) if path.name != head_file.name]
-        law = base.with_files(files, user=False)
+        whole = base.with_files(files, user=False)
     except RegimeError as error:
         raise DataError(
             f"the data pack at {folder} is invalid: {error.message}",
@@ -109,7 +113,7 @@ def read_pack(folder: Path) -> Pack:
             found=error.found,
             advice=error.advice,
         ) from error
-    return Pack(head, law, law.digest)
+    return Pack(head, whole, whole.digest)
 
 
 def read_adoption(path: Path) -> Adoption:

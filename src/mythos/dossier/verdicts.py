@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -10,7 +11,9 @@ from mythos.dossier.acts import Act
 from mythos.dossier.passport import Passport, level
 from mythos.dossier.reach import Reach, State, allowed_until, is_closed
 from mythos.dossier.values import show
-from mythos.texts import Phrase, phrase
+from mythos.evidence.predicates.regimes import Coverage
+from mythos.regimes.coverage import describe, gaps
+from mythos.texts import Phrase, clean, phrase
 
 Tone = Literal["good", "open", "bad", "plain"]
 
@@ -68,14 +71,34 @@ def _determined(act: Act) -> Verdict:
     body = act.predicate
     place = {"route": show(body["legs"]), "on": body["on"]}
     instruments: list[dict[str, Any]] = body["instruments"]
+    missed = gaps(map(Coverage.from_dict, body.get("coverage") or ()))  # earlier releases recorded none
     if body["barred"]:
-        return Verdict("law", "bad", _answer("law-barred", **place), (act.index,))
+        return Verdict("law", "bad", _beside(_answer("law-barred", **place), missed), (act.index,))
     if body["needs"] or body["review"]:
         counts = {"needs": str(len(body["needs"])), "review": str(len(body["review"]))}
-        return Verdict("law", "open", _answer("law-open", **place, **counts), (act.index,))
+        return Verdict("law", "open", _beside(_answer("law-open", **place, **counts), missed), (act.index,))
     applies = sum(item["outcome"] in {"applies", "applies_not_enforced"} for item in instruments)
     counts = {"n": str(len(instruments)), "applies": str(applies)}
+    if missed:
+        return Verdict(
+            "law", "open", _beside(_answer("law-partial", **place, **counts), missed), (act.index,)
+        )
     return Verdict("law", "good", _answer("law-clear", **place, **counts), (act.index,))
+
+
+@dataclass(frozen=True, slots=True)
+class _Gaps(Phrase):
+    """What was not examined, in the words of the law's own tables."""
+
+    coverage: tuple[Coverage, ...] = ()
+
+    def text(self, language: str, shown: Callable[[str], str] = clean) -> str:
+        """Name the gaps in a language."""
+        return shown(". ".join(describe(self.coverage, language)))
+
+
+def _beside(answer: Phrase, missed: tuple[Coverage, ...]) -> Phrase:
+    return _answer("law-gaps", answer=answer, gaps=_Gaps("", "", {}, missed)) if missed else answer
 
 
 def _readable(passport: Passport) -> Verdict:

@@ -68,7 +68,7 @@ FURTHER_ROLES: Final[dict[str, tuple[str, ...]]] = {
 """Roles added after format 1, and their acts.
 
 From format 2 on, approvers have `revoker`, for grants that allow them to revoke. `sandbox` is for a hub that
-adapts sealed weights and logs the result.
+adapts sealed weights and logs the result. `counsel` publishes packs of law, which travel outside the log.
 """
 
 ROOT_THRESHOLD: Final = 2

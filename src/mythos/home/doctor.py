@@ -22,8 +22,9 @@ from mythos._base.resources import read_setting
 from mythos.engines import machine
 from mythos.engines.machine import Finding
 from mythos.engines.platforms import is_at_least
-from mythos.errors import ClockError, HomeError, InputError, MythosError
+from mythos.errors import ClockError, HomeError, InputError, MythosError, RegimeError
 from mythos.home.clock import check_clock
+from mythos.home.law import law_of
 from mythos.home.layout import PARTIES, Home
 from mythos.home.replicas import COPY_OF, original_of
 from mythos.home.restore import STAGING
@@ -57,7 +58,7 @@ def examine(home: Home, port: int | None = None) -> list[Finding]:
         *findings,
         *examine_home(home),
         _clock(home),
-        examine_law(datetime.now(UTC).date()),
+        examine_law(datetime.now(UTC).date(), home),
         _network(),
         _packages(),
         _extras(),
@@ -159,9 +160,13 @@ def _clock(home: Home) -> Finding:
         return Finding("home's time", "weaker", f"cannot be read: {reason}")
 
 
-def examine_law(today: date) -> Finding:
+def examine_law(today: date, home: Home | None = None) -> Finding:
     """Check that the rules in force were recently verified against their sources, since laws change."""
-    in_force = [rule for rule in shipped().instruments if rule.in_force(today)]
+    try:
+        pack = law_of(home) if home else shipped()
+    except RegimeError as error:
+        return Finding("law", "lacking", error.message, error.advice)
+    in_force = [rule for rule in pack.instruments if rule.in_force(today)]
     stale = [rule for rule in in_force if rule.is_stale(today)]
     if not stale:
         return Finding(
@@ -174,7 +179,7 @@ def examine_law(today: date) -> Finding:
         "law",
         "weaker",
         summary,
-        "List them with `mythos regimes list`, and read their sources before you rely on them.",
+        "Read the sources of `mythos regimes list`, or install newer law: mythos regimes pack",
     )
 
 

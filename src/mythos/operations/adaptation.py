@@ -11,6 +11,7 @@ import torch
 
 from mythos.evidence import Envelope, Statement, Subject, canonical
 from mythos.evidence.predicates import Derivation, Parent
+from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.operations.run_log import RunLog, known_graph
 from mythos.train import Listener, read_corpus
@@ -62,6 +63,7 @@ def adapt(
         resume=resume,
         key=log.key if log else None,
         listener=replace(listener, snapshot=log.snapshot) if log else listener,
+        law=law_of(party.home),
     )
     return adapted, log.finish(adapted.weights, adapted.statements) if log else []
 

@@ -23,8 +23,8 @@ from mythos.evidence import Envelope, Subject, VerifyKey
 from mythos.evidence.note import decode64
 from mythos.evidence.predicates import TrainingCompute
 from mythos.home import names
+from mythos.home.law import law_of
 from mythos.home.party import Party, acts_of
-from mythos.regimes import shipped
 from mythos.regimes.facts import Facts
 from mythos.units import Flop, Instant
 
@@ -136,7 +136,7 @@ def lineage(
         raise InputError(
             "--original without a limit", advice="Say whose: --regime EU-MODIFIER or US-EAR-4E091."
         )
-    pack = shipped()
+    pack = law_of(reader.home)
     instrument = None if regime is None else pack[regime]
     counts = EVERYTHING if instrument is None else instrument.counts
     if counts is None:

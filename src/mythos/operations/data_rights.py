@@ -25,9 +25,11 @@ from mythos.data import (
 from mythos.data import admit as admission
 from mythos.data.c2pa import LARGEST
 from mythos.data.optout import ABSENT, UNLOOKED, Captured
+from mythos.data.pack import HERE
 from mythos.data.store import Store
 from mythos.errors import DataError, InputError
 from mythos.evidence.statement import Subject
+from mythos.home.law import law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.units import Instant
@@ -49,9 +51,14 @@ def _adoption_file(home: Home, party: str) -> Path:
     return home.party(party) / "data-pack.yaml"
 
 
+def _read(folder: Path | None, home: Home) -> Pack:
+    law = law_of(home)
+    return shipped() if folder is None and law.edition is None else read_pack(folder or HERE / "jp", law=law)
+
+
 def pack_of(folder: Path | None, home: Home, party: str) -> Pack:
     """The pack with its adoption, if any. An adoption of another version is reported and ignored."""
-    pack = shipped() if folder is None else read_pack(folder)
+    pack = _read(folder, home)
     path = _adoption_file(home, party)
     if not path.exists():
         return pack
@@ -64,7 +71,7 @@ def pack_of(folder: Path | None, home: Home, party: str) -> Pack:
 
 def adopt(home: Home, party: str, folder: Path | None, *, by: str, on: date) -> Pack:
     """Record who approved this exact pack: the one in `folder`, or the shipped one."""
-    pack = shipped() if folder is None else read_pack(folder)
+    pack = _read(folder, home)
     adopted = pack.adopted(Adoption(str(pack.digest), by, on))
     body = {"pack": str(pack.digest), "by": by, "on": str(on)}
     text = "".join(f"{name}: {json.dumps(value, ensure_ascii=False)}\n" for name, value in body.items())

@@ -94,7 +94,8 @@ def answer(question: Question, on: date, pack: Pack) -> dict[str, Any]:
     warn_of_unknown(determination.strangers)
     for contradiction in determination.contradictions:
         _LOG.warning("the facts contradict each other: %s", contradiction)
-    return document(determination, Digest.of(canonical(dict(question.facts))))
+    body = document(determination, Digest.of(canonical(dict(question.facts))))
+    return body | ({"edition": pack.edition.to_dict()} if pack.edition else {})
 
 
 def warn_of_unknown(facts: Iterable[str]) -> None:

@@ -21,6 +21,7 @@ from mythos.errors import DataError, GrantError
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import DatasetAdmitted, TrainingCompute
 from mythos.home import names
+from mythos.home.law import law_of
 from mythos.home.layout import hardware_folder
 from mythos.home.party import Party, release_services
 from mythos.hub import adaptation
@@ -105,7 +106,7 @@ def adapt(
     if decided.refused:
         return decided.refused
     known = known_graph(job.host, base)
-    for name, limits in modification_limits(settings.digest, base, None, known).items():
+    for name, limits in modification_limits(settings.digest, base, None, known, law=law_of(home)).items():
         for limit in limits:
             _LOG.info("before: %s: %s: limit %s operations (%s)", name, limit.words, limit.limit, limit.cite)
     schedule = asdict(settings.run)
@@ -121,7 +122,9 @@ def adapt(
     }
     done = _work(job, view, "adapt", message, renew=renew, keeping=keeping)
     cost = next(TrainingCompute.of(s) for s in done.statements if s.act == TrainingCompute.NAME)
-    return Adapted(done, base, cost, modification_limits(done.manifest.weights.root, base, cost, known))
+    return Adapted(
+        done, base, cost, modification_limits(done.manifest.weights.root, base, cost, known, law=law_of(home))
+    )
 
 
 def export(job: Job) -> adaptation.Done:

@@ -26,10 +26,12 @@ from mythos.evidence.monitor import act_of
 from mythos.evidence.policy import admit
 from mythos.evidence.predicates import ScreeningDisposition, Served, TrustRoot
 from mythos.evidence.statement import canonical, commit
+from mythos.home.law import law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party, act_once, policy_of, signing_key
 from mythos.hub.storage.receipts import Vault
 from mythos.hub.storage.served import Record
+from mythos.regimes import Pack
 from mythos.regimes.facts import plain
 from mythos.units import Digest, Instant
 
@@ -82,12 +84,12 @@ class Span:
         return cls.parse(period) if period else cls.lately(now)
 
     @classmethod
-    def months_due(cls, now: Instant) -> Iterator[Span]:
+    def months_due(cls, now: Instant, pack: Pack | None = None) -> Iterator[Span]:
         """The last month, then earlier ones under the rule, which a hub that was down may have missed."""
         month = cls.month_before(now.plus(-_SETTLING_SECONDS))
         for _ in range(_CATCH_UP_MONTHS):
             yield month
-            if not rule_on(month.since - timedelta(1)).holds:
+            if not rule_on(month.since - timedelta(1), pack).holds:
                 return
             month = cls.month_before(month.times[0])
 
@@ -117,11 +119,12 @@ class Look:
     strangers: tuple[str, ...]
     misspelt: bool
     ahead: Instant | None
+    uncontrolled: int = 0
 
     def document(self, now: Instant) -> dict[str, Any]:
         """The report as JSON; `facts` are what `mythos regimes determine` needs to know about a site."""
         country, share = self.tally.main()
-        rule = self.rule
+        rule, control = self.rule, f"who controls {self.uncontrolled} of the tenants (controlled_from)"
         notices = list(self.found.notices)
         if self.missing:
             hours = ", ".join(str(hour) for hour in self.missing[:6])
@@ -159,7 +162,7 @@ class Look:
                 "open": dict(rule.open),
                 "thresholdTpp": rule.line,
                 "countries": sorted(rule.countries),
-                "unverified": list(rule.unverified),
+                "unverified": [*rule.unverified, *([control] if self.uncontrolled else [])],
             },
         }
 
@@ -230,7 +233,7 @@ class Place:
         strangers = owners.lines.keys() - known
         # A row under `Studio` is lost to the tenant `studio`, and with it perhaps a change of owner.
         misspelt = bool(strangers) and not set(map(plain, strangers)).isdisjoint(map(plain, known))
-        rule = rule_on(day)
+        rule = _without_unearned_grace(rule_on(day, law_of(self.home)), paths, owners)
         return Look(
             site,
             span,
@@ -242,6 +245,7 @@ class Place:
             tuple(sorted(strangers)),
             misspelt,
             last if last is not None and last.since(now) > 2 * 3600 else None,
+            sum(not owners.of_tenant(tenant, day).control for tenant in used),
         )
 
     def _flags(
@@ -403,6 +407,14 @@ def _check_may_state(read: Read, keyid: str, span: Span, until: Instant) -> None
         )
 
 
+def _without_unearned_grace(rule: Rule, paths: Sequence[Path], owners: Owners) -> Rule:
+    """Leave compliance pending only for a site that served a listed company just before the rule began."""
+    if rule.state != "compliance_pending" or rule.since is None:
+        return rule
+    before = count(_uses(paths, _instant(rule.since - timedelta(WINDOW)), _instant(rule.since)), owners)
+    return rule if any(map(rule.reaches, before.parents.values())) else replace(rule, state="in_force")
+
+
 def _with_affiliates(judgement: Judgement, owners: Owners, day: date) -> Judgement:
     """Extend a refusal to tenants of the same parent that have not used the site yet."""
     parents = {owners.of_tenant(tenant, day).group for tenant in judgement.refused} - {""}
@@ -419,7 +431,8 @@ def _uses(paths: Sequence[Path], since: Instant, until: Instant) -> Iterator[Use
 
 def _case_key(owners: Owners, tenant: str, doubt: str, day: date) -> str:
     """Identify a tenant's case as JSON text. Changing its ownership rows gives a new case."""
-    lines = [[str(cell or "") for cell in line] for line in owners.held(tenant, day)]
+    # Control is added only where it is stated, so that cases signed without that column keep their key.
+    lines = [[*(str(cell or "") for cell in line[:-1]), *line.control] for line in owners.held(tenant, day)]
     return json.dumps({"tenant": tenant, "doubt": doubt, "lines": lines}, sort_keys=True)
 
 

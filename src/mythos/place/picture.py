@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import textwrap
 from collections.abc import Iterator, Sequence
 from html import escape
 from itertools import pairwise
@@ -19,6 +20,7 @@ from mythos.texts import clean
 _Point = tuple[float, float]
 _Box = tuple[float, float, float, float]
 _WIDTH, _HEIGHT, _BAR = 1200, 620, 44
+_GAP_COLUMNS: Final = 165
 _RING: Final = 17
 _STYLE: Final = """
 text{font:13px system-ui,sans-serif;fill:#1a1f26}.title{font-size:17px;font-weight:600}
@@ -56,8 +58,10 @@ def draw(problem: Problem, result: Document) -> str:
     points = [view.point(position) for position in positions(problem)]
     sites, regions = points[: len(problem.sites)], points[len(problem.sites) :]
     title = _escaped(headline(result))
+    gaps = [line for gap in result["gaps"] for line in textwrap.wrap(gap, _GAP_COLUMNS)]
+    height = _HEIGHT + 2 * _BAR + 18 * len(gaps)
     parts = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 {-_BAR} {_WIDTH} {_HEIGHT + 2 * _BAR}">',
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 {-_BAR} {_WIDTH} {height}">',
         f"<title>{title}</title><style>{_STYLE}</style>",
         f'<rect y="{-_BAR}" width="100%" height="100%" fill="#fff"/>',
         f'<text class="title" x="16" y="-16">{title}</text>',
@@ -67,6 +71,10 @@ def draw(problem: Problem, result: Document) -> str:
         *_places(result, sites, regions),
         "</svg>",
         *_legend(),
+        *(
+            f'<text x="16" y="{_HEIGHT + _BAR + 8 + 18 * n}">{_escaped(line)}</text>'
+            for n, line in enumerate(gaps)
+        ),
         "</svg>\n",
     ]
     return "\n".join(parts)

@@ -23,7 +23,7 @@ _TITLE_ROWS: Final = 30
 _WORKBOOK_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 _BLANK: Final = frozenset({"", "-", "–", "—", "n/a"})
 _TOTALS: Final = frozenset({"total", "totals", "sum", "grandtotal", "subtotal", "合計", "総計", "小計"})
-_FLAGS: Final = {
+FLAGS: Final = {
     **dict.fromkeys(("yes", "y", "true", "1", "はい"), True),
     **dict.fromkeys(("no", "n", "false", "0", "いいえ"), False),
 }
@@ -134,7 +134,7 @@ class Row:
 
     def flag(self, column: str) -> bool:
         """Yes or no; an empty cell is no."""
-        value = _FLAGS.get(self.text(column).lower() or "no")
+        value = FLAGS.get(self.text(column).lower() or "no")
         if value is None:
             raise self.error(column, "yes or no")
         return value

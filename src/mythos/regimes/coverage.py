@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import date
-from typing import Final, Literal
+from typing import Final
 
 from mythos.evidence.predicates.regimes import Coverage
-from mythos.regimes.facts import Facts
+from mythos.regimes.facts import Facts, FactType
 from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument, Words
 
 SUBJECTS: Final = {
@@ -117,11 +117,17 @@ def gaps(coverage: Iterable[Coverage]) -> tuple[Coverage, ...]:
     return tuple(dict.fromkeys(entry for entry in coverage if entry.state != "examined"))
 
 
-def describe(coverage: Iterable[Coverage], language: Literal["en", "ja"] = "en") -> list[str]:
-    """Name the gaps in one line for each kind, such as `not examined: SG personal data, export of chips`."""
+def describe(
+    coverage: Iterable[Coverage], language: str = "en", facts: Mapping[str, FactType] | None = None
+) -> list[str]:
+    """Name the gaps in one line for each kind, such as `not examined: SG personal data, export of chips`.
+
+    With a vocabulary of `facts`, those that were not stated are described instead of named.
+    """
+    words = {name: Words(fact.en, fact.ja) for name, fact in (facts or {}).items()} | SUBJECTS
     named: dict[str, defaultdict[str, list[str]]] = {state: defaultdict(list) for state in _GAPS}
     for gap in gaps(replace(entry, needs_override=False) for entry in coverage):
-        subject = SUBJECTS.get(gap.subject, Words(gap.subject)).say(language)
+        subject = words.get(gap.subject, Words(gap.subject)).say(language)
         until = Words(f" (to {gap.examined_to})", f"({gap.examined_to}まで)").say(language)
         state = gap.state if gap.state in _GAPS else "not_examined"  # a state that a later release added
         named[state][gap.country].append(subject + (until if gap.examined_to else ""))

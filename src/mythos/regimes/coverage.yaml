@@ -18,6 +18,9 @@ US:
   ai_duties:
     instruments: [US-CA-SB53, US-CA-SB53-LARGE, US-NY-RAISE, US-NY-RAISE-LARGE, US-IL-SB315, US-IL-SB315-LARGE]
     limits: {en: "state laws other than those on frontier developers", ja: "フロンティア開発者以外に関する州法"}
+  personal_data:
+    instruments: [US-PERSONAL-DATA]
+    limits: {en: "laws for single sectors, and states other than California", ja: "業種別の法律、カリフォルニア州以外の州法"}
 JP:
   embargoes:
     instruments: [JP-FEFTA-NORTH-KOREA, JP-FEFTA-RUSSIA]
@@ -34,3 +37,14 @@ JP:
   ai_duties:
     instruments: [JP-AI-PROMOTION]
     limits: {en: "guidelines, and rules for single sectors", ja: "ガイドライン、業種別の規制"}
+  personal_data:
+    instruments: [JP-APPI-28, JP-APPI-29, JP-APPI-HANDLING]
+    limits: {en: "collection and purposes, sensitive data, My Number, and rules for single sectors and public bodies", ja: "取得・利用目的、要配慮個人情報、マイナンバー、業種別・行政機関等の規律"}
+KR:
+  ai_duties:
+    instruments: [KR-AIBA-31, KR-AIBA-32]
+    limits: {en: "high-impact AI, and the domestic agent", ja: "高影響AI、国内代理人"}
+MY:
+  export_chips:
+    instruments: [MY-STA-AI-CHIPS]
+    limits: {en: "strategic items other than AI chips", ja: "AI半導体以外の戦略物資"}

@@ -1,21 +1,22 @@
-"""The shipped instruments, and a user's own folder beside them."""
+"""The shipped instruments, a signed pack that amends them, and a user's own folder beside them."""
 
 from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import date
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_yaml
 from mythos.errors import FormatError, RegimeError
-from mythos.regimes.coverage import Examined, Reach
-from mythos.regimes.facts import FactType
+from mythos.regimes.coverage import SUBJECTS, Examined, Reach
+from mythos.regimes.facts import COUNTRIES, FactType
 from mythos.regimes.instrument import Instrument, parse
-from mythos.regimes.shape import located, read
-from mythos.units import Digest
+from mythos.regimes.shape import located, read, wrong
+from mythos.units import Digest, Instant
 
 HERE: Final = Path(__file__).parent
 
@@ -30,6 +31,24 @@ class Places:
     confidence: str
     codes: tuple[str, ...]
     note: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Edition:
+    """Who signed a pack and when, and its records with the day to which each is verified."""
+
+    title: str
+    publishers: tuple[str, ...]
+    issued_at: Instant
+    records: Mapping[str, date] = field(default_factory=dict[str, date])
+
+    def __str__(self) -> str:
+        return f"{self.title!r}, signed {str(self.issued_at)[:19]}Z by {', '.join(self.publishers)}"
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return it as JSON."""
+        signed = {"publishers": list(self.publishers), "issued_at": str(self.issued_at)}
+        return {"title": self.title, **signed, "records": list(self.records)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +72,7 @@ class Pack:
     coverage: Mapping[str, Mapping[str, Examined]] = field(default_factory=dict[str, Any], kw_only=True)
     expected: frozenset[str] = field(default=frozenset(), kw_only=True)
     reach: Mapping[str, Reach] = field(default_factory=dict[str, Reach], kw_only=True)
+    edition: Edition | None = field(default=None, kw_only=True)
 
     def __getitem__(self, name: str) -> Instrument:
         for instrument in self.instruments:
@@ -71,25 +91,29 @@ class Pack:
         Raises:
             RegimeError: a file is wrong, or an id is duplicated: nothing is overridden silently.
         """
+        return self.with_texts([(path.name, path.read_bytes()) for path in sorted(files)], user=user)
+
+    def with_texts(self, files: Iterable[tuple[str, bytes]], *, user: bool) -> Pack:
+        """Add the instruments of some files, given by name and content; see `with_files`."""
         by_id, vocabulary = (
             {instrument.id: instrument for instrument in self.instruments},
             dict(self.vocabulary),
         )
         names = {name.casefold() for name in by_id}
         content = hashlib.sha256(self.digest.value)
-        for path in sorted(files):
-            instrument = replace(self.read(load(path), path.name), user=user)
+        for file, data in files:
+            instrument = replace(self.read(_loads(data, file), file), user=user)
             if instrument.id.casefold() in names:
                 raise RegimeError(
-                    f"{path.name}: the id {instrument.id} appears twice",
-                    advice="Choose another id; both rules are then shown.",
+                    f"{file}: the id {instrument.id} appears twice",
+                    advice="Choose another id, or supersede the record in a signed pack: mythos regimes pack",
                 )
             for name, fact_type in instrument.facts.items():
                 if vocabulary.setdefault(name, fact_type) != fact_type:
-                    raise RegimeError(f"{path.name}: the fact {name} is described twice, differently")
+                    raise RegimeError(f"{file}: the fact {name} is described twice, differently")
             names.add(instrument.id.casefold())
             by_id[instrument.id] = instrument
-            content.update(path.name.encode() + b"\0" + hashlib.sha256(path.read_bytes()).digest())
+            content.update(file.encode() + b"\0" + hashlib.sha256(data).digest())
         ordered = tuple(sorted(by_id.values(), key=lambda instrument: instrument.id))
         return replace(self, instruments=ordered, vocabulary=vocabulary, digest=Digest(content.digest()))
 
@@ -107,8 +131,12 @@ def load(path: Path) -> Any:
     Raises:
         RegimeError: not valid strict YAML; the error gives the line.
     """
+    return _loads(path.read_bytes(), path.name)
+
+
+def _loads(data: bytes, name: str) -> Any:
     try:
-        return strict_yaml.loads(path.read_bytes(), where=path.name)
+        return strict_yaml.loads(data, where=name)
     except FormatError as error:
         raise located("", error) from error
 
@@ -133,6 +161,51 @@ def shipped() -> Pack:
         reach=questions.reach,
     )
     return empty.with_files((HERE / "instruments").glob("*.yaml"), user=False)
+
+
+def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
+    """Apply a signed pack's records, `places.yaml` and `coverage.yaml` to the shipped law.
+
+    A record supersedes the shipped one with its id, unless a newer program has brought a newer one.
+
+    Raises:
+        RegimeError: a file is wrong, or the coverage names what does not exist.
+    """
+    base, records = shipped(), dict(files)
+    lists, examined = (_loads(records.pop(name, b"{}"), name) for name in ("places.yaml", "coverage.yaml"))
+    places: dict[str, Places] = read(dict[str, Places], lists, "places.yaml")
+    for name, listed in places.items():
+        if strange := sorted(set(listed.codes) - COUNTRIES):
+            raise wrong(f"places.yaml: {name}.codes", "ISO 3166-1 alpha-2 codes", strange)
+    base = replace(base, places={**base.places, **places})
+    rules = {file: base.read(_loads(data, file), file) for file, data in sorted(records.items())}
+    known = {rule.id: rule for rule in base.instruments}
+    taken = [file for file, rule in rules.items() if rule.verified_to >= known.get(rule.id, rule).verified_to]
+    gone = [known.pop(rules[file].id) for file in taken if rules[file].id in known]
+    dropped = {fact for rule in gone for fact in rule.facts}.difference(*(r.facts for r in known.values()))
+    pack = replace(
+        base,
+        instruments=() if places else tuple(known.values()),
+        vocabulary={name: fact for name, fact in base.vocabulary.items() if name not in dropped},
+        digest=Digest.of(base.digest.value + repr(sorted(files.items())).encode()),
+        edition=replace(edition, records={rule.id: rule.verified_to for rule in rules.values()}),
+    )
+    if places:  # instruments hold the countries of their lists, so they are read again
+        pack = pack.with_files((HERE / "instruments" / f"{name.lower()}.yaml" for name in known), user=False)
+    return _with_coverage(pack.with_texts([(file, records[file]) for file in taken], user=False), examined)
+
+
+def _with_coverage(pack: Pack, document: Any) -> Pack:
+    coverage = dict(pack.coverage)
+    for country, subjects in read(dict[str, dict[str, Examined]], document, "coverage.yaml").items():
+        if country not in {*COUNTRIES, *(tie.law for tie in pack.reach.values())}:
+            raise wrong("coverage.yaml", "countries as ISO 3166-1 alpha-2 codes", country)
+        for subject, entry in subjects.items():
+            if subject not in SUBJECTS or not [pack[name] for name in entry.instruments]:
+                expected = f"one of {', '.join(SUBJECTS)}, with at least one instrument"
+                raise wrong(f"coverage.yaml: {country}", expected, subject)
+        coverage[country] = {**coverage.get(country, {}), **subjects}
+    return replace(pack, coverage=coverage)
 
 
 def digest_of(names: Iterable[str]) -> Digest:

@@ -1,7 +1,7 @@
 # What a route asks. facts.yaml and places.yaml are covered by the digest under which operators have adopted data
 # packs, so facts that several newer instruments share stand here.
 facts:
-  recipient_listed: {type: boolean, en: "The recipient, or another party to the transaction, is on a restricted-party list (Entity List, military end users, denied persons, SDN, an asset freeze of the UN or Japan)", ja: "受領者または取引の当事者が制限リストに掲載(エンティティリスト、軍事需要者、取引禁止者、SDN、国連・日本の資産凍結)"}
+  recipient_listed: {type: boolean, en: "The recipient, or another party to the transaction, is on a restricted-party list (Entity List, military end users, denied persons, SDN, or a list of the UN or Japan)", ja: "受領者または取引の当事者が制限リストに掲載(エンティティリスト、軍事需要者、取引禁止者、SDN、国連・日本のリスト)"}
   recipient_controlled_d5: {type: boolean, en: "The recipient is owned or controlled, directly or not, by persons located in Country Group D:5 or Macau", ja: "受領者が国グループD:5またはマカオに所在する者により直接・間接に所有または支配されている"}
   site_tpp: {type: number, max: 1e15, en: "Aggregate TPP of the data centre's advanced chips, linked sites included", ja: "データセンター(連結拠点を含む)の先端半導体のTPP合計"}
   serves_d5: {type: boolean, en: "Companies of D:5 or Macau (by headquarters, ultimate parent or control) together get more than 12,000,000 TPP at the data centre; or, at any size, one owns it, uses over half of it, or has models trained there", ja: "D:5・マカオの企業(本社・最終親会社・支配による)に合計1,200万TPP超を提供。または規模を問わず、当該企業が所有者、過半の利用者、もしくはそのためのモデルを学習"}
@@ -11,7 +11,7 @@ facts:
   data_us_personal: {type: boolean, en: "Personal data of people in the United States", ja: "米国内の個人の個人データ"}
 
 # Where one of these could change the answer and is not stated, the answer says so. Its absence bars nothing.
-expected: [end_use, recipient_listed, listed_owner_share, foreign_user_list, fefta_listed, occupied_region, site_tpp, serves_d5, owner_refused, recipient_controlled_d5, data_us_personal, parameters, cn_top_ten]
+expected: [end_use, recipient_listed, listed_owner_share, foreign_user_list, fefta_listed, occupied_region, site_tpp, serves_d5, owner_refused, recipient_controlled_d5, data_us_personal, data_jp_personal, parameters, cn_top_ten]
 
 # Facts that, when true, bring a country's law into the question. `export` stands for models or chips, by what moves.
 #   asked_in: the fact is asked only on a leg through one of these countries, or where `asked_if` is true; on other

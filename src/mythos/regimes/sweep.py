@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import date, timedelta
 from fractions import Fraction
-from itertools import pairwise
-from typing import Final, cast
+from itertools import pairwise, product
+from typing import Any, Final, NamedTuple, cast
 
 from mythos.errors import InputError
+from mythos.regimes.coverage import presume
 from mythos.regimes.derived import DERIVED, TRAINING
-from mythos.regimes.determine import BINDING, Finding, Leg, determine, determine_route
+from mythos.regimes.determine import BINDING, Finding, Leg, determine, determine_route, evaluate
 from mythos.regimes.facts import Facts
-from mythos.regimes.instrument import Instrument
+from mythos.regimes.instrument import Condition, Instrument, covers
 from mythos.regimes.pack import Pack
 from mythos.regimes.scalar import text
 
@@ -56,6 +57,11 @@ class Change:
     cite: str
     leg: Leg | None = None
     needs: tuple[str, ...] = ()
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return it as JSON."""
+        leg = self.leg and f"{self.leg.from_}:{self.leg.to}:{self.leg.act}"
+        return {**asdict(self), "on": str(self.on), "leg": leg}
 
 
 def sweep(
@@ -203,3 +209,52 @@ def changed_outcomes(
         ]
         before = after
     return tuple(differences)
+
+
+def amendments(
+    facts: Mapping[str, object], legs: Sequence[Leg], first: date, last: date, old: Pack, new: Pack
+) -> tuple[Change, ...]:
+    """Find the first day, from `first` until `last`, on which each amended instrument matters for some facts.
+
+    Where facts are missing, an instrument whose terms differ may matter; the change says what it `needs`.
+    """
+    before, after = ({rule.id: rule for rule in pack.instruments} for pack in (old, new))
+    routed = [{**facts, "origin": leg.from_, "dest": leg.to, "transfer": leg.act} for leg in legs] or [facts]
+    found: dict[tuple[str, str, str], Change] = {}
+    for name in sorted(name for name in before.keys() | after if before.get(name) != after.get(name)):
+        versions = (before.get(name), old), (after.get(name), new)
+        edges = {day for rule, _ in versions if rule for day in rule.days() if first < day <= last}
+        for day, stated in product(sorted({first, *edges}), routed):
+            was, becomes = (_standing(rule, stated, day, pack) for rule, pack in versions)
+            unsure = "needs_fact" in {was.outcome, becomes.outcome} and was.terms != becomes.terms
+            if (was.alive or becomes.alive) and (unsure or was[:2] != becomes[:2]):
+                needs = becomes.needs or was.needs
+                change = Change(
+                    day, name, was.outcome, becomes.outcome, becomes.cite or was.cite, needs=needs
+                )
+                found.setdefault((name, was.outcome, becomes.outcome), change)
+    return tuple(found.values())
+
+
+class _Standing(NamedTuple):
+    outcome: str = "not_in_force"
+    duties: tuple[object, ...] = ()
+    alive: bool = False
+    terms: object = None
+    needs: tuple[str, ...] = ()
+    cite: str = ""
+
+
+def _standing(rule: Instrument | None, stated: Mapping[str, object], on: date, pack: Pack) -> _Standing:
+    if rule is None or (state := rule.at(on)) is None:
+        return _Standing()
+    facts, _ = presume(Facts.parse(stated, pack.vocabulary), pack.reach)
+    finding = evaluate(rule, replace(facts, required=pack.expected), on)
+    clauses = [(c.kind, [_asks(leaf) for _, leaf in c.leaves("")]) for c in rule.clauses if covers(c, on)]
+    duties = (finding.bars, *((duty.en, duty.due) for duty in finding.obligations))
+    alive = finding.bars or finding.outcome in ALIVE
+    return _Standing(finding.outcome, duties, alive, (state.state, clauses), finding.needs, finding.cite)
+
+
+def _asks(leaf: Condition) -> tuple[object, ...]:
+    return leaf.fact, leaf.comparator, leaf.value, leaf.value_of, leaf.with_, leaf.unstated

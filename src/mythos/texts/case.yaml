@@ -12,6 +12,8 @@ show: {en: "Show", ja: "表示"}
 today: {en: "Today", ja: "本日"}
 clear: {en: "Nothing in the rules stands in the way.", ja: "法令上の妨げはありません。"}
 clear-short: {en: "May go", ja: "可"}
+partial: {en: "No bar was found, but not everything was examined.", ja: "禁止は見つかりませんでしたが、未調査の事項があります。"}
+partial-short: {en: "With gaps", ja: "未調査あり"}
 barred: {en: "Not without a licence.", ja: "許可なしにはできません。"}
 barred-short: {en: "Licence", ja: "要許可"}
 paper: {en: "A licence is written into the rules, and nobody enforces it.", ja: "許可の規定はありますが、執行されていません。"}

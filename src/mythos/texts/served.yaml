@@ -43,8 +43,8 @@ owner_gap-detail: {en: "{tenants}: its ultimate parent is unknown for some of th
 two_parents-detail: {en: "{tenants}: two ultimate parents are stated for the same days", ja: "{tenants}：同じ期間に最終親会社が2社記載されています"}
 no_evidence-detail: {en: "{tenants}: there is no dated evidence of its owner", ja: "{tenants}：所有者を示す日付入りの根拠資料がありません"}
 old_evidence-detail: {en: "{tenants}: the evidence of its owner is out of date", ja: "{tenants}：所有者の根拠資料が古くなっています"}
-main_user-detail: {en: "{tenants}: {percent} % of the compute; its parent is or may be in a listed country", ja: "{tenants}：計算量の{percent}%を使用。親会社が対象国にあるか、その可能性があります"}
-near_main_user-detail: {en: "{tenants}: {percent} % of the compute; its parent is or may be in a listed country", ja: "{tenants}：計算量の{percent}%を使用。親会社が対象国にあるか、その可能性があります"}
+main_user-detail: {en: "{tenants}: {percent} % of the compute; it is or may be owned or controlled from a listed country", ja: "{tenants}：計算量の{percent}%を使用。対象国から所有・支配されているか、その可能性があります"}
+near_main_user-detail: {en: "{tenants}: {percent} % of the compute; it is or may be owned or controlled from a listed country", ja: "{tenants}：計算量の{percent}%を使用。対象国から所有・支配されているか、その可能性があります"}
 over_line-detail: {en: "{tpp} TPP with linked sites, over the threshold of {threshold} ({cite})", ja: "連結拠点を含め{tpp} TPPで、閾値{threshold}を超えています({cite})"}
 listed_over-detail: {en: "Companies whose parent is or may be in a listed country get {tpp} TPP, over the threshold of {threshold} ({cite})", ja: "親会社が対象国にある(またはその可能性がある)企業の利用は合計{tpp} TPPで、閾値{threshold}を超えています({cite})"}
 listed_near-detail: {en: "Companies whose parent is or may be in a listed country get {tpp} TPP, close to the threshold of {threshold} ({cite})", ja: "親会社が対象国にある(またはその可能性がある)企業の利用は合計{tpp} TPPで、閾値{threshold}に近づいています({cite})"}

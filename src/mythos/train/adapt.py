@@ -35,6 +35,7 @@ from mythos.evidence import SigningKey, Statement, Subject, canonical
 from mythos.evidence.predicates import Derivation, Evaluation, TrainingCompute, TrainingRun
 from mythos.evidence.predicates.weights import Parent, Result
 from mythos.model.convert import export_outlook
+from mythos.regimes import Pack
 from mythos.train.base import Base, CausalNet, quiet
 from mythos.train.config import DataConfig, Rates, RunConfig, check_name, check_schedule, refuse_out_of_bounds
 from mythos.train.documents import Corpus, Document, Feed
@@ -142,6 +143,7 @@ def adapt(
     resume: bool = False,
     key: SigningKey | None = None,
     listener: Listener | None = None,
+    law: Pack | None = None,
 ) -> Adapted:
     """Fine-tune, evaluate, merge and export a model, and build the statements about it.
 
@@ -155,6 +157,7 @@ def adapt(
         resume: continue the adaptation in `out`.
         key: signs the ledger's snapshots.
         listener: receives progress.
+        law: the instruments that limit modifications; by default the shipped ones.
 
     Raises:
         InputError: too little text, a folder with another run, another base or text than the snapshot's,
@@ -165,7 +168,7 @@ def adapt(
     inner = with_lora(base, settings) if settings.rank else base.model
     causal = CausalNet(inner)
     listener = listener or Listener()
-    for name, entries in modification_limits(settings.digest, base.weights, None, known).items():
+    for name, entries in modification_limits(settings.digest, base.weights, None, known, law=law).items():
         for one in entries:
             listener.say(f"before: {name}: {one.words}: limit {one.limit} operations ({one.cite})")
     if base.path.is_dir():
@@ -201,7 +204,7 @@ def adapt(
     weights = identify(path).root
     cost = compute_cost(trained.history, sum(p.numel() for p in merged.parameters()))
     statements = statements_of(base, task, settings, trained, before, cost, weights, compared)
-    after = modification_limits(weights, base.weights, cost, known)
+    after = modification_limits(weights, base.weights, cost, known, law=law)
     return Adapted(
         path,
         adapter,

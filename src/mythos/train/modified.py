@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime
 from mythos.compute.lineage import Edge, Figure, Graph
 from mythos.compute.modified import Limit, limits, modification
 from mythos.evidence.predicates import TrainingCompute
-from mythos.regimes import shipped
+from mythos.regimes import Pack, shipped
 from mythos.units import Digest
 
 
@@ -18,6 +18,7 @@ def modification_limits(
     known: Graph | None,
     *,
     on: date | None = None,
+    law: Pack | None = None,
 ) -> dict[str, tuple[Limit, ...]]:
     """Compare a modification's compute with the limits of each instrument, by instrument id.
 
@@ -29,5 +30,5 @@ def modification_limits(
     edges = {**graph.edges, weights: (Edge(base, "base", "ancestors"),)}
     figures = dict(graph.figures) | ({weights: Figure(cost, frozenset())} if cost else {})
     change = modification(Graph(edges, figures, graph.names), weights, base)
-    by_id = {one.id: limits(one, change) for one in shipped().instruments if one.in_force(day)}
+    by_id = {rule.id: limits(rule, change) for rule in (law or shipped()).instruments if rule.in_force(day)}
     return {name: entries for name, entries in by_id.items() if entries}

@@ -279,3 +279,31 @@ cases:
   - {set: {dest: null}, expect: [{instrument: CN-2026-48, outcome: applies}]}
   - {set: {origin: SG}, expect: [{instrument: CN-2026-48, outcome: out_of_scope}]}
   - {set: {origin: null}, expect: [{instrument: CN-2026-48, outcome: out_of_scope}]}
+
+- id: keeping-data-in-japan
+  date: 2026-12-26
+  facts: {data_jp_personal: true}
+  expect: [{instrument: JP-APPI-HANDLING, outcome: applies}]
+  variants:
+  - {set: {data_jp_personal: false}, expect: [{instrument: JP-APPI-HANDLING, outcome: out_of_scope}]}
+  - {set: {data_jp_personal: null}, expect: [{instrument: JP-APPI-HANDLING, outcome: out_of_scope}]}
+
+- id: records-of-data-given-abroad
+  date: 2026-12-26
+  facts: {data_jp_personal: true, foreign_third_party: true}
+  expect: [{instrument: JP-APPI-29, outcome: applies}]
+  variants:
+  - {set: {data_jp_personal: null}, expect: [{instrument: JP-APPI-29, outcome: out_of_scope}]}
+  - {set: {foreign_third_party: null}, expect: [{instrument: JP-APPI-29, outcome: out_of_scope}]}
+
+- id: data-of-people-in-the-us
+  date: 2026-12-26
+  facts: {transfer: api, data_us_personal: true}
+  expect: [{instrument: US-PERSONAL-DATA, outcome: applies}]
+  variants:
+  - {set: {transfer: weights}, expect: [{instrument: US-PERSONAL-DATA, outcome: out_of_scope}]}
+  - {set: {transfer: null}, expect: [{instrument: US-PERSONAL-DATA, outcome: out_of_scope}]}
+  - {set: {data_us_personal: null}, expect: [{instrument: US-PERSONAL-DATA, outcome: out_of_scope}]}
+  - {set: {origin: HK}, expect: [{instrument: US-PERSONAL-DATA, outcome: needs_review}]}
+  - {set: {dest: CN}, expect: [{instrument: US-PERSONAL-DATA, outcome: needs_review}]}
+  - {set: {recipient_hq: CN}, expect: [{instrument: US-PERSONAL-DATA, outcome: needs_review}]}

@@ -20,6 +20,7 @@ from mythos.console.orders import Orders
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import leaving, left
 from mythos.home.hubs import note_start
+from mythos.home.law import law_of
 from mythos.home.layout import Home, hub_folder
 from mythos.home.party import follower, signing_key
 from mythos.home.settings import HomeSettings
@@ -139,6 +140,7 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
             log=address if home.policy.exists() else "",
             approvers=[*backend.approvers(home, settings).values()],
             served=reporting(home, party, settings.site, settings.log),
+            law=lambda: law_of(home),
             orders=orders,
             live=Live.read(example, directives) if example and directives else None,
         ),

@@ -23,6 +23,7 @@ def watching(home: Home, party: str, site: Path | None, log: str | None) -> Watc
         return None
     from mythos.access.served import rule_on
     from mythos.errors import MythosError
+    from mythos.home.law import law_of
     from mythos.hub.storage.served import Watch
     from mythos.operations.site_report import Place, Span
     from mythos.units import Instant
@@ -38,7 +39,9 @@ def watching(home: Home, party: str, site: Path | None, log: str | None) -> Watc
         judgement = place.look(Span.lately(now), now, hours=False).found
         warnings = {notice.text: f"{notice.anonymous}. See: {show}" for notice in judgement.notices}
         # One month a look, so that catching up does not delay the refusals.
-        if month := next((month for month in Span.months_due(now) if month not in stated), None):
+        if month := next(
+            (month for month in Span.months_due(now, law_of(home)) if month not in stated), None
+        ):
             try:
                 if place.look(month, now, hours=False).tally.countries:
                     place.state(month, now)
@@ -47,7 +50,8 @@ def watching(home: Home, party: str, site: Path | None, log: str | None) -> Watc
                 warnings["statement"] = f"could not log who the site served in {month.name}: {error.message}"
         return warnings, judgement.refused
 
-    return Watch(look, rule_on(Instant.now().datetime.date()).cite, enforces=settings.refuse_from is not None)
+    rule = rule_on(Instant.now().datetime.date(), law_of(home))
+    return Watch(look, rule.cite, enforces=settings.refuse_from is not None)
 
 
 def reporting(home: Home, party: str, site: Path | None, log: str | None) -> Report | None:

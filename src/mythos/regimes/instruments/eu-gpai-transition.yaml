@@ -16,4 +16,4 @@ clauses:
 - {kind: scope, fact: placed_on_market, comparator: lt, value: 2025-08-02, reading: "placed on the market before 2 August 2025", cite: "AI Act art. 111(3)", confidence: H}
 - {kind: threshold, fact: floating_operations, comparator: gt, value: 1.0e23, words: "greater than 10^23", cite: "Guidelines s.2.1", confidence: H}
 obligations:
-- {en: "take the steps necessary to comply by 2 August 2027", ja: "2027年8月2日までに遵守に必要な措置をとる"}
+- {en: "take the steps necessary to comply by 2 August 2027", ja: "2027年8月2日までに遵守に必要な措置をとる", due: {en: "2 August 2027", ja: "2027年8月2日"}}

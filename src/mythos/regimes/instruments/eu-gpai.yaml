@@ -20,5 +20,5 @@ obligations:
 - {en: "art. 54 authorised representative, if the provider is outside the Union", ja: "54条 域外提供者の代理人", when: {fact: foss, comparator: ne, value: true}}
 - {en: "art. 53(1)(c) copyright policy and (d) public summary of training content", ja: "53条1項(c)著作権方針、(d)学習内容の公開要約"}
 - {en: "free and open-source: only (c) and (d), if the licence, openness and no-monetisation tests of Guidelines s.4 are met", ja: "自由・オープンソースは(c)(d)のみ(ガイドライン4章の要件を満たす場合)", when: {fact: foss, comparator: eq, value: true}}
-- {en: "art. 52(1): watch compute; notify within two weeks once it is known that 10^25 will be met", ja: "52条1項：計算量を監視し、10^25に達すると判明後2週間以内に通知"}
+- {en: "art. 52(1): watch compute; notify within two weeks once it is known that 10^25 will be met", ja: "52条1項：計算量を監視し、10^25に達すると判明後2週間以内に通知", due: {en: "two weeks from then", ja: "判明から2週間以内"}}
 counts: {unit: flop, own_training: counted, later_training: counted, ancestors: not_counted, synthetic_generation: not_counted, discarded_samples: not_counted, generator_training: not_counted, distillation_teacher: not_counted, auxiliary_models: not_counted, evaluation: not_counted, failed_runs: not_counted, recomputation: not_counted, data_processing: not_counted, note: "Guidelines A.1, model without systemic risk: compute directly contributing to parameter updates"}

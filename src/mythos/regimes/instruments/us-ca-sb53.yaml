@@ -14,7 +14,7 @@ clauses:
 - {kind: threshold, fact: operations_with_base, comparator: gt, value: 1.0e26, words: "greater than 10^26 integer or floating-point operations", cite: "Cal. B&P 22757.11 (frontier model; later fine-tuning and reinforcement learning included)", confidence: H}
 obligations:
 - {en: "transparency report on deployment (making available to a third party included); no open-weight exemption", ja: "提供時の透明性報告(第三者への提供を含む)。オープンウェイトの例外なし"}
-- {en: "critical safety incidents to OES within 15 days, 24 hours where life is at risk; whistleblower rules", ja: "重大な安全事象をOESへ15日以内、生命の危険は24時間以内に報告。内部通報者保護"}
+- {en: "critical safety incidents to OES within 15 days, 24 hours where life is at risk; whistleblower rules", ja: "重大な安全事象をOESへ15日以内、生命の危険は24時間以内に報告。内部通報者保護", due: {en: "15 days; 24 hours where life is at risk", ja: "15日以内。生命の危険は24時間以内"}}
 counts: {unit: operations, own_training: counted, later_training: counted, ancestors: unsettled, evaluation: not_counted, note: "includes later fine-tuning, reinforcement learning and other material modifications by the developer of a preceding model; whether another developer's compute on that model counts is open"}
 unverified:
 - "the statute's text beyond summaries and section 22757.14"

@@ -13,7 +13,7 @@ clauses:
 - {kind: scope, fact: us_state_nexus_ny, comparator: eq, value: true, reading: "a developer whom New York law reaches", cite: "GBL s.1420", confidence: H}
 - {kind: threshold, fact: operations_with_base, comparator: gt, value: 1.0e26, reading: "more than 10^26 integer or floating-point operations, later training included", cite: "GBL s.1420 (frontier model)", confidence: H}
 obligations:
-- {en: "critical safety incidents within 72 hours, 24 where life is at risk", ja: "重大な安全事象を72時間以内、生命の危険は24時間以内に報告"}
+- {en: "critical safety incidents within 72 hours, 24 where life is at risk", ja: "重大な安全事象を72時間以内、生命の危険は24時間以内に報告", due: {en: "72 hours; 24 where life is at risk", ja: "72時間以内。生命の危険は24時間以内"}}
 counts: {unit: operations, own_training: counted, later_training: counted, ancestors: unsettled, evaluation: not_counted, note: "same accumulation as California"}
 unverified:
 - "the statute's text beyond summaries"

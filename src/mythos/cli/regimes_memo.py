@@ -1,0 +1,104 @@
+"""`mythos regimes memo`: from a hub, a model and a table of customers to a memo."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from collections.abc import Callable
+from dataclasses import asdict
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from mythos.cli._options import FILE, FOLDER, named
+from mythos.cli._output import say
+from mythos.cli._session import Session, acting
+
+if TYPE_CHECKING:
+    from mythos.operations.memo import Memo
+    from mythos.texts import Language
+
+
+@click.command(name="memo")
+@click.option(
+    "--hub", required=True, help='Where it runs: JP, "Osaka, JP", or a site\'s file with `country`.'
+)
+@click.option("--model", required=True, help="A file of facts about the model, or only its name.")
+@click.option("--customers", required=True, type=FILE, help="A table: customer, country, headquarters.")
+@click.option("--fact", "facts", multiple=True, metavar="NAME=VALUE", help="An answer; may be repeated.")
+@click.option("--on", metavar="DATE", help="Apply the law of this day. Default: today.")
+@click.option("--language", type=click.Choice(["en", "ja"]), default="en", show_default=True)
+@click.option(
+    "--out", type=click.Path(path_type=Path, dir_okay=False), default="memo.html", show_default=True
+)
+@click.option("--regimes", "folder", type=FOLDER, help="A folder of your own instruments.")
+@click.option("--append", is_flag=True, help="Sign the memo's digest and verdicts into the log.")
+@acting("owner")
+def command(session: Session, facts: tuple[str, ...], language: Language, out: Path, **given: Any) -> None:
+    r"""Ask only what can still change the answer, and write a memo to print or file.
+
+    At a terminal it asks; elsewhere it lists the questions. An answer holds for the operator and for every
+    customer, unless the table has a column of that name. The exit status is 0 for any verdict.
+
+    \b
+    mythos regimes memo --hub "Osaka, JP" --model Example-70B --customers customers.csv
+    """
+    from mythos.home.law import law_of
+    from mythos.operations import memo as memos
+    from mythos.operations.customers import read_customers
+    from mythos.regimes.scalar import day
+
+    pack = law_of(session.home, given["folder"])
+    on = day(given["on"], "--on") if given["on"] else datetime.now(UTC).date()
+    hub, model = memos.read_hub(given["hub"]), memos.read_model(given["model"])
+    customers = read_customers(given["customers"], pack)
+    typed = {name: memos.typed_fact(name, text, pack) for name, text in named(facts).items()}
+    memo = memos.prepare(hub, model, typed, customers, on, pack)
+    if sys.stdin.isatty() and not session.as_json:
+        memo = _interview(
+            memo, lambda more: memos.prepare(hub, model, typed | more, customers, on, pack), language
+        )
+    filed = memos.write(session.party, memo, language, out, signed=given["append"])
+    result = memo.to_dict(language) | {"memo": str(out)} | (asdict(filed) if filed else {})
+    session.emit(result, _text(result, memo, language))
+
+
+def _interview(memo: Memo, again: Callable[[dict[str, object]], Memo], language: Language) -> Memo:
+    """Ask one question at a time, since each answer may settle others."""
+    from mythos.errors import InputError
+    from mythos.operations.memo import HEADQUARTERS, typed_fact
+
+    answers: dict[str, object] = {}
+    asked = {HEADQUARTERS: ""}
+    while name := next((name for name in memo.questions if name not in asked), None):
+        question = f"{memo.wording(name, language)} [{memo.choices(name)}; Enter: not known]"
+        text = click.prompt(question, default="", show_default=False).strip()
+        try:
+            answer = {name: typed_fact(name, text, memo.pack)} if text else {}
+            memo = again(answers | answer)
+        except InputError as error:
+            say(f"mythos: {error}")
+            continue
+        answers, asked[name] = answers | answer, text
+    if answers:
+        say(
+            "To repeat this: "
+            + " ".join(f"--fact {shlex.quote(f'{name}={asked[name]}')}" for name in answers)
+        )
+    return memo
+
+
+def _text(result: dict[str, Any], memo: Memo, language: Language) -> str:
+    from mythos.texts import phrase
+
+    counts = (
+        phrase("memo", f"count-{verdict}", n=str(n)).text(language) for verdict, n in memo.counts.items()
+    )
+    lines = [" ".join(counts), *(f"! {line}" for line in result["gaps"])]
+    lines += [phrase("memo", "open").text(language)] if memo.questions else []
+    lines += [f"  {q['words']}\n      --fact {q['fact']}=<{q['answers']}>" for q in result["questions"]]
+    return "\n".join(
+        [*lines, result["memo"] + (f", log entry {result['index']}" if "index" in result else "")]
+    )

@@ -1,0 +1,100 @@
+"""`mythos regimes pack`: draft, sign and install law apart from the program."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from mythos.cli._options import FILE, FOLDER, home_option, json_option
+from mythos.cli._output import emit
+from mythos.cli._session import Session, acting
+from mythos.home.layout import Home
+
+if TYPE_CHECKING:
+    from mythos.regimes.pack import Edition
+
+
+@click.group(name="pack")
+def command() -> None:
+    r"""Draft, sign and install newer law, without a newer program.
+
+    \b
+    mythos regimes pack draft my-law US-EAR-AFFILIATES
+    mythos regimes pack build my-law --title "Counsel's law" --out law.pack
+    mythos regimes pack install law.pack
+    """
+
+
+@command.command()
+@click.argument("folder", type=click.Path(path_type=Path, file_okay=False))
+@click.argument("records", nargs=-1)
+@home_option
+@json_option
+def draft(folder: Path, records: tuple[str, ...], home: Home, as_json: bool) -> None:
+    """Copy the installed pack's files, and the shipped RECORDS that you want to amend, into FOLDER."""
+    from mythos.operations import law_packs
+
+    paths = [str(path) for path in law_packs.draft(home, folder, records)]
+    emit({"files": paths}, as_json=as_json, line="\n".join(paths))
+
+
+@command.command()
+@click.argument("folder", type=FOLDER)
+@click.option("--title", required=True, help="What the pack is called wherever it is in use.")
+@click.option(
+    "--out", required=True, type=click.Path(path_type=Path, dir_okay=False), help="The file to write."
+)
+@acting("owner")
+def build(session: Session, folder: Path, title: str, out: Path) -> None:
+    """Check the records in FOLDER, and date and sign them. One with a shipped record's id supersedes it."""
+    from mythos.operations import law_packs
+
+    edition = law_packs.build(session.party, folder, title, out)
+    session.emit(edition.to_dict(), "\n".join(_lines(edition)))
+
+
+@command.command()
+@click.argument("file", type=FILE)
+@acting("owner")
+def sign(session: Session, file: Path) -> None:
+    """Add your signature to a pack, where the trust root asks for several."""
+    from mythos.operations import law_packs
+
+    edition = law_packs.cosign(session.party, file)
+    session.emit(edition.to_dict(), f"signed {edition}")
+
+
+@command.command()
+@click.argument("file", type=click.Path(path_type=Path, exists=True))
+@click.option("--customers", type=FILE, help="A table of customers. Default: the owners of this home's site.")
+@click.option("--dry-run", is_flag=True, help="Only say whom it would affect.")
+@acting("owner")
+def install(session: Session, file: Path, customers: Path | None, dry_run: bool) -> None:
+    """Make a pack the law of this home, and name the live grants and the customers that it affects."""
+    from mythos.operations import law_packs
+    from mythos.texts import clean
+
+    result = law_packs.install(session.party, file, customers, dry_run=dry_run)
+    lines = ["would install:" if dry_run else "installed:", *_lines(result.edition)]
+    lines.append(
+        f"affected: {len(result.affected)} of {result.grants} live grants and {result.customers} customers"
+    )
+    rows: list[dict[str, Any]] = []
+    for affected in result.affected:
+        rows.append({affected.kind: affected.name, "changes": [c.to_dict() for c in affected.changes]})
+        for change in affected.changes:
+            needs = f", depending on {', '.join(change.needs)}" if change.needs else ""
+            what = f"{change.instrument} {change.was} → {change.becomes}{needs}"
+            lines.append(f"  {affected.kind} {clean(affected.name)}: from {change.on}, {what}")
+    counts = {"installed": not dry_run, "grants": result.grants, "customers": result.customers}
+    session.emit(result.edition.to_dict() | counts | {"affected": rows}, "\n".join(lines))
+
+
+def _lines(edition: Edition) -> list[str]:
+    from mythos.regimes import shipped
+
+    known = {rule.id for rule in shipped().instruments}
+    records = (f"  {'supersedes' if name in known else 'adds'} {name}" for name in edition.records)
+    return [str(edition), *records]

@@ -1,0 +1,87 @@
+"""Read a table of customers as the legs on which a hub serves them."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from dataclasses import dataclass
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Final
+
+from mythos._base.extras import require
+from mythos.access.countries import COUNTRIES
+from mythos.errors import InputError
+from mythos.place.tables import Row, country_code, read_table
+from mythos.regimes import Pack
+from mythos.regimes.facts import Facts, plain
+
+_LOG = logging.getLogger(__name__)
+_TITLES: Final = {
+    "customer": "name customername tenant company companyname 顧客 顧客名 会社名",
+    "country": "countrycode customercountry location 国 所在国",
+    "headquarters": "hq hqcountry customerhq recipienthq parenthq parentcountry 本社所在国 親会社所在国",
+}
+_PER_LEG: Final = frozenset({"origin", "dest", "transfer", "recipient_hq"})
+
+
+@dataclass(frozen=True, slots=True)
+class Customer:
+    """Who is served where (None: in the hub's country), and the facts of the table's row."""
+
+    name: str
+    country: str | None
+    facts: Mapping[str, object]
+
+
+def read_customers(path: Path, pack: Pack) -> list[Customer]:
+    """Read a table with `customer`, `country`, `headquarters`, and any columns named after facts.
+
+    Raises:
+        InputError: a column is missing or nearly the name of a fact, or a cell is wrong.
+    """
+    aliases = {plain(title): name for name, titles in _TITLES.items() for title in titles.split()}
+    table = read_table(path.parent, path.name, "customer", aliases, None)
+    stated = [name for name in pack.vocabulary if name not in _PER_LEG and table.has(name)]
+    customers = [_customer(row, stated, pack) for row in table.rows]
+    known = {plain(name): name for name in (*pack.vocabulary, "controlled_from")}
+    for title in table.unread:
+        for meant in get_close_matches(plain(title), known, n=1, cutoff=0.9):
+            if known[meant] not in _PER_LEG:
+                raise InputError(f"{path.name}: unknown column {title!r}", expected=known[meant])
+    if table.unread:
+        _LOG.info("%s: ignored columns: %s", path.name, ", ".join(table.unread))
+    return customers
+
+
+def _customer(row: Row, stated: list[str], pack: Pack) -> Customer:
+    if not row.table.has("headquarters"):
+        raise row.error("headquarters", "the country of the ultimate parent")
+    facts: dict[str, object] = {"recipient_hq": _country(row, "headquarters")}
+    if control := _country(row, "controlled_from"):
+        facts["recipient_controlled_d5"] = control in pack.places["us-ear-d5-macau"].codes
+    for name in filter(row.text, stated):
+        value = row.flag(name) if pack.vocabulary[name].type == "boolean" else row.text(name)
+        facts[name] = facts.get(name) or value
+    try:
+        Facts.parse(facts, pack.vocabulary)
+    except InputError as error:
+        where = f"{row.table.name}, row {row.line}: {error.message}"
+        raise InputError(where, expected=error.expected, found=error.found) from error
+    return Customer(
+        row.text("customer") or f"row {row.line}", _country(row, "country") or row.country("country"), facts
+    )
+
+
+def _country(row: Row, column: str) -> str | None:
+    """Read a country; an empty cell, or the word unknown, is None."""
+    if plain(row.text(column)) in {"", "unknown", "不明"}:
+        return None
+    return country_named(row.text(column)) or row.country(column)
+
+
+def country_named(text: str) -> str | None:
+    """Return the ISO code for a code, or for an English or Japanese name."""
+    if text.upper() not in COUNTRIES:
+        require("place", f"reading the country {text[:40]!r} by its name, not its two-letter code,")
+    return country_code(text)

@@ -1,0 +1,241 @@
+"""Draft, sign and install packs of law, and say whom a new one affects."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base.files import locked_folder, write_atomic
+from mythos.access.served import rule_on
+from mythos.custody.grant import Granted, check
+from mythos.custody.record import Record
+from mythos.errors import InputError, MythosError, RegimeError
+from mythos.evidence.predicates import Determination, Grant
+from mythos.home.law import installed, keep, law_file, law_of
+from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.home.settings import read_settings
+from mythos.operations.customers import Customer, read_customers
+from mythos.operations.site_report import Place
+from mythos.regimes import Leg, Pack, shipped
+from mythos.regimes import check as check_cases
+from mythos.regimes.pack import HERE, Edition, load
+from mythos.regimes.report import ACTS
+from mythos.regimes.signed import ACT, MAX_BYTES, Signed, unknown_publisher
+from mythos.regimes.sweep import Change, amendments
+from mythos.units import Digest, Instant
+
+_LOG = logging.getLogger(__name__)
+_CLOCK_SKEW: Final = 86_400
+"""A pack dated further ahead than this would keep out every honest one until then."""
+_TRANSFERS: Final = {logged: transfer for transfer, logged in ACTS.items()}
+
+
+@dataclass(frozen=True, slots=True)
+class Affected:
+    """A live grant or a customer, and what the new law changes or may change for it."""
+
+    kind: str
+    name: str
+    changes: tuple[Change, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Installed:
+    """The pack that was taken, how many grants and customers were tried against it, and whom it affects."""
+
+    edition: Edition
+    grants: int
+    customers: int
+    affected: tuple[Affected, ...]
+
+
+def draft(home: Home, folder: Path, names: Sequence[str]) -> list[Path]:
+    """Fill a new folder with the installed pack's files, and with shipped records that are to be amended."""
+    files: dict[str, str] = json.loads(installed(home)[0].body) if law_of(home).edition else {}
+    amended = law_of(home).edition
+    for name in names:
+        if not (amended and name in amended.records):
+            file = f"{shipped()[name].id.lower()}.yaml"
+            files[file] = (HERE / "instruments" / file).read_text(encoding="utf-8")
+    if not files:
+        raise InputError("there is nothing to start from", advice="Name records: mythos regimes list")
+    paths = {folder / Path(name).name: text for name, text in files.items()}
+    if existing := [path.name for path in paths if path.exists()]:
+        raise InputError(f"{folder} already has {existing[0]}", advice="Choose an empty folder.")
+    folder.mkdir(parents=True, exist_ok=True)
+    for path, text in paths.items():
+        write_atomic(path, text.encode())
+    return list(paths)
+
+
+def build(party: Party, folder: Path, title: str, out: Path) -> Edition:
+    """Check a folder of records and its `cases/`, then date and sign it into one file.
+
+    Raises:
+        RegimeError: a file is wrong, a case fails, or a record is older than the one that it supersedes.
+    """
+    paths = sorted(path for path in folder.iterdir() if path.suffix.lower() in {".yaml", ".yml"})
+    if not paths:
+        raise RegimeError(f"{folder} holds no instrument", expected="files named *.yaml")
+    for path in paths:
+        load(path)  # says which file is not text, or not YAML
+    files = {path.name: path.read_text(encoding="utf-8-sig") for path in paths}
+    key, now = party.key, Instant.now()
+    signed = Signed.of(files, title, now, key)
+    pack, edition = _usable(signed.open([key.verify_key]), shipped(), now)
+    for path in sorted((folder / "cases").glob("*.yaml")):
+        for failed in check_cases(load(path), pack, path.name)["failed"]:
+            what = f"{path.name}: the case {failed['case']} fails for {failed['instrument']}"
+            raise RegimeError(what, expected=failed["expected"], found=failed["got"])
+    write_atomic(out, signed.to_bytes())
+    return edition
+
+
+def cosign(party: Party, file: Path) -> Edition:
+    """Add this party's signature to a pack that keys of the trust root have signed."""
+    signed, trust = _read(file), _record(party).trust
+    signed.edition(trust.keys.values() if trust else ())
+    signed = signed.cosigned(party.key)
+    write_atomic(file, signed.to_bytes())
+    return signed.edition([party.key.verify_key])
+
+
+def install(party: Party, file: Path, customers: Path | None = None, *, dry_run: bool = False) -> Installed:
+    """Verify a pack against the trust root in force, and make it the home's law.
+
+    Raises:
+        RegimeError: it is unsigned, altered, older, or of an unknown publisher. The installed law stays.
+    """
+    signed, home, now = _read(file), party.home, Instant.now()
+    record = _record(party)
+    trust = record.trust
+    signers = signed.edition(trust.keys.values() if trust else ()).publishers
+    if trust is None or not trust.may(signers, ACT):
+        raise unknown_publisher(signers)
+    keys = [trust.keys[signer] for signer in signers]
+    with locked_folder(home.path):
+        old = _before(home, signed.edition(keys), signed)
+        new, edition = _usable(signed.open(keys), old, now)
+        served = read_customers(customers, new) if customers else _tenants(party, now, new)
+        grants = list(_live_grants(home, record, now))
+        affected = tuple(_affected(grants, served, now.datetime.date(), old, new))
+        if not dry_run:
+            keep(home, signed, keys)
+    return Installed(edition, len(grants), len(served), affected)
+
+
+def _record(party: Party) -> Record:
+    """Read the log with all that it has acknowledged: a publisher may have been named or removed just now."""
+    client = party.client()
+    return party.follower(client, own=False).update(at_least=client.status()["acknowledged"])
+
+
+def _read(file: Path) -> Signed:
+    if file.is_dir() or file.stat().st_size > MAX_BYTES:
+        expected = f"a file of at most {MAX_BYTES >> 20} MiB, made by `mythos regimes pack build`"
+        raise RegimeError("the pack is not signed", expected=expected, code="pack_unsigned")
+    return Signed.parse(file.read_bytes())
+
+
+def _older(what: str, expected: object, found: object) -> RegimeError:
+    advice = "The installed law stays."
+    return RegimeError(
+        what, expected=f"{expected} or later", found=str(found), advice=advice, code="pack_older"
+    )
+
+
+def _before(home: Home, edition: Edition, signed: Signed) -> Pack:
+    """Return the law that the pack would replace; refuse a pack that is not newer than it."""
+    try:
+        if law_file(home).exists():
+            kept, keys = installed(home)
+            last = kept.edition(keys).issued_at
+            if edition.issued_at <= last and kept.envelope.payload != signed.envelope.payload:
+                raise _older("the pack is older than the installed one", last, edition.issued_at)
+        return law_of(home)
+    except (MythosError, UnicodeError) as error:
+        if getattr(error, "code", "") == "pack_older":
+            raise
+        _LOG.warning("the installed pack cannot be used, so this one is compared with the shipped law")
+        return shipped()
+
+
+def _usable(pack: Pack, old: Pack, now: Instant) -> tuple[Pack, Edition]:
+    """Refuse dates in the future, and records that are older than those they would replace."""
+    edition, latest = pack.edition, now.plus(_CLOCK_SKEW)
+    if edition is None or edition.issued_at > latest:
+        raise RegimeError("the pack is dated in the future", advice="Check both clocks: mythos clock")
+    before = {rule.id: rule.verified_to for rule in old.instruments}
+    for name, verified_to in edition.records.items():
+        if verified_to > latest.datetime.date():
+            raise RegimeError(f"{name} is verified to a day in the future", found=str(verified_to))
+        if verified_to < before.get(name, verified_to):
+            raise _older(f"the pack's {name} is older than the one in use", before[name], verified_to)
+    rule_on(now.datetime.date(), pack)  # hubs read their limits from this record
+    return pack, edition
+
+
+@dataclass(frozen=True, slots=True)
+class _Live:
+    name: str
+    facts: Mapping[str, Any]
+    legs: tuple[Leg, ...]
+    until: date
+
+
+def _live_grants(home: Home, record: Record, now: Instant) -> Iterator[_Live]:
+    """Yield the grants that are valid or will be, with their facts where this home has them."""
+    for entry, grant in record.all(Grant):
+        leaf, request = Digest(entry.leaf), grant.request
+        logged = record.act(request.determination, Determination)
+        if logged and isinstance(check(leaf, record, max(now, request.not_before)), Granted):
+            files = home.path.glob(f"*/documents/{logged[1].facts.hex}.json")
+            facts: dict[str, Any] = next((json.loads(path.read_bytes()) for path in files), {})
+            legs = tuple(Leg(leg.from_, leg.to, _TRANSFERS.get(leg.act, leg.act)) for leg in request.legs)
+            name = f"{leaf.hex[:12]} ({request.model} at {request.hub.name})"
+            yield _Live(name, facts, legs, request.not_after.datetime.date())
+
+
+def _tenants(party: Party, now: Instant, pack: Pack) -> list[Customer]:
+    """List the tenants in the table of owners of this home's site, if it has one."""
+    site = read_settings(party.home).site
+    if site is None:
+        return []
+    _, owners = Place(party.home, party.name, site).read(now)
+    listed, customers = set(pack.places["us-ear-d5-macau"].codes), list[Customer]()
+    for tenant in owners.lines:
+        owner = owners.of_tenant(tenant, now.datetime.date())
+        controlled = bool(listed.intersection(owner.control)) if owner.control else None
+        facts = {"recipient_hq": owner.country, "recipient_controlled_d5": controlled}
+        customers.append(Customer(tenant, None, facts))
+    return customers
+
+
+def _affected(
+    grants: Sequence[_Live], customers: Sequence[Customer], today: date, old: Pack, new: Pack
+) -> Iterator[Affected]:
+    for grant in grants:
+        if changes := amendments(grant.facts, grant.legs, today, grant.until, old, new):
+            yield Affected("grant", grant.name, changes)
+    # Customers outlast a grant. They are tried at every hub that has one, or at a hub nobody knows.
+    hubs = {
+        (repr(grant.facts), leg.to): grant for grant in grants for leg in grant.legs if leg.act == "weights"
+    }
+    answers: dict[str, tuple[Change, ...]] = {}
+    for customer in customers:
+        profile = repr(replace(customer, name=""))
+        if profile not in answers:
+            changed: list[Change] = []
+            for hub, facts in [(hub, grant.facts) for (_, hub), grant in hubs.items()] or [(None, {})]:
+                served = {"origin": hub, "dest": customer.country or hub, "transfer": "api"}
+                stated = {**facts, "recipient_hq_d5": None, **served, **customer.facts}
+                changed += amendments(stated, (), today, date.max, old, new)
+            answers[profile] = tuple(dict.fromkeys(changed))
+        if answers[profile]:
+            yield Affected("customer", customer.name, answers[profile])
