@@ -54,7 +54,7 @@ from mythos.errors import (
 from mythos.evidence.client import LogClient
 from mythos.evidence.monitor import PAGE, Monitor, act_of
 from mythos.evidence.note import Checkpoint, Note, SigningKey, decode64
-from mythos.evidence.policy import Policy
+from mythos.evidence.policy import Policy, Trust
 from mythos.evidence.predicates import Grant, GrantRequest, Predicate, Release, Revocation, Share
 from mythos.evidence.predicates import Refused as RefusedAct
 from mythos.evidence.statement import Envelope, Subject, canonical
@@ -186,6 +186,11 @@ class Follower:
     def address(self) -> str:
         """The log's address."""
         return self._log.address
+
+    @property
+    def trust(self) -> Trust | None:
+        """The trust root as it was read last."""
+        return self._record.trust
 
     @property
     def heard(self) -> int:

@@ -10,7 +10,7 @@ import hashlib
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
-from typing import Final, Self
+from typing import Any, Final, Self
 
 from mythos._base.files import private_folder, read_private, write_private
 from mythos.custody.approver import Follower, KeyPair
@@ -92,6 +92,20 @@ class Party:
             return Envelope.sign(unsigned, signer).to_bytes()
 
         return act_once(self.home, self.name, self.log, name, make)
+
+
+class FollowingKey(SigningKey):
+    """A party's key for a process that outlasts a rotation: always the one that the trust root lists."""
+
+    def __init__(self, party: Party, view: Follower) -> None:
+        self.__dict__.update(party=party, view=view, listed=(None, party.key))
+
+    def __getattr__(self, name: str) -> Any:
+        # No field of this object is ever set, so every one of them is looked up here.
+        party, view, (trust, key) = (self.__dict__[part] for part in ("party", "view", "listed"))
+        if trust is not view.trust and view.trust is not None and key.id not in view.trust.keys:
+            self.__dict__["listed"] = trust, key = view.trust, party.key_in(view.remembered())
+        return getattr(key, name)
 
 
 def signing_key(home: Home, party: str) -> SigningKey:

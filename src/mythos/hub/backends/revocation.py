@@ -49,7 +49,7 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
 
 
 async def be_present(approvers: Iterable[str], sign: Callable[[], bytes]) -> Ended:
-    """Keep a request open at every approver, until one of them says that another host is present.
+    """Keep a request open at every approver, until one of them knows of another host or a revocation.
 
     Args:
         approvers: the addresses of their release services.
@@ -58,8 +58,8 @@ async def be_present(approvers: Iterable[str], sign: Callable[[], bytes]) -> End
     holding = [asyncio.ensure_future(_hold(address, sign)) for address in approvers]
     try:
         for done in asyncio.as_completed(holding):
-            if problem := await done:
-                return Ended("second_host", problem)
+            if ended := await done:
+                return ended
         return await asyncio.get_running_loop().create_future()
     finally:
         for task in holding:
@@ -67,8 +67,8 @@ async def be_present(approvers: Iterable[str], sign: Callable[[], bytes]) -> End
         await asyncio.gather(*holding, return_exceptions=True)
 
 
-async def _hold(address: str, sign: Callable[[], bytes]) -> str:
-    """Be present at one approver; why that has to end, empty where it knows nothing of it."""
+async def _hold(address: str, sign: Callable[[], bytes]) -> Ended | None:
+    """Be present at one approver; why that has to end, None where it knows nothing of it."""
     peer, failures, refused = AsyncPeer(address), 0, 0
     try:
         while True:
@@ -77,11 +77,13 @@ async def _hold(address: str, sign: Callable[[], bytes]) -> str:
             except NetworkError:
                 status, body = 0, b""
             if status == _UNKNOWN:  # a service of the release before
-                return ""
-            other = status == _REFUSED and json.loads(body).get("code") == "second_host"
-            refused = refused + 1 if other else 0
+                return None
+            problem: dict[str, str] = json.loads(body) if status == _REFUSED else {}
+            if problem.get("code") == "revoked":  # it may have come without the log
+                return Ended("revoked", problem.get("message", "").removeprefix("revoked: "))
+            refused = refused + 1 if problem.get("code") == "second_host" else 0
             if refused == _SURE:
-                return f"another host is present at {address}"
+                return Ended("second_host", f"another host is present at {address}")
             failures = 0 if status == _ACCEPTED else failures + 1
             await asyncio.sleep(_PAUSES[min(failures, len(_PAUSES) - 1)] if failures else 0)
     finally:

@@ -27,7 +27,7 @@ from typing import Any, Final
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from mythos._base.bucket import TokenBucket
-from mythos.errors import EvidenceError, HubError, LogError, NetworkError, QuotaError
+from mythos.errors import EvidenceError, HubError, LogError, NetworkError, NotTrustedError, QuotaError
 from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.monitor import Monitor, act_of
@@ -124,9 +124,20 @@ class Receipts:
         self._open: dict[str, tuple[Commitment, dict[str, bytes], dict[str, Any]]] = {}
         self._unwritten: dict[str, tuple[bytes, bytes]] = {}
         self._news = asyncio.Event()
+        self._held = False
         self._monitor = monitor or Monitor(self._log, None)
         self._clock = clock
         self._pace = TokenBucket(SAVED, EVERY)
+
+    @property
+    def signer(self) -> SigningKey:
+        """The hub's key."""
+        return self._signer
+
+    def hold(self, *, held: bool) -> None:
+        """Keep everything from the log, or let it go: a copy of a running hub must not speak for it."""
+        self._held = held
+        self._news.set()
 
     async def begin(self, name: str, tenant: str, promise: Commitment) -> None:
         """Write the journal line; after the return a receipt will come, whatever happens."""
@@ -204,10 +215,19 @@ class Receipts:
             await asyncio.sleep(_GATHER)
             self._news.clear()
             try:
-                rest = await self.publish_due()
+                rest = 0.0 if self._held else await self.publish_due()
+            except NotTrustedError:
+                await asyncio.sleep(_RETRY)  # a trust root that replaces this hub's key is being witnessed
+                if not await self._store.run(self._store.rewrite_pending, self._signed_anew):
+                    raise
+                self._news.set()
             except (NetworkError, LogError, QuotaError, HubError):
                 await asyncio.sleep(_RETRY)
                 self._news.set()
+
+    def _signed_anew(self, entry: bytes) -> bytes:
+        """Sign a statement of this hub's former key with the present one."""
+        return Envelope(Envelope.parse(entry).payload, ()).add_signature(self._signer).to_bytes()
 
     def close(self) -> None:
         """Close the connection to the log."""
@@ -234,6 +254,8 @@ class Receipts:
             NetworkError, LogError: the log did not take or witness it now; nothing is lost or doubled.
         """
         await self._write_again()
+        if self._held:
+            return False
         await self._log_posted()
         rows = await self._store.run(self._store.finished, _MOST)
         same = [row for row in rows if (row.model, row.weights) == (rows[0].model, rows[0].weights)]

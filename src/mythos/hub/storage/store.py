@@ -260,6 +260,15 @@ class Store:
         """Statements that the log is not known to have, oldest first."""
         return self._db.execute("SELECT number, entry FROM outbox ORDER BY number").fetchall()
 
+    def rewrite_pending(self, rewrite: Callable[[bytes], bytes]) -> bool:
+        """Rewrite the statements that the log is not known to have, and tell whether any changed."""
+        posted = [(new, number) for number, entry in self.posted() if (new := rewrite(entry)) != entry]
+        batches = [(new, row.number) for row in self.unproven() if (new := rewrite(row.entry)) != row.entry]
+        with self._transaction():
+            self._db.executemany("UPDATE outbox SET entry=? WHERE number=?", posted)
+            self._db.executemany("UPDATE batches SET entry=? WHERE number=?", batches)
+        return bool(posted or batches)
+
     def unpost(self, last: int) -> None:
         """Forget statements up to number `last`: the log has them."""
         self._db.execute("DELETE FROM outbox WHERE number<=?", (last,))

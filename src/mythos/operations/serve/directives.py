@@ -16,7 +16,7 @@ from mythos._base.files import private_folder
 from mythos.access.identity.directory import open_directory
 from mythos.errors import AccessError, InputError
 from mythos.home.layout import Home
-from mythos.home.party import policy_of, signing_key
+from mythos.home.party import policy_of
 from mythos.home.settings import HomeSettings
 from mythos.hub.policy.directives import Enforcement
 from mythos.hub.policy.people import Orders
@@ -64,10 +64,10 @@ def obeying(
 
         provisioning = ScimEndpoint(directory, roster.sync).routes()
     orders = Orders(address, policy, roster.people)
-    signer, folder = signing_key(home, party), home.party(party)
+    folder = home.party(party)
 
     def make(admission: Admission, receipts: Receipts) -> Enforcement:
-        enforcement = Enforcement(orders, folder, signer, admission, receipts)
+        enforcement = Enforcement(orders, folder, receipts.signer, admission, receipts)
         roster.on_change = enforcement.meet
         roster.start_polling()
         if copies:

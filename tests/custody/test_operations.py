@@ -1,0 +1,227 @@
+"""What the state machine searches for, each as one short story, and what the commands show of it."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from click.testing import CliRunner
+
+from mythos.cli import cli
+from mythos.custody import read_request
+from mythos.errors import InputError, NetworkError
+from mythos.evidence.note import SigningKey
+from mythos.evidence.predicates import Approval, Revocation, Wiped
+from mythos.evidence.statement import Envelope, Subject
+from mythos.home.party import FollowingKey
+from mythos.operations import grants, keys, trust, trust_changes
+
+from .parties import APPROVERS, HEAD_AGE, KEYS, LEASE, stage
+from .world import refused
+
+BOTH = set(APPROVERS[:2])
+
+
+@pytest.fixture(scope="module")
+def staged():
+    with stage() as made:
+        yield made
+
+
+@pytest.fixture
+def estate(staged):
+    return staged.estate()
+
+
+def typed(estate, *argv):
+    done = CliRunner().invoke(cli, [*argv, "--home", str(estate.folder / "owner")], catch_exceptions=False)
+    return done.stdout
+
+
+@pytest.mark.attack("insider", "undoes a revocation with approvals that were given before it", "revoked")
+def test_a_revocation_ends_all_that_was_approved_before_it(estate):
+    first, second, waiting = estate.grant(), estate.grant(), estate.request()
+    for name in BOTH:
+        estate.approve(name, waiting)
+    assert set(estate.revoke("approver-b", first, "licence withdrawn").ended) == {first, second}
+    assert (estate.state(first), estate.state(second)) == ("revoked", "revoked")
+    with refused("approvals_too_few"):
+        estate.issue(waiting)
+    for name in BOTH:
+        assert f"at {estate.now} by Ministry: 'licence withdrawn'" in estate.approve(name, waiting)
+    assert estate.open(estate.issue(waiting))[0] == BOTH
+    assert estate.open(second)[0] == set()
+
+
+def test_a_revoked_request_is_neither_approved_nor_issued_again(estate):
+    file = estate.request()
+    for name in BOTH:
+        estate.approve(name, file)
+    estate.revoke("approver-b", estate.issue(file))
+    for again in (lambda: estate.approve("approver-a", file), lambda: estate.issue(file)):
+        with refused("revoked"):
+            again()
+
+
+def test_an_approval_is_withdrawn_before_the_grant_and_ends_nothing_else(estate):
+    live, file = estate.grant(), estate.request()
+    for name in BOTH:
+        estate.approve(name, file)
+    assert estate.revoke("approver-b", file).ended == ()
+    with refused("revoked"):
+        estate.issue(file)
+    assert estate.state(live) == "granted"
+
+
+def test_a_revocation_of_a_released_log_binds_only_its_request(estate):
+    old, other = estate.grant(), estate.grant()
+    estate.log(Revocation(old, "superseded", estate.now), "owner")
+    assert (estate.state(old), estate.state(other)) == ("revoked", "granted")
+
+
+def test_approvals_of_a_released_log_still_make_their_grant(estate):
+    file = estate.request()
+    estate.determine(barred=True)  # which 0.2.0 did not look at
+    wanted = read_request(file.read_bytes())
+    for name, organisation in zip(APPROVERS, ("Developer", "Ministry"), strict=False):
+        digest = grants.request_digest(wanted)
+        estate.log(
+            Approval(
+                digest, "approver", organisation, wanted.not_before, wanted.not_after, LEASE, None, estate.now
+            ),
+            name,
+        )
+    assert estate.state(estate.issue(file)) == "granted"
+
+
+def test_a_revocation_needs_no_log(staged):
+    estate = staged.estate(auditor=True)
+    grant = estate.grant(APPROVERS)
+    engine, estate.network.away = estate.open(grant)[1], True
+    alone = estate.revoke("auditor", "model")
+    assert (alone.index, alone.told, alone.readable_until) == (None, ("auditor",), engine.lease.not_after)
+    assert estate.renew(engine) == BOTH
+    told = estate.revoke("auditor", "model", tell=["approver-b"])
+    assert (told.readable_until, estate.renew(engine)) == (estate.now.plus(LEASE), {"approver-a"})
+    estate.wait(HEAD_AGE + 1)
+    assert estate.renew(engine) == set()
+    estate.network.away = False
+    assert "not confirmed by Auditor, Developer, Ministry" in estate.dossier()["revoked"]
+    estate.restart("auditor")
+    estate.wait(0)
+    assert (estate.state(grant), estate.dossier()["revoked"][:29]) == (
+        "revoked",
+        "Revoked. Grants withdrawn: 1;",
+    )
+
+
+def test_an_owner_who_reaches_nobody_is_not_told_that_it_revoked(estate):
+    grant, estate.network.away, estate.services = estate.grant(), True, {}
+    with pytest.raises(NetworkError, match="Nobody obeys it yet"):
+        estate.revoke("owner", grant)
+
+
+@pytest.mark.attack("insider", "sends a release service a revocation that it may not sign", "other_role")
+def test_a_service_takes_a_revocation_only_from_who_may_revoke(staged):
+    estate = staged.estate(auditor=True)
+    grant = estate.grant()
+    statement = Revocation(grant, "spite", estate.now, binds_hub=True).statement(
+        Subject("model", estate.weights)
+    )
+    signers = (estate.party("auditor").key, estate.party("host").key, SigningKey.generate("owner"))
+    for message in (b"", b"{}", *(Envelope.sign(statement, key).to_bytes() for key in signers)):
+        with refused("other_role"):
+            estate.services["approver-b"].revoke(message)
+    assert estate.open(grant)[0] == BOTH
+
+
+def test_only_the_approvers_close_the_weights(estate):
+    grant = estate.grant()
+    estate.open(grant)
+    assert estate.dossier()["revoked"].startswith("Not revoked")
+    estate.log(Wiped(grant, "hub_killed", estate.now), "host")
+    assert estate.dossier()["reach"].startswith("Not known")
+    estate.revoke("owner", grant)
+    estate.wait(LEASE)
+    assert estate.dossier()["reach"].startswith("Not known")
+    estate.wait(121)
+    assert estate.dossier()["reach"].startswith("No lease is open")
+
+
+def test_a_later_bar_stops_a_request_at_every_step(estate):
+    file = estate.request()
+    for name in BOTH:
+        estate.approve(name, file)
+    index = estate.determine(barred=True)
+    for step in (estate.request, lambda: estate.approve("approver-a", file), lambda: estate.issue(file)):
+        with refused("later_determination"):
+            step()
+    shown = estate.approve("approver-b", estate.request(override="Counsel: a licence was given"))
+    assert f"as of 2026-06-12 (log index {index}): an instrument in force bars" in shown
+
+
+def test_grants_are_replaced_listed_and_named(estate):
+    old = estate.grant()
+    assert f"stay in force: {old.hex[:12]}" in estate.approve("approver-a", estate.request())
+    new = estate.grant(replaces=old.hex[:8], determination="model", weights=estate.weights.hex[:6])
+    assert estate.open(old)[0] == set()
+    rows = [line.split()[:2] for line in typed(estate, "grant", "list").splitlines()]
+    assert rows == [["GRANT", "STATE"], [old.hex[:12], "replaced"], [new.hex[:12], "granted"]]
+    assert json.loads(typed(estate, "grant", "show", "model", "--json"))["state"] == "granted"
+    with pytest.raises(InputError, match="fits none of the grants"):
+        typed(estate, "grant", "show", "modle")
+
+
+@pytest.mark.attack("insider", "drafts a trust root that it could then change alone", "sole_control")
+def test_nobody_signs_a_trust_root_that_one_organisation_could_change(estate):
+    def lower(root):
+        return trust_changes.Draft(
+            replace(root, roles=root.roles | {"root": replace(root.roles["root"], threshold=1)})
+        )
+
+    for change in (lambda: estate.leave("approver-b"), lambda: estate.change(lower)):
+        with refused("sole_control"):
+            change()
+
+
+def test_an_estate_is_told_which_keys_it_must_not_lose(staged):
+    warned = [
+        warning.split()[4].partition("+")[0] for warning in staged.estate().warnings if "is lost" in warning
+    ]
+    assert set(warned) == {"approver-b", "host", "witness"}
+    assert not [warning for warning in staged.estate(spares=True).warnings if "is lost" in warning]
+
+
+@pytest.mark.parametrize("name", sorted(KEYS.keys() - {"auditor"}))
+def test_with_spares_any_key_is_lost_without_a_gap(staged, name):
+    estate = staged.estate(spares=True)
+    old = estate.grant()
+    began, engine = estate.now, estate.open(old)[1]
+    estate.replace_key(name, lost=True)
+    assert (estate.now, estate.state(old)) == (began, "granted"), "no notice period"
+    assert estate.renew(engine) == BOTH
+    assert estate.open(estate.grant(replaces=str(old)))[1]
+
+
+def test_signing_shows_what_changes(estate):
+    keys.rotate(estate.party("host"))
+    before = trust.in_force(estate.party("owner"))[0]
+    after = trust_changes.rotate(estate.party("host"), trust_changes.begin(estate.party("host")), "host").root
+    assert f"+ Operator is responsible for {estate.party('host').key.id}" in trust.differences(before, after)
+    assert not [line for line in trust.differences(before, after) if "host" not in line]
+
+
+def test_a_running_hub_signs_with_the_key_that_the_trust_root_lists(estate):
+    host = estate.party("host")
+    old, view = host.key, host.follower()
+    signer = FollowingKey(host, view)
+    estate.replace_key("host", lost=False)
+    assert signer.id == old.id
+    view.update()
+    assert (signer.id, signer.sign(b"x")) == (host.key.id, host.key.sign(b"x")) != (old.id, old.sign(b"x"))
+
+
+def test_the_page_of_a_dossier_points_to_its_evidence(estate, tmp_path):
+    for name in ("dossier.html", "dossier.json"):
+        (tmp_path / name).write_text("")
+    with pytest.raises(InputError, match=r"mythos verify .*dossier\.json"):
+        typed(estate, "verify", str(tmp_path / "dossier.html"))
