@@ -12,8 +12,11 @@ from mythos.cli._late import LateGroup
 from mythos.cli._options import as_option, home_option, json_option, log_option, replica_option
 from mythos.cli._output import emit, say
 from mythos.errors import EvidenceError, FormatError, InputError
+from mythos.evidence.merkle import leaf_hash
+from mythos.home import names
 from mythos.home.layout import Home
-from mythos.home.party import Party
+from mythos.home.party import Party, read_log
+from mythos.units import Digest
 
 
 @click.group(cls=LateGroup, late={"drill": "mythos.drills.log_command"})
@@ -138,27 +141,41 @@ def show(start: int, home: Home, log: str | None, as_json: bool) -> None:
 
 
 @command.command()
-@click.argument("index", type=click.IntRange(min=0))
+@click.argument("index")
 @click.option("--out", type=click.Path(path_type=Path, dir_okay=False), help="Default: INDEX.tlog-proof.")
 @home_option
 @log_option
 @json_option
-def proof(index: int, out: Path | None, home: Home, log: str | None, as_json: bool) -> None:
-    """Write the offline proof of one entry (C2SP tlog-proof), once it is witnessed."""
+def proof(index: str, out: Path | None, home: Home, log: str | None, as_json: bool) -> None:
+    """Write the offline proof of one entry (C2SP tlog-proof), once it is witnessed.
+
+    INDEX can also be the start of the entry's leaf hash, such as a grant's.
+    """
     from mythos._base.files import write_atomic
     from mythos.evidence.client import LogClient
     from mythos.evidence.proof import Proof
 
     with LogClient(log or home.address("log")) as client:
-        if index >= (size := client.status()["acknowledged"]):
-            raise InputError("no such entry", expected=f"an index below {size}", found=str(index))
-        note = client.wait(index + 1)
-        text = client.proof(index)
-    path = out or Path(f"{index}.tlog-proof")
+        place = _index(index, client.status()["acknowledged"], home, log)
+        note = client.wait(place + 1)
+        text = client.proof(place)
+    path = out or Path(f"{place}.tlog-proof")
     write_atomic(path, text.encode())
-    names = [s.id for s in Proof.parse(text).checkpoint.signatures]
+    signers = [s.id for s in Proof.parse(text).checkpoint.signatures]
     emit(
-        {"index": index, "path": str(path), "size": int(note.split("\n")[1]), "signatures": names},
+        {"index": place, "path": str(path), "size": int(note.split("\n")[1]), "signatures": signers},
         as_json=as_json,
-        line=f"{path}: signed by {', '.join(names)}",
+        line=f"{path}: signed by {', '.join(signers)}",
     )
+
+
+def _index(text: str, size: int, home: Home, log: str | None) -> int:
+    """Resolve an index, or the start of an act's leaf hash."""
+    if text.isdecimal() and int(text) < size:
+        return int(text)
+    if text.isdecimal() and len(text) < names.SHORT:
+        raise InputError("no such entry", expected=f"an index below {size}", found=text)
+    places = {Digest(leaf_hash(data)): place for place, data in read_log(home, log).acts}
+    if (leaf := names.resolve(text, "acts", lambda: [(leaf, "") for leaf in places])) not in places:
+        raise InputError("no such entry", found=text)
+    return places[leaf]

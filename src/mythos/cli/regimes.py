@@ -130,6 +130,8 @@ def determine(
     else:
         _show_verdict(body, pack)
         _show_legs(body, trace=trace)
+        if append:
+            click.echo(f"logged at index {body['index']}")
 
 
 def _show_verdict(body: dict[str, Any], pack: Pack) -> None:

@@ -8,7 +8,7 @@ import signal
 import socket
 import sys
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -17,12 +17,13 @@ from mythos._base.extras import require
 from mythos.console import console
 from mythos.console.live import Live
 from mythos.console.orders import Orders
+from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import leaving, left
 from mythos.home.hubs import note_start
 from mythos.home.law import law_of
 from mythos.home.layout import Home, hub_folder
-from mythos.home.party import follower, signing_key
+from mythos.home.party import FollowingKey, Party, follower, signing_key
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
 from mythos.hub.backends.sealed import Release
@@ -68,8 +69,9 @@ def serve_hub(
     with ExitStack() as stack:
         wired = _wire(home, party, settings, hub, example)
         wired = replace(wired, observers=_observers(settings, stack))
-        signer = wired.signer
-        key_use = KeyUse(home.party(party), signer.name, audited=bool(settings.auditor), relays=model is None)
+        key_use = KeyUse(
+            home.party(party), wired.signer.name, audited=bool(settings.auditor), relays=model is None
+        )
         sock = stack.enter_context(listen(settings.host, settings.port))
         url = f"{'https' if wired.tls else 'http'}://{settings.host}:{sock.getsockname()[1]}"
 
@@ -86,12 +88,15 @@ def serve_hub(
                 asyncio.get_running_loop().add_signal_handler(number, stop.set)
             with LogClient(wired.log) as client:
                 view = follower(home, client, party, settings.mirrors)
+                signer = FollowingKey(Party(home, party), view)
+                with suppress(MythosError):  # `check_roles` and the first opening say what is wrong
+                    view.update()
                 check_roles(view, signer.verify_key, sealed=model is not None)
                 key_use.check(client, view.monitor)
                 if not settings.directives:
                     signed = obedience.acknowledged(obedience.acts_read(view), signer.name)
                     obedience.refuse_if_bound(home, party, hub, max(signed, obedience.held(home, party)))
-                read = replace(wired, monitor=view.monitor)
+                read = replace(wired, monitor=view.monitor, signer=signer)
                 if keyname := settings.auditor:
                     find_auditor(view.latest(), keyname)  # refuse a mistyped name before weights are opened
                     read = replace(read, auditor=lambda: find_auditor(view.latest(), keyname))
