@@ -107,6 +107,10 @@ def test_an_option_that_chooses_the_backend_sets_the_files_aside(tmp_path):
     chosen = hub_settings(home, "host", None, remote)
     check_backend(chosen, remote)
     assert (chosen.grant, chosen.replica) == (None, tmp_path / "r" / "hub")
-    home_with(tmp_path, 'data = ["company=."]')
-    with pytest.raises(InputError, match=r"--upstream cannot be used with data in mythos\.toml"):
-        check_backend(hub_settings(home, "host", None, remote), remote)
+    home_with(tmp_path, 'data = ["company=."]\nauditor = "a"')
+    assert hub_settings(home, "host", None, remote).data == ()
+    home_with(tmp_path, 'data = ["company=."]\nupstream = "http://127.0.0.1:9/v1"')
+    with pytest.raises(
+        InputError, match=r"upstream in mythos\.toml cannot be used with data in mythos\.toml"
+    ):
+        check_backend(hub_settings(home, "host", None, {}), {})

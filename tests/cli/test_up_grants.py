@@ -142,3 +142,9 @@ def test_a_grant_issued_by_hand_is_followed_and_never_widened(grants, monkeypatc
     found = status(grants.life.home)
     assert (found.grant["digest"], found.grant["opensLeft"], found.hub["state"]) == (narrow, 5, "stopped")
     assert f"the grant ends at {found.grant['until']}" in found.warnings
+
+
+def test_a_revocation_is_not_evaded_by_falling_back_to_another_model(grants):
+    revoke(grants, noted(grants)["grant"])
+    with pytest.raises(GrantError, match="--new-grant"):
+        steps.Grants(grants.life, f"sha256:{'0' * 64}", grants.view).obtain(asked=False)

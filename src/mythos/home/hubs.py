@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import json
+import sqlite3
 from pathlib import Path
 from typing import Any
 
+from mythos._base.databases import connect
 from mythos._base.files import write_atomic
+from mythos.errors import HubError
 from mythos.hub.backends.sealed import MOVED
-from mythos.hub.storage.store import open_store
 from mythos.units import Digest
 
 _STARTED = "started.json"
@@ -28,11 +30,24 @@ def last_start(folder: Path) -> dict[str, Any]:
     return {}
 
 
+def fact(folder: Path, name: str) -> bytes:
+    """Read a fact of a hub's database without migrating it: a backup may still be due."""
+    path = folder / "hub.db"
+    if not path.exists():
+        return b""
+    try:
+        with contextlib.closing(connect(path)) as database:
+            row = database.execute("SELECT value FROM facts WHERE name = ?", (name,)).fetchone()
+    except sqlite3.Error as error:
+        if "no such table" in str(error):  # it was killed while it was made
+            return b""
+        raise HubError(f"cannot read {path}", found=str(error), code="database_failed") from error
+    return row[0] if row else b""
+
+
 def grant_in_use(folder: Path, grant: Digest) -> Digest:
     """Follow a grant to the one that took its place at this hub by `mythos grant take`."""
-    if (folder / "hub.db").exists():
-        with open_store(folder, exclusive=False) as store:
-            moved = json.loads(store.fact(MOVED) or b"{}")
-        while str(grant) in moved:
-            grant = Digest.parse(moved.pop(str(grant)))
+    moved = json.loads(fact(folder, MOVED) or b"{}")
+    while str(grant) in moved:
+        grant = Digest.parse(moved.pop(str(grant)))
     return grant

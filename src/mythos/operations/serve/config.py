@@ -32,7 +32,13 @@ _EXCLUDES: Final = {
 def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, Any]) -> HomeSettings:
     """Read the settings of one hub. An option that chooses what answers sets the file's choice aside."""
     settings = read_settings(home, given)
-    unused = _SEALED | {"context", "threads"} if "upstream" in given else _REMOTE if "grant" in given else ()
+    unused = (
+        _SEALED | _EXCLUDES["upstream"] | {"auditor"}
+        if "upstream" in given
+        else _REMOTE
+        if "grant" in given
+        else ()
+    )
     settings = replace(settings, **{name: getattr(DEFAULTS, name) for name in unused if name not in given})
     if settings.replica and "replica" not in given:  # the file names the folder of all a home's replicas
         name = "hub" if (party, hub) == ("host", None) else f"hub-{party}-{hub or ''}"

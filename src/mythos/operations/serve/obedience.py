@@ -12,11 +12,11 @@ from mythos.errors import InputError, LogError
 from mythos.evidence.monitor import act_of
 from mythos.evidence.predicates import DirectiveAcknowledgement
 from mythos.evidence.statement import Envelope
+from mythos.home.hubs import fact
 from mythos.home.layout import Home
 from mythos.home.party import policy_of
 from mythos.home.settings import FILE
 from mythos.hub.policy.directives import ACKNOWLEDGED
-from mythos.hub.storage.store import open_store
 
 
 def held(home: Home, party: str) -> int:
@@ -51,10 +51,7 @@ def binds(home: Home, party: str, hub: str | None, size: int) -> bool:
 
 
 def _signed_in(folder: Path) -> int:
-    if not (folder / "hub.db").exists():
-        return 0
-    with open_store(folder, exclusive=False) as store:
-        return int(store.fact(ACKNOWLEDGED) or 0)
+    return int(fact(folder, ACKNOWLEDGED) or 0)
 
 
 def refuse_if_bound(home: Home, party: str, hub: str | None, size: int) -> None:

@@ -78,7 +78,10 @@ def serve_hub(
         def opened(parts: Parts) -> None:
             key_use.record()
             grant = str(model.base[0]) if model else None
-            note_start(wired.folder, url=url, grant=grant, log=settings.log, obeys=bool(settings.directives))
+            probe = _own_url(settings, sock)
+            note_start(
+                wired.folder, url=probe, grant=grant, log=settings.log, obeys=bool(settings.directives)
+            )
             if isinstance(parts.keeper.state, Serving):
                 ready(url, parts.keeper.state)
 
@@ -118,6 +121,14 @@ def serve_hub(
         ):
             runner.run(run())
         log.info("the engine is gone; stopped" if model else "stopped")
+
+
+def _own_url(settings: HomeSettings, sock: socket.socket) -> str:
+    """Return where the hub is reached from its own machine. A certificate is for its public name."""
+    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(settings.host, settings.host)  # noqa: S104 (not bound)
+    host = f"[{host}]" if ":" in host else host
+    scheme, host = ("https", (*settings.names, host)[0]) if settings.tls_cert else ("http", host)
+    return f"{scheme}://{host}:{sock.getsockname()[1]}"
 
 
 def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, example: Path | None) -> Settings:

@@ -73,8 +73,10 @@ class Grants:
     def _noted(self) -> dict[str, Any]:
         return self.life.facts.get(f"grant {self.weights}", {})
 
-    def obtain(self, *, asked: bool) -> Digest:
+    def obtain(self, *, asked: bool, chosen: bool = False) -> Digest:
         """Step 6: go on under the home's grant while it lasts, unless a person `asked` for a new one.
+
+        To have `chosen` a model by its option is to ask for the first grant of that model.
 
         Raises:
             GrantError: there is none to go on with, and a person has to ask.
@@ -84,7 +86,8 @@ class Grants:
                 self._approve(new=True)
             elif not self._noted:
                 record = self.view.update()
-                for leaf in self._logged(record)[-1:]:  # the notes were lost
+                earlier = self._logged(record)[-1:]  # if the notes were lost
+                for leaf in earlier + ([] if chosen else self._logged(record, any_model=True)[-1:]):
                     self._refuse_revoked(record, leaf)
                 self._approve(new=False)
             elif (held := self._held()).is_due and not held.obstacle:
@@ -142,13 +145,13 @@ class Grants:
     def _in_use(self, grant: Digest) -> Digest:
         return grant_in_use(self.life.home.party("host"), grant)
 
-    def _logged(self, record: Record, since: int = 0) -> list[Digest]:
+    def _logged(self, record: Record, since: int = 0, *, any_model: bool = False) -> list[Digest]:
         """List the grants to serve these weights at this hub, oldest first."""
         return [
             Digest(entry.leaf)
             for entry, act in record.all(Grant)
-            if (str(act.request.weights), act.request.hub.name, act.request.purpose)
-            == (self.weights, "host", "serve")
+            if (act.request.hub.name, act.request.purpose) == ("host", "serve")
+            and (any_model or str(act.request.weights) == self.weights)
             and entry.index >= since
         ]
 

@@ -116,7 +116,7 @@ def running(
         weights = register_model(life, model, settings.facts)
         seal(life, weights)
         grants = Grants(life, weights, follower(home, log))
-        grant = grants.obtain(asked=new_grant)
+        grant = grants.obtain(asked=new_grant, chosen="model" in given)
         is_first = not (home.path / "tenant" / "api.key").exists()
         key = api_key(life, "api.key", "first", "use")
         start_hub(
