@@ -1,6 +1,7 @@
 """Sealed weights, two approvers, one hub: opened, renewed, lost, wiped, each in the log."""
 
 import asyncio
+import contextlib
 import json
 import os
 import secrets
@@ -61,25 +62,40 @@ class Estate:
     view: Follower
     seal: Digest
     law: Digest
+    name: str = "smollm2"
+
+    def sealing(self, model: Path, sealed: Path, name: str = "smollm2") -> "Estate":
+        """The same parties, with this model sealed and its route determined."""
+        identity = identify(model)
+        made = seal(
+            model, sealed, identity=identity, release=1, keep=lambda s: owning.keep(self.folder, s),
+            now=Instant.now(),
+        )  # fmt: skip
+        law = Determination(
+            on="2026-11-23", legs=ROUTE, facts=Digest.of(b"f"), document=Digest.of(b"d"), instruments=(),
+            barred=False, needs=(), review=(), pack_digest=Digest.of(b"p"), decided_at=Instant.now(),
+        )  # fmt: skip
+        new = replace(self, sealed=sealed, weights=identity.root, name=name)
+        return replace(new, seal=new.append(made.manifest.predicate(), "owner"), law=new.append(law, "owner"))
 
     def append(self, act: Predicate, signer: str) -> Digest:
-        statement = act.statement(Subject("smollm2", self.weights))
+        statement = act.statement(Subject(self.name, self.weights))
         [place] = self.log.append([Envelope.sign(statement, KEYS[signer]).to_bytes()])
         self.log.wait(place.index + 1)
         return Digest(place.leaf_hash)
 
     def say(self, act: Predicate, signer: str) -> None:
         """Append without waiting for any witness."""
-        statement = act.statement(Subject("smollm2", self.weights))
+        statement = act.statement(Subject(self.name, self.weights))
         self.log.append([Envelope.sign(statement, KEYS[signer]).to_bytes()])
 
-    def grant(self, *, lease: int = LEASE, opens: int = 100) -> Digest:
+    def grant(self, *, lease: int = LEASE, opens: int = 100, **terms: Any) -> Digest:
         """Approved by both, granted, and the shares deposited."""
         now = Instant.now()
         request = grant_request(
-            model="smollm2", weights=self.weights, manifest=read_manifest(self.sealed).digest, seal=self.seal,
+            model=self.name, weights=self.weights, manifest=read_manifest(self.sealed).digest, seal=self.seal,
             legs=ROUTE, determination=self.law, not_before=now, not_after=now.plus(EVER), lease_seconds=lease,
-            max_opens=opens, nonce=secrets.token_hex(16),
+            max_opens=opens, nonce=secrets.token_hex(16), **terms,
         )  # fmt: skip
         for name in self.approvers:
             self.append(
@@ -131,19 +147,11 @@ class Estate:
         ]
 
 
-@pytest.fixture(scope="module")
-def estate(world: Any, smollm2: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Estate]:
-    folder = tmp_path_factory.mktemp("estate")
+@contextlib.contextmanager
+def estate_of(world: Any, model: Path, folder: Path) -> Iterator[Estate]:
     for name in ("owner", "approver-a", "approver-b"):
         (folder / name).mkdir(mode=0o700)
     log = LogClient(world.log)
-    view = Follower(log, world.policy)
-    identity = identify(smollm2)
-    sealed = folder / "sealed"
-    made = seal(
-        smollm2, sealed, identity=identity, release=1, keep=lambda s: owning.keep(folder / "owner", s),
-        now=Instant.now(),
-    )  # fmt: skip
     approvers, apps, clients = {}, {}, [log]
     for name in ("approver-a", "approver-b"):
         client = LogClient(world.log)
@@ -151,18 +159,18 @@ def estate(world: Any, smollm2: Path, tmp_path_factory: pytest.TempPathFactory) 
         approver = Approver(folder / name, KEYS[name], HPKE[name], client, Follower(client, world.policy))
         path = str(folder / f"{name[-1]}.sock")
         approvers[name], apps[path] = f"unix:{path}", release_app(approver)
-    law = Determination(
-        on="2026-11-23", legs=ROUTE, facts=Digest.of(b"f"), document=Digest.of(b"d"), instruments=(),
-        barred=False, needs=(), review=(), pack_digest=Digest.of(b"p"), decided_at=Instant.now(),
-    )  # fmt: skip
-    nothing = Digest(bytes(32))
-    found = Estate(world, folder / "owner", sealed, identity.root, approvers, log, view, nothing, nothing)
+    nothing, view = Digest(bytes(32)), Follower(log, world.policy)
+    empty = Estate(world, folder / "owner", folder, nothing, approvers, log, view, nothing, nothing)
     with running(apps):
-        found.seal = found.append(made.manifest.predicate(), "owner")
-        found.law = found.append(law, "owner")
-        yield found
+        yield empty.sealing(model, folder / "sealed")
     for client in clients:
         client.close()
+
+
+@pytest.fixture(scope="module")
+def estate(world: Any, smollm2: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Estate]:
+    with estate_of(world, smollm2, tmp_path_factory.mktemp("estate")) as made:
+        yield made
 
 
 @dataclass
@@ -182,7 +190,7 @@ class Running:
 
 def run(
     estate: Estate, grant: Digest, folder: Path, act: Callable[[Running], Any],
-    *, engine: tuple[str, ...] = HASTY, release: type[Release] = Release, instance: str = "",
+    *, engine: tuple[str, ...] = HASTY, release: type[Release] = Release, instance: str = "", slots: int = 1,
 ) -> None:  # fmt: skip
     """Start a hub under a grant, do something with it, stop it."""
 
@@ -198,7 +206,7 @@ def run(
             made.append(release(site, estate.world.host, estate.view, receipts))
             return made[0]
 
-        settings = Settings(folder, estate.world.log, estate.world.host, slots=1)
+        settings = Settings(folder, estate.world.log, estate.world.host, slots=slots)
         sock, stop = listen("127.0.0.1", 0), asyncio.Event()
         url = f"http://127.0.0.1:{sock.getsockname()[1]}"
         parts = asyncio.get_running_loop().create_future()
@@ -342,7 +350,7 @@ def test_a_revocation_ends_an_engine_that_is_still_loading(
         await asyncio.to_thread(estate.say, Revocation(grant, "seized", Instant.now()), "owner")
         await asyncio.Event().wait()
 
-    monkeypatch.setattr("mythos.engines.client.Engine.open", load_for_ever)
+    monkeypatch.setattr("mythos.engines.client.Engine.release", load_for_ever)
     with pytest.raises(GrantError, match="revoked: seized"):
         run(estate, grant, tmp_path, lambda _: pytest.fail("the hub became ready"))
     assert [engine.ended.result().code for engine in engines] == ["killed"]
@@ -419,6 +427,7 @@ def test_the_next_front_goes_on_with_the_engine_of_one_that_was_killed(
     async def act(hub: Running) -> None:
         before, release = hub.parts.keeper.state, cast("Leaving", hub.release)
         before.engine._writer.transport.pause_reading()  # from here on the first front is as good as killed
+        before.engine._showing.cancel()  # a heartbeat would tell it when the engine ends
         after = await release.next().open()
         assert after.engine.pid == before.engine.pid
         assert replace(after, engine=before.engine) == before

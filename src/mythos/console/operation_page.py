@@ -52,6 +52,15 @@ def operation_page(seen: Operation, visitor: Visitor, trouble: Trouble | None = 
     sent, serves = sum(used.bytes for used in seen.used.values()), isinstance(seen.state, Serving)
     end = seen.state.grant_until if isinstance(seen.state, Serving) else None
     ending = end if end and end.since(seen.now) <= GRANT_NOTICE else None
+    loading = dict(seen.state.more).get("loading") if isinstance(seen.state, Problem) else None
     return render(
-        "operation", visitor, seen=seen, trouble=trouble, sent=sent, serves=serves, ending=ending, Bytes=Bytes
+        "operation",
+        visitor,
+        seen=seen,
+        loading=loading,
+        trouble=trouble,
+        sent=sent,
+        serves=serves,
+        ending=ending,
+        Bytes=Bytes,
     )

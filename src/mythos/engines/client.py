@@ -24,10 +24,22 @@ import signal
 import socket
 from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final, Protocol, Self, cast
 
 from mythos._base import child, linux
-from mythos.engines.frames import FRESH, Abilities, AnswerFrame, Body, Decoder, Frame, encode, join_deltas
+from mythos._base.resources import read_setting
+from mythos.engines.frames import (
+    FRESH,
+    Abilities,
+    AnswerFrame,
+    Body,
+    Decoder,
+    Frame,
+    Loading,
+    encode,
+    join_deltas,
+)
 from mythos.engines.huge_pages import TUNABLES
 from mythos.errors import EngineError
 
@@ -35,11 +47,12 @@ __all__ = ["ALONE", "Ended", "Engine"]
 
 _READ: Final = 1 << 18
 _START: Final = 30.0
+_BUSY: Final = 2  # ticks a second, of a hundred, above which an engine counts as working
 _MODULE: Final = "mythos.engines.process"
 _VARIABLES: Final = {**TUNABLES, "LC_ALL": "C.UTF-8", "GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
 ALONE: Final = 60.0
 """Seconds that an engine waits for another front once its own has fallen silent."""
-_UNSEEN: Final = 256  # no exit status
+UNSEEN: Final = 256  # no exit status
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,8 +63,8 @@ class Ended:
     detail: str
 
 
-class _Process(Protocol):
-    """The process interface shared by engines that this front started and those it adopted."""
+class Process(Protocol):
+    """The part of `Popen` that engines share, whether this front started or adopted them."""
 
     @property
     def pid(self) -> int: ...
@@ -73,7 +86,7 @@ class _Orphan:
         os.close(self._handle)
 
     def poll(self) -> int | None:
-        return _UNSEEN if self._end.poll(0) else None
+        return UNSEEN if self._end.poll(0) else None
 
     def kill(self) -> None:
         with contextlib.suppress(ProcessLookupError):
@@ -81,7 +94,7 @@ class _Orphan:
 
     def wait(self) -> int:
         self._end.poll()
-        return _UNSEEN
+        return UNSEEN
 
 
 class Engine:
@@ -89,7 +102,7 @@ class Engine:
 
     def __init__(
         self,
-        process: _Process,
+        process: Process,
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
         decoder: Decoder | None = None,
@@ -99,7 +112,9 @@ class Engine:
         self._names = (f"{secrets.token_hex(4)}.{number}" for number in itertools.count(1))
         self._waiting: dict[str, asyncio.Queue[Frame | None]] = {"": asyncio.Queue()}
         self._reported_end: Ended | None = None
+        self._reports = 0
         self.hello: Frame = {}
+        self.loading: Loading | None = None
         self.abilities = Abilities()
         self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
         self._reading = asyncio.create_task(self._read(reader, decoder or Decoder()))
@@ -129,12 +144,19 @@ class Engine:
                 ours.close()
                 raise EngineError("the engine did not start", found=str(error)) from error
         engine = cls(process, *await asyncio.open_unix_connection(sock=ours))
-        try:
-            engine.hello = await engine._next("", "hello", _START)
-        except BaseException:
-            await engine.close()
-            raise
+        await engine._greet()
         return engine
+
+    async def _greet(self) -> None:
+        try:
+            self.hello = await self._next("hello", _START)
+        except BaseException:
+            await self.close()
+            raise
+
+    @staticmethod
+    def _adopted(pid: int) -> Process:
+        return _Orphan(pid)
 
     @classmethod
     async def take_up(cls, ours: socket.socket) -> Self:
@@ -152,14 +174,14 @@ class Engine:
                     frames = decoder.feed(data)
             if not frames:
                 raise ConnectionResetError("it ended")
-            engine = cls(_Orphan(frames[0]["pid"]), reader, writer, decoder)
+            engine = cls(cls._adopted(frames[0]["pid"]), reader, writer, decoder)
         except OSError as error:
             with contextlib.suppress(OSError):
                 ours.shutdown(socket.SHUT_RDWR)  # closing would leave the duplicate open
             writer.close()
             raise EngineError("the engine of the former front is gone", found=str(error)) from error
         engine.hello = frames[0]
-        engine.abilities = Abilities(**engine.hello.get("abilities", {}))
+        engine._note(engine.hello)
         engine._showing = asyncio.create_task(engine._send_heartbeats())
         return engine
 
@@ -173,25 +195,33 @@ class Engine:
         """The front's socket, with which another front can adopt the engine."""
         return self._writer.get_extra_info("socket").fileno()
 
-    async def open(self, message: Frame, *, timeout: float) -> Frame:  # noqa: ASYNC109 (one number for two waits)
-        """Send the release (`open`), wait until the weights are open and the model serves.
+    async def open(self, message: Frame, *, timeout: float) -> Frame:  # noqa: ASYNC109 (of silence, not in all)
+        """Send the release, wait until the model serves, and return the `opened` frame. See `release`."""
+        opened = await self.release(message, timeout)
+        await self.until_ready(timeout)
+        return opened
+
+    async def release(self, message: Frame, patience: float) -> Frame:
+        """Send the release (`open`), and return the `opened` frame. The lease can be renewed from then on.
 
         With `alone` in the message the engine ends once it has heard no front for so many seconds.
 
-        Returns:
-            The engine's `opened` frame.
+        Args:
+            message: the shares and the sealed folder.
+            patience: seconds for which the engine may neither report progress nor compute.
 
         Raises:
-            EngineError: the release was refused, the file did not open, or the library did not start; the
-                code is the engine's own (`seal`, `grant`, `lease`, ...).
+            EngineError: the release was refused, or a file did not open; the code is the engine's own.
         """
         await self._send({**message, "kind": "open"})
-        opened = await self._next("", "opened", timeout)
-        ready = await self._next("", "ready", timeout)
-        self.abilities = Abilities(**ready.get("abilities", {}))
+        opened = await self._next("opened", patience)
         if "alone" in message:
             self._showing = asyncio.create_task(self._send_heartbeats())
         return opened
+
+    async def until_ready(self, patience: float) -> None:
+        """Wait until the model serves; raises `EngineError` if it does not load."""
+        await self._next("ready", patience)
 
     async def _send_heartbeats(self) -> None:
         """Send periodic heartbeats, so that the engine knows that the front is alive."""
@@ -262,6 +292,11 @@ class Engine:
             self._process.kill()
         return await asyncio.shield(self.ended)  # a cancelled caller must not cancel it for the others
 
+    async def emptied(self) -> bool:
+        """Wait until no process of an ended engine is left; False if that cannot be known."""
+        await asyncio.shield(self.ended)
+        return True
+
     async def _ask(self, message: Frame) -> Frame:
         name, queue = self._register()
         try:
@@ -284,16 +319,28 @@ class Engine:
         self._waiting[name] = queue
         return name, queue
 
-    async def _next(self, name: str, kind: str, seconds: float) -> Frame:
-        try:
-            frame = await asyncio.wait_for(self._waiting[name].get(), seconds)
-        except TimeoutError as error:
-            raise EngineError(f"the engine did not say {kind} in {seconds:.0f} s") from error
+    async def _next(self, kind: str, patience: float) -> Frame:
+        """Wait for the next frame of the opening, for as long as something moves."""
+        while True:
+            reports, ticks = self._reports, self._ticks()
+            try:
+                frame = await asyncio.wait_for(self._waiting[""].get(), patience)
+                break
+            except TimeoutError as error:
+                if reports == self._reports and self._ticks() - ticks < _BUSY * patience:
+                    found = f"nothing moved for {patience:.0f} s"
+                    raise EngineError(
+                        f"the engine did not say {kind}", found=found, code="stalled"
+                    ) from error
         if frame is None:
             raise self._gone()
         if frame["kind"] != kind:
             raise EngineError("the engine said something else", expected=kind, found=frame["kind"][:40])
         return frame
+
+    def _ticks(self) -> int:
+        """Read the engine's processor time, which grows while a library loads without a word."""
+        return sum(map(int, read_setting(Path(f"/proc/{self.pid}/stat")).rpartition(")")[2].split()[11:13]))
 
     def _gone(self) -> EngineError:
         ended = self._reported_end or (
@@ -329,16 +376,32 @@ class Engine:
         if self._showing is not None:
             self._showing.cancel()
         status = await asyncio.to_thread(self._process.wait)
-        self.ended.set_result(self._reported_end or _explain(status))
-        for queue in self._waiting.values():
-            queue.put_nowait(None)
+        self._end(self._reported_end or explain(status))
+
+    def _end(self, ended: Ended) -> None:
+        if not self.ended.done():
+            self.ended.set_result(ended)
+            for queue in self._waiting.values():
+                queue.put_nowait(None)
+
+    def _note(self, frame: Frame) -> None:
+        """Keep what the engine says about itself."""
+        if "abilities" in frame:
+            self.abilities = Abilities(**frame["abilities"])
+        if frame["kind"] == "loading":
+            self._reports += 1
+            self.loading = Loading(frame["stage"], frame["done"], frame["total"])
+        elif frame["kind"] == "opened":
+            self.loading = Loading("starting the engine")
 
     def _dispatch(self, frame: Frame) -> None:
         if frame["kind"] == "ended":
             self._reported_end = Ended(str(frame.get("code", "broken")), str(frame.get("message", ""))[:500])
             return
+        if "id" not in frame:
+            self._note(frame)
         queue = self._waiting.get(str(frame.get("id", "")))
-        if queue is not None:
+        if queue is not None and frame["kind"] != "loading":
             queue.put_nowait(frame)
 
 
@@ -356,7 +419,8 @@ def _gathered(frames: Iterable[Frame | None]) -> Iterator[Frame | None]:
         yield join_deltas([frame for frame in group if frame is not None])
 
 
-def _explain(status: int) -> Ended:
+def explain(status: int) -> Ended:
+    """Say how a process ended, by its exit status."""
     match -status:
         case signal.SIGALRM:
             return Ended("lease_ended", "the lease's timer ended the engine")
@@ -364,7 +428,7 @@ def _explain(status: int) -> Ended:
             return Ended("killed", "SIGKILL: by the operator, or the kernel was out of memory")
         case 0:
             return Ended("closed", "the engine left")
-        case number if number == -_UNSEEN:
+        case number if number == -UNSEEN:
             return Ended("gone", "it had outlived the front that started it, so nobody saw why it ended")
         case number if number > 0:
             return Ended("crashed", f"signal {signal.Signals(number).name}")

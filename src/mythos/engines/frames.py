@@ -8,6 +8,8 @@ Front to engine: `open`, `here`, `take_up`, `generate`, `cancel`, `renew`, `audi
 `renewed`, `audited`, `ended`. A frame that answers a request carries its `id`. Nothing here does I/O: both
 sides feed what they read and send what they get.
 
+Until `ready`, `loading` frames say how far it has come. A cell adds `prepare`, `prepared` and `empty`.
+
 A `generate` carries a `Body`, which the front has fitted to the engine's `Abilities`; the answer is a run of
 `AnswerFrame`s. An engine states its `abilities` in `ready`, and in the `hello` of a `take_up`.
 
@@ -23,11 +25,13 @@ from dataclasses import dataclass
 from typing import Any, Final, Literal, NotRequired, Required, TypedDict, cast
 
 from mythos.errors import EngineError
+from mythos.units import Bytes
 
 __all__ = ["FRESH", "LIMIT", "Decoder", "Frame", "encode", "join_deltas"]
 
 LIMIT: Final = 64 << 20
 """Twice the largest request that a hub takes by default: its images may grow when they are written anew."""
+_BAR: Final = 20
 _WRITE: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 FRESH: Final = b"\xff\xff\xff\xff\x00"
 """Stands nowhere in frames: no UTF-8 has such a byte, and of a length at most the last three are."""
@@ -57,6 +61,24 @@ class Abilities:
     documents: bool = False
     request_bytes: int = 4 << 20
     context: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Loading:
+    """How far an engine has come: its stage, and the bytes that are done and in all, where it knows."""
+
+    stage: str
+    done: int = 0
+    total: int = 0
+
+    def __str__(self) -> str:
+        amount = f", {Bytes(self.done).human} of {Bytes(self.total).human}" if self.total else ""
+        return self.stage + amount
+
+    def bar(self) -> str:
+        """Draw it for a terminal."""
+        filled = _BAR * self.done // self.total if self.total else 0
+        return f"[{'#' * filled:{_BAR}}] {self}"
 
 
 class Message(TypedDict, total=False):

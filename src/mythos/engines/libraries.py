@@ -37,7 +37,7 @@ def library_for(formats: Mapping[str, str], *, adapter: bool = False) -> str:
             "this model cannot be served",
             expected=f"one GGUF file, or a folder with {SINGLE} or {INDEX}",
             found=f"{ggufs} GGUF files" if ggufs else "neither",
-            advice="Choose one, or merge the parts with llama-gguf-split."
+            advice="Choose one; for the parts of a split file use --engine llama-server."
             if ggufs
             else "Save the model with save_pretrained().",
         )
@@ -59,8 +59,8 @@ def refuse_quantised(config: Mapping[str, object]) -> None:
     """Raise `WeightsError` if this config.json describes quantised weights."""
     if config.get("quantization_config"):
         raise WeightsError(
-            "quantised safetensors cannot be served",
-            advice="Seal the unquantised folder, or a quantised GGUF file.",
+            "quantised safetensors cannot be served by the built-in engine",
+            advice="Serve it with a stock engine: --engine vllm.",
         )
 
 

@@ -4,9 +4,10 @@
 
 The front starts it with one end of a socket pair as descriptor `FD`. In this order: the first filter is
 loaded, the HPKE key is made and said (`hello`), the shares and the sealed files come (`open`), the weights
-are unlocked (`opened`), llama.cpp or Transformers loads them, the second filter is loaded on every
-thread, and only then are requests taken (`ready`). The lease's end is a kernel timer whose signal nobody
-handles; when the front's end of the pair closes, the process ends at once. Wiping is ending the process.
+are unlocked (`opened`), llama.cpp or Transformers loads them while renewals are taken, the second filter is
+loaded on every thread, and only then are requests taken (`ready`).
+The lease's end is a kernel timer whose signal nobody handles; when the front's end of the pair closes, the
+process ends at once. Wiping is ending the process.
 
 Where somebody keeps that end open for a front that was killed, the next one takes the engine up (`take_up`).
 Until then the engine answers nobody, and it ends when it has heard no front for as long as `open` said.
@@ -14,6 +15,8 @@ Until then the engine answers nobody, and it ends when it has heard no front for
 
 from __future__ import annotations
 
+import collections.abc
+import contextlib
 import os
 import socket
 import struct
@@ -21,6 +24,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
@@ -39,6 +43,7 @@ __all__ = ["Channel", "Custodian", "Opened", "arm", "attend", "expect_open", "ma
 PROTOCOL: Final = 1
 _READ: Final = 1 << 18
 _DESCRIPTORS: Final = 1024
+_REPORT: Final = 0.25
 _GATHER: Final = 0.05
 """Seconds in which an answer sends one frame; further tokens leave with the first one of the next period.
 All answers share the periods, so the front wakes once for all of them. Waking is what costs: the model has
@@ -50,6 +55,8 @@ counts within a session only (sched(7), autogroup), so the engine stays in the f
 
 class Custodian(Protocol):
     """Who opens the weights for this process and decides how long it may hold them."""
+
+    progress: Callable[[int, int], None] | None
 
     def hello(self) -> Frame:
         """What the release needs to know of this process: its public key."""
@@ -98,6 +105,18 @@ class Channel:
         with self._lock:
             self._sock.sendall(data)
 
+    def progress(self, stage: str) -> Callable[[int, int], None]:
+        """Make a callback that tells the front how far a stage of loading has come, a few times a second."""
+        due = 0.0
+
+        def report(done: int, total: int) -> None:
+            nonlocal due
+            if time.monotonic() >= due:
+                due = time.monotonic() + _REPORT
+                self.send({"kind": "loading", "stage": stage, "done": done, "total": total})
+
+        return report
+
     def expect(self, seconds: float) -> None:
         """Treat the front as gone once it has been silent for this long."""
         limit = struct.pack("@ll", int(seconds), int(seconds % 1 * 1e6))
@@ -131,31 +150,57 @@ def run(
     set_environment()
     os.nice(_NICE)
     channel = Channel(socket.socket(fileno=descriptor))
-    _silence()
-    status = 0
-    try:
+    silence()
+    with _to_the_end(channel):
         confine_before_library()
         custodian = make_custodian()
-        channel.send({**_hello(), **custodian.hello()})
+        channel.send({**hello(), **custodian.hello()})
         frame = channel.receive()
         if frame is not None:
             (work or _answer)(channel, custodian, frame)
-    except MythosError as error:
-        status = error.exit_status
-        _try_send(channel, {"kind": "ended", "code": error.code, "message": str(error)})
-    except BaseException as error:  # noqa: BLE001 (its text could carry what must not leave; its name cannot)
-        status = 70
-        _try_send(channel, {"kind": "ended", "code": "broken", "message": type(error).__name__})
+
+
+@contextlib.contextmanager
+def _to_the_end(channel: Channel) -> collections.abc.Generator[None]:
+    """End the process with this block, in whichever thread it runs, and tell the front of an error."""
+    status = 0
+    try:
+        yield
+    except BaseException as error:  # noqa: BLE001 (whatever it is, the weights must go)
+        status = error.exit_status if isinstance(error, MythosError) else 70
+        _try_send(channel, {"kind": "ended", **last_words(error)})
     finally:
         os._exit(status)
 
 
-def _hello() -> Frame:
+def last_words(error: BaseException) -> dict[str, str]:
+    """Describe an error for the front. A library's text could carry what must not leave; its name cannot."""
+    if isinstance(error, MythosError):
+        return {"code": error.code, "message": str(error)}
+    return {"code": "broken", "message": type(error).__name__}
+
+
+def hello() -> Frame:
+    """Return what every engine says first."""
     return {"kind": "hello", "protocol": PROTOCOL, "pid": os.getpid()}
 
 
 def _answer(channel: Channel, custodian: Custodian, frame: Frame) -> None:
-    _serve(channel, custodian, _load(channel, custodian, frame), frame)
+    """Open the weights and load them, while another thread already takes renewals."""
+    expect_open(frame)
+    custodian.progress = channel.progress("decrypting")
+    opened = custodian.open(frame)
+    arm(custodian.remaining())
+    channel.send({"kind": "opened", **opened.facts})
+    loaded: Future[Generator] = Future()
+    serving = threading.Thread(target=_to_the_end(channel)(_serve), args=(channel, custodian, loaded, frame))
+    serving.start()
+    model = _start_llama(opened, frame) if isinstance(opened, Opened) else _start_transformers(opened, frame)
+    del opened
+    confine_after_library()
+    loaded.set_result(model)
+    channel.send({"kind": "ready", "abilities": asdict(model.abilities)})
+    serving.join()
 
 
 def expect_open(frame: Frame) -> None:
@@ -164,17 +209,6 @@ def expect_open(frame: Frame) -> None:
         raise EngineError(
             "the engine is asked before it is opened", expected="open", found=frame["kind"][:40]
         )
-
-
-def _load(channel: Channel, custodian: Custodian, frame: Frame) -> Generator:
-    expect_open(frame)
-    opened = custodian.open(frame)
-    arm(custodian.remaining())
-    channel.send({"kind": "opened", **opened.facts})
-    model = _start_llama(opened, frame) if isinstance(opened, Opened) else _start_transformers(opened, frame)
-    confine_after_library()
-    channel.send({"kind": "ready", "abilities": asdict(model.abilities)})
-    return model
 
 
 def _start_transformers(opened: OpenedFolder, frame: Frame) -> Generator:
@@ -199,7 +233,7 @@ def _start_llama(opened: Opened, frame: Frame) -> Generator:
     return llama
 
 
-def _serve(channel: Channel, custodian: Custodian, model: Generator, opening: Frame) -> None:
+def _serve(channel: Channel, custodian: Custodian, loaded: Future[Generator], opening: Frame) -> None:
     slots = threading.BoundedSemaphore(LoadOptions(**opening["load"]).slots)
     running: dict[str, threading.Event] = {}
     if alone := opening.get("alone"):
@@ -209,7 +243,7 @@ def _serve(channel: Channel, custodian: Custodian, model: Generator, opening: Fr
             case "generate":
                 arm(custodian.remaining())  # the timers' signals may be late by a moment
                 stop = running[frame["id"]] = threading.Event()
-                arguments = (channel, model, frame, stop, running, slots)
+                arguments = (channel, loaded.result(), frame, stop, running, slots)
                 threading.Thread(target=_generate, args=arguments, daemon=True).start()
             case "cancel":
                 if (known := running.get(frame["id"])) is not None:
@@ -219,8 +253,8 @@ def _serve(channel: Channel, custodian: Custodian, model: Generator, opening: Fr
             case "take_up":
                 for stop in list(running.values()):  # whoever waited for these answers is gone
                     stop.set()
-                abilities = {"abilities": asdict(model.abilities)}
-                channel.send({**_hello(), **custodian.held(), **abilities}, fresh=True)
+                abilities = {"abilities": asdict(loaded.result().abilities)}
+                channel.send({**hello(), **custodian.held(), **abilities}, fresh=True)
             case _:
                 attend(channel, custodian, frame)
 
@@ -342,7 +376,7 @@ def _audit() -> dict[str, Any]:
     }
 
 
-def _silence() -> None:
+def silence() -> None:
     """Standard streams could lead to a file or a terminal: libraries print prompts and grammars there."""
     null = os.open(os.devnull, os.O_RDWR)
     for stream in (0, 1, 2):

@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
+from collections.abc import Callable
 from typing import Final
 
 from mythos._base.linux import freeze, memory_file
@@ -24,6 +25,8 @@ _YEAR: Final = 366 * 86_400.0
 
 class PublicCustodian:
     """Opens a plain file."""
+
+    progress: Callable[[int, int], None] | None = None
 
     def hello(self) -> Frame:
         """Return no key, because a public model needs no release."""

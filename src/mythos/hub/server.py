@@ -209,7 +209,6 @@ async def serve(
         await receipts.recover()
         if settings.watch:
             await settings.watch.start()
-        keeper = Keeper(make_opener(receipts), renew=settings.renew)
         admission = Admission(
             settings.decider,
             slots=settings.slots,
@@ -219,6 +218,7 @@ async def serve(
             share=limits.tenant_share,
             tenants=store.tenants,
         )
+        keeper = Keeper(make_opener(receipts), renew=settings.renew, running=lambda: admission.live)
         hub = str(settings.signer.verify_key)
         usage = UsageRecord(store, lambda: _served(keeper))
         embedder = _embedder(settings)

@@ -3,6 +3,7 @@ serves: {en: "{model} is served.", ja: "{model}を提供中です。"}
 until: {en: "The lease ends at {time} unless it is renewed.", ja: "更新されない場合、リースは{time}に終了します。"}
 ending: {en: "The grant ends at {time}. From then on nothing is served without a new one.", ja: "許諾は{time}に終了します。新しい許諾がなければ、その後は提供できません。"}
 closed: {en: "Nothing is served.", ja: "提供を停止しています。"}
+loading: {en: "The model is loading.", ja: "モデルを読み込んでいます。"}
 remote: {en: "A remote server answers. No sealed weights are used.", ja: "外部のサーバーが回答します。封印された重みは使われません。"}
 times: {en: "Recent response times", ja: "最近の応答時間"}
 untimed: {en: "No answers since the hub started.", ja: "ハブの起動後、回答はまだありません。"}

@@ -132,19 +132,24 @@ def read_tokens(path: Path) -> list[tuple[str, int]]:
         FormatError, WeightsError: as `read_gguf`.
     """
     with open(path, "rb") as file:
-        reader = _Reader(file, min(path.stat().st_size, HEADER_LIMIT), path.name)
-        reader.take(8)
-        reader.count("tensors")
-        words: list[str] = []
-        kinds: list[int] = []
-        for _ in range(reader.count("metadata keys")):
-            match reader.text(KEY_LIMIT):
-                case "tokenizer.ggml.tokens":
-                    words = reader.texts()
-                case "tokenizer.ggml.token_type":
-                    kinds = reader.wholes()
-                case _:
-                    reader.value()
+        return tokens_of(file, path.stat().st_size, path.name)
+
+
+def tokens_of(file: BinaryIO, size: int, name: str) -> list[tuple[str, int]]:
+    """Read the tokens from an open file of this size, as `read_tokens` does."""
+    reader = _Reader(file, min(size, HEADER_LIMIT), name)
+    reader.take(8)
+    reader.count("tensors")
+    words: list[str] = []
+    kinds: list[int] = []
+    for _ in range(reader.count("metadata keys")):
+        match reader.text(KEY_LIMIT):
+            case "tokenizer.ggml.tokens":
+                words = reader.texts()
+            case "tokenizer.ggml.token_type":
+                kinds = reader.wholes()
+            case _:
+                reader.value()
     return list(zip(words, chain(kinds, repeat(0)), strict=False))
 
 

@@ -7,14 +7,15 @@ asks `state`: either what serves it, or the refusal that says why nothing does a
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
 import time
-from collections.abc import AsyncGenerator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import AsyncGenerator, Callable, Collection, Mapping
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final, Protocol, cast
 
 from mythos.engines import Ended, Engine
-from mythos.engines.frames import Abilities, AnswerFrame, Body
+from mythos.engines.frames import Abilities, AnswerFrame, Body, Loading
 from mythos.errors import CustodyError, MythosError
 from mythos.hub.protocol.fields import Problem
 from mythos.units import Digest, Instant
@@ -26,6 +27,7 @@ _BACKOFF: Final = (0.0, 1.0, 2.0, 5.0, 10.0, 30.0)  # seconds before another eng
 GRANT_NOTICE: Final = 7 * 86_400.0
 """Seconds before its end from which a grant's end is announced: time for two organisations to approve."""
 
+_RETIRING: Final = 0.5  # seconds between two looks at the requests of a replaced engine
 _STEADY: Final = 60.0
 _OVER: Final = frozenset({"lease_ended", "grant_ended", "revoked"})
 
@@ -59,6 +61,7 @@ class Serving:
         egress: how many bytes the grant lets leave in a day.
         native_tools: whether the backend takes tools as the OpenAI API does, instead of a grammar.
         grant_until: when the grant ends; no lease runs beyond it.
+        former_names: those of the versions that it has replaced; clients may still ask for them.
     """
 
     engine: Backend
@@ -72,6 +75,7 @@ class Serving:
     egress: int | None = None
     native_tools: bool = False
     grant_until: Instant | None = field(default=None, kw_only=True)
+    former_names: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def abilities(self) -> Abilities:
@@ -90,7 +94,10 @@ class Serving:
 
 
 class Opener(Protocol):
-    """The release flow, seen from the keeper."""
+    """The release flow, seen from the keeper.
+
+    It may also have `loading`, which says how far an opening has come, and a coroutine `close`.
+    """
 
     async def open(self) -> Serving:
         """Start an engine and have it opened; states `opened` and `lease`."""
@@ -105,7 +112,7 @@ class Opener(Protocol):
         ...
 
     async def watch(self, serving: Serving, /) -> Ended | Serving:
-        """Return when the engine has to end before its lease, and why; or goes on under another grant."""
+        """Return when the engine has to end before its lease, and why; or what serves from now on."""
         ...
 
 
@@ -115,13 +122,33 @@ class Keeper:
     Args:
         opener: what opens, renews and states.
         renew: whether to ask for renewals; without, the lease's end is the end.
+        running: lists the requests that are under way; a replaced engine is kept until those have ended.
     """
 
-    def __init__(self, opener: Opener, *, renew: bool = True) -> None:
+    def __init__(
+        self, opener: Opener, *, renew: bool = True, running: Callable[[], Collection[object]] = tuple
+    ) -> None:
+        self._running = running
+        self._retiring: set[asyncio.Task[Ended]] = set()
         self._opener = opener
         self._renew = renew
-        self.state: Serving | Problem = _problem("starting", "The model is being opened.", retry=2)
+        self._state: Serving | Problem = _problem("starting", "The model is being opened.", retry=2)
         self.restarts = 0
+
+    @property
+    def state(self) -> Serving | Problem:
+        """What serves, or why nothing does. While an engine loads, the refusal says how far it has come."""
+        if isinstance(self._state, Serving):
+            return self._state
+        loading: Loading | None = getattr(self._opener, "loading", None)
+        if loading is None:
+            return self._state
+        problem = _problem("starting", f"The model is loading: {loading}.", retry=2)
+        return replace(problem, more=(("loading", asdict(loading)),))
+
+    @state.setter
+    def state(self, state: Serving | Problem) -> None:
+        self._state = state
 
     async def open(self) -> Serving:
         """Open the first engine.
@@ -135,14 +162,21 @@ class Keeper:
     async def run(self, serving: Serving) -> None:
         """Keep an engine open until cancelled, or until its lease is over and may not be renewed."""
         failures = 0
-        while True:
-            began = time.monotonic()
-            ended = await self.until_end(serving)
-            if ended.code in _OVER and not self._renew:
-                return
-            failures = 0 if time.monotonic() - began > _STEADY else failures + 1
-            serving = await self._reopen(failures)
-            self.restarts += 1
+        try:
+            while True:
+                began = time.monotonic()
+                ended = await self.until_end(serving)
+                if ended.code in _OVER and not self._renew:
+                    return
+                failures = 0 if time.monotonic() - began > _STEADY else failures + 1
+                serving = await self._reopen(failures)
+                self.restarts += 1
+        finally:
+            for task in self._retiring:
+                task.cancel()
+            await asyncio.gather(*self._retiring, return_exceptions=True)
+            if close := getattr(self._opener, "close", None):
+                await close()
 
     async def _reopen(self, failures: int) -> Serving:
         while True:
@@ -162,12 +196,18 @@ class Keeper:
         try:
             while True:
                 await asyncio.wait({serving.engine.ended, watching}, return_when=asyncio.FIRST_COMPLETED)
-                ended = serving.engine.ended.result() if serving.engine.ended.done() else watching.result()
+                # A successor that is ready counts also if the engine has just ended.
+                gone = serving.engine.ended.done() and not _is_successor(watching, serving)
+                ended = serving.engine.ended.result() if gone else watching.result()
                 if isinstance(ended, Ended):
                     break
                 renewing.cancel()
-                self.state = ended
+                if ended.engine is not serving.engine and isinstance(self._state, Serving):
+                    self._retiring.add(retiring := asyncio.create_task(self._retire(self._state)))
+                    retiring.add_done_callback(self._retiring.discard)
+                self.state = serving = ended
                 renewing, watching = self._beside(ended)
+            watching.cancel()
             await serving.engine.close()
         except asyncio.CancelledError:
             ended = await serving.engine.close()
@@ -187,21 +227,51 @@ class Keeper:
         await self._opener.wiped(latest, ended)
         return ended
 
-    def _beside(self, serving: Serving) -> tuple[asyncio.Task[None], asyncio.Task[Ended | Serving]]:
+    def _beside(
+        self, serving: Serving, renewed: Callable[[Serving], None] | None = None
+    ) -> tuple[asyncio.Task[None], asyncio.Task[Ended | Serving]]:
         """What goes on beside an open engine: its renewals, and the watch over its grant."""
-        renewing = asyncio.create_task(self._renewals(serving))
+        update = renewed or functools.partial(setattr, self, "state")
+        renewing = asyncio.create_task(
+            renewals(self._opener, serving, update) if self._renew else asyncio.sleep(0)
+        )
         return renewing, asyncio.create_task(self._opener.watch(serving))
 
-    async def _renewals(self, serving: Serving) -> None:
-        """Renew at half of what is left, and again sooner while that fails."""
-        while self._renew:
-            left = serving.until.since(Instant.now())
-            await asyncio.sleep(max(left / 2, 0.2))
-            try:
-                serving = await self._opener.renew(serving)
-            except (MythosError, OSError):
-                continue  # the lease runs on to its end; the next try comes at half of what is left
-            self.state = serving
+    async def _retire(self, serving: Serving) -> Ended:
+        """Keep a replaced engine, renewed and watched, for the requests that may be using it."""
+        using, ended = set(self._running()), Ended("stopped", "the hub was stopped")
+        renewing, watching = self._beside(serving, lambda _: None)
+        try:
+            ends = {serving.engine.ended, watching}
+            while not (done := (await asyncio.wait(ends, timeout=_RETIRING))[0]) and using & {
+                *self._running()
+            }:
+                continue
+            found = done.pop().result() if done else None
+            ended = found if isinstance(found, Ended) else Ended("replaced", "a new version took over")
+        finally:
+            renewing.cancel()
+            watching.cancel()
+            await serving.engine.close()
+            await self._opener.wiped(serving, ended)
+        return ended
+
+
+async def renewals(opener: Opener, serving: Serving, renewed: Callable[[Serving], None]) -> None:
+    """Renew a lease at half of what is left, and again sooner while that fails, until cancelled."""
+    while True:
+        left = serving.until.since(Instant.now())
+        await asyncio.sleep(max(left / 2, 0.2))
+        try:
+            serving = await opener.renew(serving)
+        except (MythosError, OSError):
+            continue  # the lease runs on to its end; the next try comes at half of what is left
+        renewed(serving)
+
+
+def _is_successor(watching: asyncio.Task[Ended | Serving], serving: Serving) -> bool:
+    found = watching.result() if watching.done() else None
+    return isinstance(found, Serving) and found.engine is not serving.engine
 
 
 def _gone(serving: Serving, ended: Ended) -> Problem:

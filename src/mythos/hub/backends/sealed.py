@@ -20,7 +20,7 @@ import json
 import logging
 import secrets
 import socket
-from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
@@ -40,14 +40,18 @@ from mythos.custody import (
 from mythos.custody.grant import check
 from mythos.custody.hardware import Prover, release_about, renewal_about
 from mythos.custody.presence import Present, boot_id
+from mythos.custody.recipe import recipe_digest
 from mythos.custody.release import with_evidence
 from mythos.engines import Ended, Engine, Frame, LoadOptions
+from mythos.engines.cell.client import Cell, is_gone
 from mythos.engines.client import ALONE
+from mythos.engines.frames import Loading
+from mythos.engines.libraries import library_for
 from mythos.errors import EngineError, GrantError, HubError, InputError, MythosError
 from mythos.evidence import predicates
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.statement import Json, Statement, Subject
-from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.backends.lifecycle import Serving, renewals
 from mythos.hub.backends.revocation import be_present, until_revoked
 from mythos.hub.storage.receipts import Receipts
 from mythos.units import Digest, Instant
@@ -55,11 +59,12 @@ from mythos.units import Digest, Instant
 __all__ = ["Release", "Site"]
 
 _LOG: Final = logging.getLogger("mythos.hub")
-_OPEN_SECONDS: Final = 300.0
-_SLOWEST_DISK: Final = 10e6  # bytes a second: opening has this long for each byte, beyond `_OPEN_SECONDS`
+_PATIENCE: Final = 300.0  # seconds in which nothing of a loading engine moves
+_LEAVING: Final = 8.0  # seconds that a stopping hub waits for its cell to be empty; its supervisor allows ten
 _REPLY_SECONDS: Final = 60.0
 _FACT: Final = "engine"
 _SERVING: Final = "serving"
+_TRACE: Final = "cell"
 _POLL_SECONDS: Final = 1.0
 
 TAKE: Final = "take"
@@ -80,12 +85,13 @@ class Site:
         load: sizes.
         purpose: what the engine does; the grant must be for it.
         engine: the command that starts it; empty for the one that answers requests.
-        library: the library that the engine uses, for the statement.
+        library: the library that the engine uses, for the statement; empty for the one that the files need.
         message: extra fields sent to the engine with the release.
         adapter: opened beside the base, under a grant of its own; it is then the model that is served.
         instance: this hub's name in its home, where there are several.
         machine: proves what runs here, where the grant asks for hardware that does.
         boot: identifies the machine of the front; a grant serves on one machine at a time.
+        cell: the socket of `mythos cell serve`. Without it, a grant's recipe runs in a child of the front.
     """
 
     grant: Digest
@@ -101,6 +107,7 @@ class Site:
     instance: str = ""
     machine: Prover | None = None
     boot: str = field(default_factory=boot_id)
+    cell: Path | None = field(default=None, kw_only=True)
 
     @property
     def parts(self) -> tuple[Site, ...]:
@@ -140,6 +147,8 @@ class Release:
         receipts: where statements and facts go.
         left: the engine connection inherited from a killed front.
         leave: saves that connection for the next front. Without it, the engine exits with this front.
+        renew: whether to renew the lease while the engine loads.
+        slot: sets this engine's facts in hub.db apart from those of another that is open beside it.
     """
 
     def __init__(
@@ -151,7 +160,12 @@ class Release:
         *,
         left: socket.socket | None = None,
         leave: Callable[[int], None] | None = None,
+        renew: bool = True,
+        slot: str = "",
     ) -> None:
+        self._renews = renew
+        self._fact, self._state, self._trace = (name + slot for name in (_FACT, _SERVING, _TRACE))
+        self._opening: Engine | None = None
         self._session = secrets.token_hex(16)
         self._site = site
         self._signer = signer
@@ -163,7 +177,11 @@ class Release:
         self._parts: list[_Part] = []
         self._ends: list[tuple[Digest, Subject]] = []
         self._renewal = 0
-        self._build = f"mythos {__version__}, {site.library} {importlib.metadata.version(site.library)}"
+
+    @property
+    def loading(self) -> Loading | None:
+        """How far the engine that is being opened has come, if there is one."""
+        return self._opening.loading if self._opening else None
 
     async def open(self) -> Serving:
         """Start an engine, have the weights released to it, and open them; or go on with one that is open.
@@ -176,17 +194,26 @@ class Release:
         self._site = await self._as_taken(self._site)
         if self._left is not None and (serving := await self._reattach(self._left)):
             return serving
-        await self._recover()
+        await self.recover()
         granted = await asyncio.to_thread(self.check_grants)
-        engine = await Engine.launch(command=self._site.engine)
+        engine = self._opening = await self._launch(granted[0].request.recipe)
         try:
             serving = await self._open(engine, granted)
         except BaseException:
             await engine.close()
             raise
+        finally:
+            self._opening = None
         if self._leave is not None:
             self._leave(engine.descriptor)
         return serving
+
+    async def _launch(self, recipe: predicates.Recipe | None) -> Engine:
+        if recipe is None:
+            return await Engine.launch(command=self._site.engine)
+        return await (
+            Cell.connect(self._site.cell) if self._site.cell else Cell.launch(command=self._site.engine)
+        )
 
     async def _reattach(self, left: socket.socket) -> Serving | None:
         """Reattach to a killed front's engine under its lease; None if a new engine is needed.
@@ -196,12 +223,12 @@ class Release:
         """
         self._left = None
         try:
-            engine = await Engine.take_up(left)
+            engine = await (Cell if await self._receipts.fact(self._trace) else Engine).take_up(left)
         except EngineError as error:
             _LOG.warning("%s", error)
             return None
         try:
-            serving = await self._restore(engine, json.loads(await self._receipts.fact(_SERVING) or b"{}"))
+            serving = await self._restore(engine, json.loads(await self._receipts.fact(self._state) or b"{}"))
         except (GrantError, EngineError, InputError, LookupError, ValueError) as error:
             _LOG.warning("the engine of the former front is ended: %s", error)
             await engine.close()
@@ -215,12 +242,12 @@ class Release:
         for site, (signed, names) in zip(self._site.parts, state["parts"], strict=True):
             granted = await asyncio.to_thread(self._granted, site)
             parts.append(_Part(site, granted, decode64(signed), dict.fromkeys(names, b"")))
-        if state["build"] != self._build:
-            raise EngineError("it is of another release", expected=self._build, found=state["build"])
+        if state["build"] != (build := self._build(parts[0].granted, engine)):
+            raise EngineError("it is of another release", expected=build, found=state["build"])
         if engine.hello["request"] != str(Digest.of(parts[0].signed)):
             raise EngineError("it was opened for another request than this hub's last")
         self._parts, self._renewal = parts, state["renewal"]
-        self._ends = self._decode_ends(await self._receipts.fact(_FACT) or b"[]")
+        self._ends = self._decode_ends(await self._receipts.fact(self._fact) or b"[]")
         return self._serving(engine, state["lease"], state["size"])
 
     async def renew(self, serving: Serving, /) -> Serving:
@@ -243,7 +270,7 @@ class Release:
             predicates.Lease(part.site.grant, self._renewal, now, until).statement(part.about)
             for part in self._parts
         ]
-        await self._receipts.post(statements, **{_SERVING: self._resume_state(serving)})
+        await self._receipts.post(statements, **{self._state: self._resume_state(serving)})
         return serving
 
     async def _request_renewals(self, part: _Part, now: Instant) -> tuple[list[bytes], list[MythosError]]:
@@ -319,7 +346,7 @@ class Release:
         days = granted.request.retention_days
         serving = replace(serving, lease=lease, until=until, retention_days=days, egress=self._egress())
         serving = replace(serving, grant_until=self._grant_until())
-        facts = {_FACT: _encode_ends(self._ends), _SERVING: self._resume_state(serving)}
+        facts = {self._fact: _encode_ends(self._ends), self._state: self._resume_state(serving)}
         await self._receipts.post([statement], **facts)
         await self._answer(str(wanted).encode(), moved=moved)
         return serving
@@ -327,10 +354,15 @@ class Release:
     def _for(self, wanted: Digest) -> tuple[int, Site]:
         """Which part of what is served a grant is for: the one that was sealed under its manifest."""
         found = self._follower.latest().act(wanted, predicates.Grant)
+        advice = "To open another version or recipe beside this one, name its folder with --sealed."
         for number, site in enumerate(self._site.parts):
             if found and read_manifest(site.folder).digest == found[1].request.manifest:
+                if self._parts and found[1].request.recipe != self._parts[0].granted.request.recipe:
+                    raise GrantError("the grant is for another recipe", advice=advice, code="other_recipe")
                 return number, replace(site, grant=wanted)
-        raise GrantError("no grant of what this hub serves", found=str(wanted), code="other_seal")
+        raise GrantError(
+            "no grant of what this hub serves", found=str(wanted), advice=advice, code="other_seal"
+        )
 
     async def _as_taken(self, site: Site) -> Site:
         """The site under the grants that took the place of those it was started with."""
@@ -359,12 +391,33 @@ class Release:
 
     async def wiped(self, serving: Serving, ended: Ended, /) -> None:
         """Log that the engine and its plaintext weights are gone, and an incident if that was unplanned."""
-        del serving
-        await self._log_wiped(self._ends, ended)
+        await self._log_end(serving.process, self._ends, ended)
 
     def check_grants(self) -> list[Granted]:
         """Check that the grants are valid now, for this hub and these folders; raises as `open`."""
-        return [self._granted(site) for site in self._site.parts]
+        granted = [self._granted(site) for site in self._site.parts]
+        recipe = granted[0].request.recipe
+        if recipe != granted[-1].request.recipe:
+            raise GrantError("the grants of model and adapter name different recipes", code="other_recipe")
+        if recipe is None:
+            self._library()
+        elif self._site.load.seeded:
+            raise InputError(
+                "an auditor cannot re-check a stock engine", advice="Use a grant without a recipe."
+            )
+        return granted
+
+    def _library(self) -> str:
+        site = self._site
+        return site.library or library_for(read_manifest(site.folder).formats, adapter=bool(site.adapter))
+
+    def _build(self, granted: Granted, engine: Engine) -> str:
+        """Name what computes, as the `opened` statement and every receipt do."""
+        if (recipe := granted.request.recipe) and isinstance(engine, Cell):
+            server = f"{recipe.server} of recipe {recipe_digest(recipe)}"
+            return f"mythos {__version__}, {server}, walls {engine.walls}"
+        library = self._library()
+        return f"mythos {__version__}, {library} {importlib.metadata.version(library)}"
 
     def _granted(self, site: Site) -> Granted:
         granted = check(site.grant, self._follower.update(), Instant.now())
@@ -392,17 +445,75 @@ class Release:
         return granted
 
     async def _open(self, engine: Engine, granted: list[Granted]) -> Serving:
-        now, keys = Instant.now(), (engine.hello["publicKey"], engine.hello.get("adapterKey", ""))
+        recipe = granted[0].request.recipe
+        hello = await engine.prepare(recipe) if recipe and isinstance(engine, Cell) else engine.hello
+        now, keys = Instant.now(), (hello["publicKey"], hello.get("adapterKey", ""))
         sites = zip(self._site.parts, granted, keys, strict=False)
         self._parts = [await self._request_release(site, one, key, now) for site, one, key in sites]
         self._renewal = 0
-        reply = await self._relay(engine)
-        until = Instant.parse(reply["until"])
+        self._ends = ends = [(part.site.grant, part.about) for part in self._parts]
+        await self._receipts.post([], **{self._fact: _encode_ends(ends), self._trace: _trace_of(engine)})
+        try:  # from here on a wipe is always logged
+            return await self._guarded(self._load(engine, now))
+        except BaseException as error:
+            self._opening = None
+            await engine.close()
+            code = error.code if isinstance(error, MythosError) else "stopped"
+            await self._log_end(engine, ends, Ended(code, "the weights were released and never served"))
+            raise
+
+    async def _load(self, engine: Engine, now: Instant) -> Serving:
+        """Send the engine its shares, and renew its lease until it serves."""
+        first, *adapters = self._parts
+        async with self._socket(engine) as listen:
+            release = {
+                **first.message,
+                "alias": self._parts[-1].about.name,
+                "listen": str(listen),
+                "load": dataclasses.asdict(self._site.load) | {"threads": self._site.load.threads or cores()},
+                "adapter": [part.message for part in adapters],
+                **({} if self._leave is None else {"alone": ALONE}),
+            }
+            reply = await engine.release({**release, **self._site.message}, _PATIENCE)
+            leases = [await self._log_opened(engine, reply, now)]
+            renewing = asyncio.create_task(
+                renewals(self, leases[0], leases.append) if self._renews else asyncio.sleep(0)
+            )
+            ready, noted = asyncio.create_task(engine.until_ready(_PATIENCE)), b""
+            try:
+                while not ready.done():
+                    await asyncio.wait([ready], timeout=_POLL_SECONDS)
+                    if (trace := _trace_of(engine)) != noted:  # it grows when the server starts
+                        await self._receipts.post([], **{self._trace: (noted := trace)})
+                ready.result()
+            finally:
+                renewing.cancel()
+                ready.cancel()
+        return leases[-1]
+
+    async def _guarded(self, opening: Coroutine[Any, Any, Serving]) -> Serving:
+        """Run an opening. That can take hours, so revocations and second hosts count now."""
+        loading = asyncio.create_task(opening)
+        watches = [asyncio.create_task(self.revoked())]
+        if self._site.purpose == "serve":
+            watches += [asyncio.create_task(self._be_present(part)) for part in self._parts]
+        try:
+            await asyncio.wait([loading, *watches], return_when=asyncio.FIRST_COMPLETED)
+            if ended := next((task.result() for task in watches if task.done()), None):
+                raise GrantError(f"{ended.code}: {ended.detail}", code=ended.code)
+            return loading.result()
+        finally:
+            for task in (loading, *watches):
+                task.cancel()
+            await asyncio.gather(loading, *watches, return_exceptions=True)
+
+    async def _log_opened(self, engine: Engine, reply: Frame, now: Instant) -> Serving:
+        until, build = Instant.parse(reply["until"]), self._build(self._parts[0].granted, engine)
         statements: list[Statement] = []
         for part, opened in zip(self._parts, [reply, *reply.get("adapter", ())], strict=True):
             manifest = Digest.parse(opened["manifest"])
             grant, size = part.site.grant, opened["bytes"]
-            act = predicates.Opened(grant, manifest, self._build, size, Instant.now())
+            act = predicates.Opened(grant, manifest, build, size, Instant.now())
             leased = predicates.Lease(grant, 0, now, until)
             statements += [act.statement(part.about), leased.statement(part.about)]
         first, last = self._parts[0], self._parts[-1]
@@ -416,17 +527,19 @@ class Release:
         }
         if last is not first:
             lease |= {"adapterGrant": str(last.site.grant), "base": str(first.about.digest)}
+        if (recipe := first.granted.request.recipe) and isinstance(engine, Cell):
+            lease |= {"recipe": str(recipe_digest(recipe)), "walls": engine.walls}
         self._refused = ""
         serving = self._serving(engine, lease, reply["bytes"])
-        await self._receipts.post(statements, **{_SERVING: self._resume_state(serving)})
+        await self._receipts.post(statements, **{self._state: self._resume_state(serving)})
         return serving
 
     def _serving(self, engine: Engine, lease: Mapping[str, Any], size: int) -> Serving:
         days = min(part.granted.request.retention_days for part in self._parts)
         about, until = self._parts[-1].about, Instant.parse(lease["until"])
-        egress, end = self._egress(), self._grant_until()
+        egress, end, build = self._egress(), self._grant_until(), self._build(self._parts[0].granted, engine)
         return Serving(
-            engine, about.name, about.digest, self._build, lease, until, days, size, egress, grant_until=end
+            engine, about.name, about.digest, build, lease, until, days, size, egress, grant_until=end
         )
 
     def _grant_until(self) -> Instant:
@@ -435,7 +548,7 @@ class Release:
     def _resume_state(self, serving: Serving) -> bytes:
         """Serialise what the next front needs to resume this engine; see `_restore`."""
         parts = [[encode64(part.signed), list(part.answers)] for part in self._parts]
-        state = {"build": self._build, "size": serving.size, "renewal": self._renewal, "parts": parts}
+        state = {"build": serving.build, "size": serving.size, "renewal": self._renewal, "parts": parts}
         return json.dumps({**state, "lease": dict(serving.lease)}).encode()
 
     def _egress(self) -> int:
@@ -488,48 +601,6 @@ class Release:
         document = json.loads(await self._ask(site, name, "/v1/nonce", b""))
         return str(document["nonce"])
 
-    async def _relay(self, engine: Engine) -> Frame:
-        """Send the engine its shares and return its `opened` frame. From here on a wipe is always logged."""
-        self._ends = ends = [(part.site.grant, part.about) for part in self._parts]
-        await self._receipts.post([], **{_FACT: _encode_ends(ends)})
-        first, *adapters = self._parts
-        try:
-            async with self._socket(engine) as listen:
-                release = {
-                    **first.message,
-                    "alias": ends[-1][1].name,
-                    "listen": str(listen),
-                    "load": dataclasses.asdict(self._site.load)
-                    | {"threads": self._site.load.threads or cores()},
-                    "adapter": [one.message for one in adapters],
-                }
-                if self._leave is not None:
-                    release["alone"] = ALONE
-                return await self._load(engine, {**release, **self._site.message})
-        except BaseException as error:
-            await engine.close()
-            code = error.code if isinstance(error, MythosError) else "stopped"
-            await self._log_wiped(ends, Ended(code, "the weights were released and not opened"))
-            raise
-
-    async def _load(self, engine: Engine, message: Frame) -> Frame:
-        """Wait for the engine to load. That can take minutes, so revocations and second hosts count now."""
-        files = [file for part in self._parts for file in part.site.folder.rglob("*") if file.is_file()]
-        seconds = _OPEN_SECONDS + sum(file.stat().st_size for file in files) / _SLOWEST_DISK
-        loading = asyncio.create_task(engine.open(message, timeout=seconds))
-        watches = [asyncio.create_task(self.revoked())]
-        if self._site.purpose == "serve":
-            watches += [asyncio.create_task(self._be_present(part)) for part in self._parts]
-        try:
-            await asyncio.wait([loading, *watches], return_when=asyncio.FIRST_COMPLETED)
-            if ended := next((task.result() for task in watches if task.done()), None):
-                raise GrantError(f"{ended.code}: {ended.detail}", code=ended.code)
-            return loading.result()
-        finally:
-            for task in (loading, *watches):
-                task.cancel()
-            await asyncio.gather(loading, *watches, return_exceptions=True)
-
     async def revoked(self) -> Ended:
         """Wait until the log shows that one of the grants is revoked."""
         return await until_revoked(self._follower, [part.site.grant for part in self._parts])
@@ -569,11 +640,13 @@ class Release:
         finally:
             path.unlink(missing_ok=True)
 
-    async def _recover(self) -> None:
+    async def recover(self) -> None:
         """Log the wipe of an engine whose hub was killed."""
-        if stored := await self._receipts.fact(_FACT):
+        if stored := await self._receipts.fact(self._fact):
+            trace = await self._receipts.fact(self._trace)
             ended = Ended("hub_killed", "the hub ended without saying so; its engine ended with it")
-            await self._log_wiped(self._decode_ends(stored), ended)
+            empty = not trace or await is_gone(json.loads(trace))
+            await self._log_wiped(self._decode_ends(stored), ended, empty=empty)
 
     def _decode_ends(self, stored: bytes) -> list[tuple[Digest, Subject]]:
         """Parse the output of `_encode_ends`."""
@@ -582,10 +655,24 @@ class Release:
             rows = [[str(self._site.grant), *rows]]
         return [(Digest.parse(g), Subject(name, Digest.parse(d))) for g, name, d in rows]
 
-    async def _log_wiped(self, ends: Sequence[tuple[Digest, Subject]], ended: Ended) -> None:
+    async def _log_end(self, engine: Engine, ends: Sequence[tuple[Digest, Subject]], ended: Ended) -> None:
+        """Log the wipe once no process of the engine is left. A worker can hang in a GPU's driver."""
+        emptied = asyncio.ensure_future(engine.emptied())
+        try:
+            if not (await asyncio.wait([emptied], timeout=_LEAVING))[0]:
+                _LOG.warning("processes of the engine are still there; `wiped` is logged when they are gone")
+                if ended.code == "stopped":  # by the next start
+                    return
+            await self._log_wiped(ends, ended, empty=await emptied)
+        finally:
+            emptied.cancel()
+
+    async def _log_wiped(self, ends: Sequence[tuple[Digest, Subject]], ended: Ended, *, empty: bool) -> None:
         now, reason = Instant.now(), f"{ended.code}: {ended.detail}"
-        statements = [predicates.Wiped(grant, reason, now).statement(about) for grant, about in ends]
-        if ended.code not in {"stopped", "lease_ended", "grant_ended", "revoked"}:
+        statements = [predicates.Wiped(grant, reason, now).statement(about) for grant, about in ends if empty]
+        if not empty:
+            reason = f"{ended.code}: nobody saw the cell's last process end, so no wipe is stated"
+        if not empty or ended.code not in {"stopped", "replaced", "lease_ended", "grant_ended", "revoked"}:
             incident = predicates.Incident(
                 kind="engine-ended",
                 severity="warning",
@@ -596,7 +683,7 @@ class Release:
                 reported_at=now,
             )
             statements.append(incident.statement(ends[-1][1]))
-        await self._receipts.post(statements, **{_FACT: b"", _SERVING: b""})
+        await self._receipts.post(statements, **dict.fromkeys((self._fact, self._state, self._trace), b""))
 
     async def _log_refusal(self, granted: Granted, error: GrantError) -> None:
         if error.code == self._refused:
@@ -610,6 +697,11 @@ class Release:
 def _encode_ends(ends: Sequence[tuple[Digest, Subject]]) -> bytes:
     """Serialise the engine's grants and weights, so that a killed hub can log their wipe later."""
     return json.dumps([[str(grant), about.name, str(about.digest)] for grant, about in ends]).encode()
+
+
+def _trace_of(engine: Engine) -> bytes:
+    """Serialise by what the next front can tell that a cell is empty."""
+    return json.dumps(engine.trace).encode() if isinstance(engine, Cell) else b""
 
 
 def _approvers(granted: Granted) -> dict[str, str]:

@@ -338,7 +338,7 @@ def _serving(state: Serving | Problem, model: str | None = None) -> Serving:
     """Return what serves the model that was asked for."""
     if isinstance(state, Problem):
         raise ApiError(state)
-    if model not in (None, state.model) and model != str(state.weights):
+    if model not in (None, state.model, *state.former_names) and model != str(state.weights):
         message = f"There is no model {str(model)[:100]!r} here; there is {state.model!r}."
         raise ApiError(Problem(404, message, "model_not_found", param="model"))
     return state

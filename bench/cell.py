@@ -1,0 +1,249 @@
+"""What a cell costs: loading beside opening into memory, and serving beside the same server without Mythos.
+
+python bench/cell.py loading
+python bench/cell.py serving ENGINE MODEL FACTS     # vllm, llama-server, transformers or a draft
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import multiprocessing
+import os
+import random
+import signal
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import httpx
+
+from mythos.custody.memory import allocate
+from mythos.custody.reader import SealedReader, readers_of
+from mythos.custody.seal import seal
+from mythos.engines.cell import custodian
+from mythos.engines.cell.drafts import Draft, Model, make_recipe
+from mythos.engines.cell.folder import Folder
+from mythos.engines.cell.server import Server
+from mythos.evidence.predicates import Recipe
+from mythos.operations.grants import read_recipe
+from mythos.units import Instant
+from mythos.weights import identify
+
+SHARDS, SHARD_BYTES, ROUNDS = 4, 128 << 20, 5
+TOKENS = 24
+
+
+def sealed(model: Path, out: Path) -> dict[str, SealedReader]:
+    """Seal a model under throwaway keys, and unlock it as a custodian would."""
+    made = seal(model, out, identity=identify(model), release=1, keep=lambda _: None, now=Instant.now())
+    return {f"model/{path}": reader for path, reader in readers_of(out, made.manifest, made.deks).items()}
+
+
+def in_cell(
+    recipe: Recipe,
+    readers: Mapping[str, SealedReader],
+    act: Callable[[Server, Folder, dict[str, Any]], Any],
+    *,
+    fuse: bool = True,
+) -> Any:
+    """Start a recipe as a custodian does, in a child, and return what `act` makes of it."""
+
+    def custodian_process() -> None:
+        os.setpgid(0, 0)
+        prepared = custodian.prepare(recipe, -1, Path(stage), lambda *_: None)
+        began = {"wall": time.monotonic(), "cpu": time.process_time()}
+        folder = Folder(Path(stage, "weights"), readers)
+        began["shown by"] = folder.show(namespaces=bool(prepared.walls.bubblewrap), fuse=fuse)
+        theirs.send(act(Server(recipe, prepared.walls, prepared.devices, Path(stage), folder), folder, began))
+
+    ours, theirs = multiprocessing.Pipe()
+    with tempfile.TemporaryDirectory() as stage:
+        child = multiprocessing.get_context("fork").Process(target=custodian_process)
+        child.start()
+        theirs.close()
+        try:
+            return ours.recv()
+        finally:
+            child.kill()
+            child.join()
+
+
+def loading() -> None:
+    """Read sealed shards in a cell from the first byte to the last, as a server's loader does."""
+
+    def measured(server: Server, _: Folder, began: dict[str, Any]) -> tuple[float, float, float]:
+        assert server.wait() == 0, server.tail
+        reader = float(server.tail.split()[-1])
+        return time.process_time() - began["cpu"], reader, time.monotonic() - began["wall"]
+
+    def into_memory() -> float:
+        began = time.process_time()
+        for reader in readers.values():
+            reader.read_into(0, memory)
+        return time.process_time() - began
+
+    read = """import glob, os, time
+began, buffer = time.process_time(), bytearray(1 << 20)
+for shard in sorted(glob.glob("/model/*")):
+    file = os.open(shard, os.O_RDONLY)
+    while os.readv(file, [buffer]): pass
+print(time.process_time() - began)"""
+    with tempfile.TemporaryDirectory() as name:
+        (model := Path(name, "model")).mkdir()
+        for shard in range(SHARDS):
+            (model / f"{shard}.bin").write_bytes(os.urandom(1 << 20) * (SHARD_BYTES >> 20))
+        readers, memory = sealed(model, Path(name, "sealed")), allocate(SHARD_BYTES)
+        python = os.path.realpath("/usr/bin/python3")
+        Path(name, "draft.yaml").write_text(json.dumps({"command": [python, "-IS", "-c", f"exec({read!r})"]}))
+        recipe = make_recipe(f"{name}/draft.yaml", Model(), Draft(files=(python,)))[0]
+        size, cores = SHARDS * SHARD_BYTES / 1e9, sorted(os.sched_getaffinity(0))
+        print("shown by  GB a CPU s  beside memory  with the reader's CPU  GB/s on one core, on two  ratio")
+        for fuse in (True, False):
+            runs = []
+            for _ in range(ROUNDS):
+                os.sched_setaffinity(0, cores[:1])
+                yardstick, (cpu, reader, one) = into_memory(), in_cell(recipe, readers, measured, fuse=fuse)
+                os.sched_setaffinity(0, cores[:2])
+                runs.append((yardstick, cpu, reader, one, in_cell(recipe, readers, measured, fuse=fuse)[2]))
+            yardstick, cpu, reader, one, two = map(min, zip(*runs, strict=True))
+            print(
+                f"{'fuse' if fuse else 'tmpfs':8}  {size / cpu:10.2f}  {yardstick / cpu:13.2f}  "
+                f"{yardstick / (cpu + reader):21.2f}  {size / one:16.2f}, {size / two:6.2f}  {one / two:5.2f}"
+            )
+
+
+def family(pid: int) -> Iterator[int]:
+    """Yield a process and all below it."""
+    yield pid
+    for listing in Path(f"/proc/{pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):
+            for child in listing.read_text().split():
+                yield from family(int(child))
+
+
+def cpu_seconds(pids: list[int]) -> float:
+    """Add up the processor time of these processes."""
+    stats = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
+    return sum(int(stat[11]) + int(stat[12]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+
+
+@contextlib.contextmanager
+def started(command: list[str], probe: str, **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a server until the block ends."""
+    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, start_new_session=True, **options)
+    try:
+        while process.poll() is None:
+            with contextlib.suppress(httpx.HTTPError):
+                if httpx.get(probe, trust_env=False).is_success:
+                    break
+            time.sleep(2)
+        assert process.poll() is None, f"{command[0]} ended"
+        yield process
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGTERM)
+        process.wait()
+
+
+def tokens(url: str, key: str, model: str, streams: int, seed: int) -> int:
+    """Stream answers to prompts that no cache has seen, and count their tokens."""
+
+    def answer(number: int) -> int:
+        prompt = f"{random.Random(seed * 100 + number).random():.6f}: write a long story about a lighthouse."
+        body = {"model": model, "messages": [{"role": "user", "content": prompt}], "max_tokens": TOKENS}
+        body |= {"temperature": 0, "stream": True, "stream_options": {"include_usage": True}}
+        headers = {"authorization": f"Bearer {key}"}
+        reply = httpx.post(
+            f"{url}/v1/chat/completions", json=body, headers=headers, timeout=None, trust_env=False
+        )
+        events = [json.loads(line[5:]) for line in reply.text.splitlines() if line.startswith("data: {")]
+        return events[-1]["usage"]["completion_tokens"]
+
+    with ThreadPoolExecutor(streams) as pool:
+        return sum(pool.map(answer, range(streams)))
+
+
+def compare(hub: int, url: str, home: Path, model: Path) -> None:
+    """Start the recipe of a serving home once more, bare, and let the two take turns."""
+    recipe = read_recipe(max((home / "host/recipes").iterdir(), key=lambda path: path.stat().st_mtime))
+    port, folder = free_port(), str((model if model.is_dir() else model.parent).resolve())
+    command = [word.replace("{model}", folder).replace("{port}", str(port)) for word in recipe.command]
+    variables = {"PATH": os.environ["PATH"], "HOME": str(home.parent), **recipe.environment}
+    with started(
+        command, f"http://127.0.0.1:{port}/health", env=variables, stderr=subprocess.DEVNULL
+    ) as bare:
+        name = json.loads((home / "life.json").read_text())["serving"]["name"]
+        sides = (
+            (hub, url, (home / "tenant/api.key").read_text(), name),
+            (bare.pid, f"http://127.0.0.1:{port}", "-", folder),
+        )
+        print(
+            "streams  tokens a CPU s: hub and cell, bare  ratio (median)  the server's share of the hub's CPU"
+        )
+        for streams in (1, 8):
+            rates, server, whole = ([], []), 0.0, 0.0
+            for seed in range(ROUNDS + 1):  # the first warms both
+                for (pid, *asked), found in zip(sides, rates, strict=True):
+                    members = list(family(pid))
+                    inside = [p for p in members if b"mythos" not in Path(f"/proc/{p}/cmdline").read_bytes()]
+                    before = cpu_seconds(members), cpu_seconds(inside)
+                    count = tokens(*asked, streams, seed + 10 * streams)
+                    found.append(count / (spent := cpu_seconds(members) - before[0]))
+                    if seed and pid == hub:
+                        server, whole = server + cpu_seconds(inside) - before[1], whole + spent
+            ours, theirs = (found[1:] for found in rates)
+            ratio = statistics.median(a / b for a, b in zip(ours, theirs, strict=True))
+            print(
+                f"{streams:7}  {statistics.median(ours):28.2f}, {statistics.median(theirs):4.2f}  {ratio:14.2f}  {server / whole:.3f}"
+            )
+
+
+def serving(engine: str, model: Path, facts: Path) -> None:
+    """Count front, warden, custodian and server against the server alone."""
+    with tempfile.TemporaryDirectory() as name:
+        home, url = Path(name, "home"), f"http://127.0.0.1:{free_port()}"
+        up = [sys.executable, "-m", "mythos", "up", "--home", str(home), "--port", url.rpartition(":")[2]]
+        up += [
+            "--model",
+            str(model),
+            "--facts",
+            str(facts),
+            "--engine",
+            engine,
+            "--slots",
+            "8",
+            "--context",
+            "1024",
+        ]
+        with started([*up, "--replica", f"{name}/replica"], f"{url}/readyz") as process:
+            hub = next(
+                p
+                for p in family(process.pid)
+                if b"mythos\0serve\0" in Path(f"/proc/{p}/cmdline").read_bytes()
+            )
+            compare(hub, url, home, model)
+
+
+def free_port() -> int:
+    """Find a port of the loopback that nobody uses."""
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return probe.getsockname()[1]
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parts = parser.add_subparsers(dest="part", required=True)
+    parts.add_parser("loading")
+    for argument, kind in (("engine", str), ("model", Path), ("facts", Path)):
+        (parts.choices.get("serving") or parts.add_parser("serving")).add_argument(argument, type=kind)
+    given = vars(parser.parse_args())
+    {"loading": loading, "serving": serving}[given.pop("part")](**given)

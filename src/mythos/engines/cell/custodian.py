@@ -1,0 +1,272 @@
+"""The custodian of a cell: it holds the release and the lease, and runs the grant's server as its child.
+
+    hello -> prepare (the recipe) -> prepared (the keys) -> open (the shares) -> opened -> ready
+
+The recipe is checked against this machine before any share is asked for, and the shares open only for that
+recipe. From `opened` on, the lease's timers run and renewals are taken. Until `ready`, `loading` frames say
+what moves. The lease ends this process, and the kernel then ends the server (`server.py`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import threading
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any, Final, NoReturn
+
+from mythos._base.resources import memory_kills
+from mythos.custody.reader import SealedReader
+from mythos.custody.recipe import fault_of, recipe_digest, suffices
+from mythos.engines import confine, landlock
+from mythos.engines.cell import devices, installation, walls
+from mythos.engines.cell.diagnosis import diagnose
+from mythos.engines.cell.folder import Folder
+from mythos.engines.cell.relay import Relay, control_words
+from mythos.engines.cell.server import Server, set_limits
+from mythos.engines.custodian import ServingCustodian
+from mythos.engines.frames import Abilities, Frame
+from mythos.engines.process import Channel, attend, expect_open, hello
+from mythos.engines.timer import arm
+from mythos.errors import EngineError, GrantError, MachineError
+from mythos.evidence.predicates import Recipe
+
+_TICK: Final = 0.25
+_PULSE: Final = 5.0  # seconds between two questions about a ready server's health
+_BUSY: Final = 0.05
+"""The share of a core above which a loading server counts as working. Waiting in a loop takes less."""
+_COMPILING: Final = 12
+"""For so many times its patience a server may work without reading weights: it compiles and tunes kernels."""
+_REQUEST_BYTES: Final = 32 << 20
+
+
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """A recipe that this machine can run, and the level of walls that it gets here."""
+
+    recipe: Recipe
+    walls: walls.Walls
+    devices: devices.Devices
+    level: str
+
+
+def prepare(recipe: Recipe, front: int, stage: Path, progress: Callable[[int, int], None]) -> Prepared:
+    """Check a recipe against this machine, and enter the cell's namespaces. Call while there is one thread.
+
+    Args:
+        recipe: what is to run.
+        front: the front's user.
+        stage: an empty folder.
+        progress: told how many bytes of the server's files are hashed.
+
+    Raises:
+        GrantError: the recipe is unsound, or the files here are not those that it names.
+        MachineError: this machine lacks a device, or a wall that the recipe demands.
+    """
+    if fault := fault_of(recipe):
+        raise GrantError(f"the recipe {fault}", code="recipe")
+    offered, given = walls.probe(), devices.resolve(recipe.devices)
+    installed = installation.examine(recipe.files, image=recipe.image, progress=progress)
+    if installed.digest != recipe.digest:
+        raise GrantError(
+            "the engine's files differ from those in the grant's recipe",
+            expected=f"{recipe.digest} of {', '.join(recipe.files)}"[:300],
+            advice="Install what was granted, or request a grant for what is here: mythos cell recipe",
+            code="other_recipe",
+        )
+    level, lacking = offered.level(front, installed.changeable)
+    if not suffices(level, recipe.walls):
+        raise MachineError(
+            "the grant demands stronger walls than a cell gets here",
+            expected=recipe.walls,
+            found=f"{level}, because {lacking}",
+            advice="See mythos doctor.",
+            code="weaker_walls",
+        )
+    if offered.bubblewrap is None and not landlock.available():
+        raise MachineError("a cell needs namespaces or Landlock", found=lacking, code="weaker_walls")
+    if recipe.image and offered.user and installed.changeable:  # its setpriv would run as root
+        raise MachineError(
+            f"root runs no image that others can change, as {installed.changeable}", code="weaker_walls"
+        )
+    set_limits()
+    if offered.bubblewrap:
+        walls.enter()
+        walls.mount_memory(stage, 1 << 20, 0o700)
+    confine.hide_memory()
+    return Prepared(recipe, offered, given, level)
+
+
+async def until_ready(
+    server: Server, relay: Relay, folder: Folder, patience: float, report: Callable[[str, int, int], None]
+) -> None:
+    """Wait while the server reads weights or works.
+
+    Raises:
+        EngineError: it does neither any more.
+    """
+    read, seconds = folder.done, 0.0
+    read_at = busy_at = looked_at = time.monotonic()
+    while not await relay.healthy(_PULSE):
+        now = time.monotonic()
+        reading = folder.done > read
+        if reading:
+            read, read_at, busy_at = folder.done, now, now
+        if now - looked_at > min(_PULSE, patience / 4):
+            seconds, before = server.cpu_seconds(), seconds
+            busy_at, looked_at = now if seconds - before > _BUSY * (now - looked_at) else busy_at, now
+        if now - busy_at > patience or now - read_at > _COMPILING * patience:
+            idle = now - busy_at > patience
+            raise EngineError(
+                "the engine never became ready",
+                found=f"idle for {patience:g} s"
+                if idle
+                else f"busy for {now - read_at:.0f} s without reading weights",
+                advice="It must answer /health on {port}. To read its output: mythos cell try",
+                code="stalled",
+            )
+        report("decrypting" if reading else "starting the engine", min(read, folder.total), folder.total)
+        await asyncio.sleep(_TICK)
+
+
+class _Cell:
+    """Loads, watches and asks the server, in an event loop beside the thread that reads frames."""
+
+    def __init__(self, channel: Channel, prepared: Prepared, stage: Path, trace: Frame) -> None:
+        self._channel, self._prepared, self._stage, self._trace = channel, prepared, stage, trace
+        self._loop = asyncio.new_event_loop()
+        self._relay: Relay | None = None
+        self._answers: dict[str, asyncio.Task[None]] = {}
+        self._memory_kills = memory_kills()
+
+    @property
+    def facts(self) -> Frame:
+        """What the front learns with `ready`, and the next front when it takes the cell up."""
+        vision = self._prepared.recipe.vision
+        abilities = Abilities(tools=True, reasoning=True, images=vision, request_bytes=_REQUEST_BYTES)
+        return {"abilities": asdict(abilities), "walls": self._prepared.level, "trace": self._trace}
+
+    def run(self, readers: dict[str, SealedReader], end: Callable[[BaseException], NoReturn]) -> None:
+        """Serve until the server ends or fails, and then call `end`."""
+        try:
+            self._loop.run_until_complete(self._serve(readers))
+        except BaseException as error:  # noqa: BLE001 (whatever it is, the cell must end)
+            end(error)
+
+    async def _serve(self, readers: dict[str, SealedReader]) -> None:
+        prepared, folder = self._prepared, Folder(self._stage / "weights", dict(readers))
+        control = control_words(readers)
+        readers.clear()  # the folder alone decides how long the keys are needed
+        showing = self._loop.run_in_executor(
+            None, functools.partial(folder.show, namespaces=bool(prepared.walls.bubblewrap))
+        )
+        while not (await asyncio.wait([showing], timeout=_TICK))[0]:
+            self._report("decrypting", folder.done, folder.total)
+        showing.result()
+        server = Server(prepared.recipe, prepared.walls, prepared.devices, self._stage, folder)
+        confine.confine_custodian()
+        self._trace["groups"].append(server.process.pid)
+        self._report("starting the engine", min(folder.done, folder.total), folder.total)
+        watching = asyncio.create_task(
+            self._watch(server, Relay(prepared.recipe, server.port, server.model, control), folder)
+        )
+        exited = self._loop.run_in_executor(None, server.wait)
+        await asyncio.wait([watching, exited], return_when=asyncio.FIRST_COMPLETED)
+        if folder.failure is not None:
+            raise folder.failure
+        if exited.done():
+            kills = memory_kills() - self._memory_kills
+            raise diagnose(exited.result(), server.tail, served=self._relay is not None, memory_kills=kills)
+        watching.result()
+
+    async def _watch(self, server: Server, relay: Relay, folder: Folder) -> None:
+        patience = self._prepared.recipe.patience_seconds
+        await until_ready(server, relay, folder, patience, self._report)
+        if folder.failure is None:
+            self._relay = relay
+            self._channel.send({"kind": "ready", **self.facts})
+        well_at = time.monotonic()
+        while folder.failure is None:
+            if await relay.healthy(patience):
+                well_at, self._memory_kills = time.monotonic(), memory_kills()
+            elif time.monotonic() - well_at > patience:
+                raise EngineError(f"the engine has not been healthy for {patience} s", code="stalled")
+            await asyncio.sleep(min(_PULSE, patience / 4))
+
+    def _report(self, stage: str, done: int, total: int) -> None:
+        self._channel.send(
+            {"kind": "loading", "stage": stage, "done": done, "total": total, "trace": self._trace}
+        )
+
+    def take(self, frame: Frame) -> None:
+        """Begin or cancel answers, from any thread."""
+        self._loop.call_soon_threadsafe(self._take, frame)
+
+    def _take(self, frame: Frame) -> None:
+        if frame["kind"] == "generate":
+            self._answers[frame["id"]] = self._loop.create_task(self._answer(frame))
+            return
+        for name in [*self._answers] if frame["kind"] == "take_up" else [frame["id"]]:
+            if task := self._answers.pop(name, None):
+                task.cancel()
+
+    async def _answer(self, frame: Frame) -> None:
+        def send(reply: Mapping[str, Any]) -> None:
+            self._channel.send({**reply, "id": frame["id"]})
+
+        try:
+            if self._relay is None:
+                raise EngineError("not ready")
+            send(await self._relay.answer(frame, send))
+        except Exception as error:  # noqa: BLE001 (one request's failure is not the cell's)
+            with contextlib.suppress(OSError):
+                send({"kind": "failed", "code": "engine_failure", "message": type(error).__name__})
+        finally:
+            self._answers.pop(frame["id"], None)
+
+
+def keep(
+    channel: Channel, front: int, stage: Path, trace: Frame, end: Callable[[BaseException], NoReturn]
+) -> None:
+    """Be the custodian until the front goes away.
+
+    Args:
+        channel: to the front.
+        front: its user.
+        stage: an empty folder.
+        trace: by which the front can tell that nothing of this cell is left; see `client.is_gone`.
+        end: ends this process with an error, from any thread.
+    """
+    channel.send({**hello(), "trace": trace})
+    if (frame := channel.receive()) is None:
+        return
+    recipe = Recipe.from_dict(frame.get("recipe"))
+    prepared = prepare(recipe, front, stage, channel.progress("checking the engine"))
+    # Only now: a lease counts from the moment at which its key was made.
+    custodian = ServingCustodian(recipe_digest(recipe))
+    channel.send({"kind": "prepared", "walls": prepared.level, **custodian.hello()})
+    if (frame := channel.receive()) is None:
+        return
+    expect_open(frame)
+    if bool(frame.get("adapter")) != any("{adapter}" in word for word in recipe.command):
+        raise GrantError(
+            "the hub has an adapter and the recipe applies none, or the reverse", code="other_recipe"
+        )
+    readers, facts = custodian.open_files(frame)
+    arm(custodian.remaining())
+    channel.send({"kind": "opened", **facts})
+    cell = _Cell(channel, prepared, stage, trace)
+    threading.Thread(target=cell.run, args=(readers, end), daemon=True).start()
+    if alone := frame.get("alone"):
+        channel.expect(alone)
+    while (frame := channel.receive()) is not None:
+        if frame["kind"] in {"generate", "cancel", "take_up"}:
+            cell.take(frame)
+        elif frame["kind"] != "here":
+            attend(channel, custodian, frame)
+        if frame["kind"] == "take_up":
+            channel.send({**hello(), **custodian.held(), **cell.facts}, fresh=True)

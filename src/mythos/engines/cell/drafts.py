@@ -1,0 +1,259 @@
+"""Make a recipe for this machine and a model, from a draft: one in `recipes/`, or a YAML file like them.
+
+A draft leaves open what depends on both: where the server is installed, the GPUs, the names of the model's
+files. The recipe fixes all of that, and is what approvers read.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+import os
+import re
+import shutil
+import sys
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass, field, fields
+from pathlib import Path
+from typing import Any, Final
+
+from mythos._base import strict_yaml
+from mythos._base.records import Reader, exactly, misread
+from mythos.custody.recipe import fault_of
+from mythos.engines.cell import devices, installation, walls
+from mythos.errors import FormatError, InputError, MachineError
+from mythos.evidence.predicates import Recipe
+
+SHIPPED: Final = Path(__file__).with_name("recipes")
+_PARTS: Final = ("bin", "lib", "lib64", "include", "pyvenv.cfg")
+"""What is taken from a prefix. Never all of it: it may be somebody's home, with keys."""
+_LATER_PART: Final = re.compile(r"-(?!00001)[0-9]{5}-of-[0-9]{5}\.gguf\Z")
+_PLACEHOLDER: Final = re.compile(r"\{(slots|gpus|context|tokens|gguf|projector)\}")
+_PASSED: Final = ("model", "scratch_bytes", "patience_seconds")
+
+
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """A draft as it is written. Each key of `when` is a pattern of a trait; see `Model.traits`."""
+
+    from_: str | None = None
+    server: str | None = None
+    program: str | None = None
+    command: tuple[str, ...] | None = None
+    options: dict[str, Any] | None = None
+    environment: dict[str, str] | None = None
+    files: tuple[str, ...] | None = None
+    image: str | None = None
+    devices: tuple[str, ...] | None = None
+    walls: str | None = None
+    slots: int | None = None
+    context: int | None = None
+    model: str | None = None
+    vision: bool | None = None
+    scratch_bytes: int | None = None
+    patience_seconds: int | None = None
+    when: dict[str, Draft] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Model:
+    """The names of a model's GGUF files, and its config.json if that is at hand."""
+
+    ggufs: Collection[str] = ()
+    config: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    adapter: bool = False
+
+    @property
+    def projector(self) -> str | None:
+        """The GGUF file with which llama.cpp reads images."""
+        return next((name for name in sorted(self.ggufs) if "mmproj" in name.lower()), None)
+
+    @property
+    def gguf(self) -> str | None:
+        """The file, or first part, of the one GGUF model."""
+        first = [name for name in self.ggufs if "mmproj" not in name.lower() and not _LATER_PART.search(name)]
+        return first[0] if len(first) == 1 else None
+
+    def traits(self, gpus: int) -> set[str]:
+        """Name what `when` can ask about."""
+        return {
+            "gpu" if gpus else "cpu",
+            f"type={self.config.get('model_type')}",
+            *["adapter"] * self.adapter,
+        }
+
+
+def _whole(value: Any) -> int:
+    if not isinstance(value, str) or not re.fullmatch("[1-9][0-9]{0,14}", value):
+        raise misread("a whole number from 1", value)
+    return int(value)
+
+
+_READER: Final = Reader(
+    {str: exactly(str, "text"), int: _whole, bool: exactly(bool, "true or false")}, FormatError
+)
+
+
+def shipped() -> list[str]:
+    """List the drafts that come with Mythos."""
+    return sorted(path.stem for path in SHIPPED.glob("*.yaml"))
+
+
+def read_drafts(name: str) -> list[Draft]:
+    """Read a shipped draft or a file, after the shipped one that it starts `from`."""
+    path = SHIPPED / f"{name}.yaml" if name in shipped() else Path(name)
+    if not path.is_file():
+        raise InputError(f"there is no engine {name!r}", expected=f"{', '.join(shipped())} or a YAML file")
+    draft: Draft = _READER.read(Draft, strict_yaml.loads(path.read_bytes(), where=path.name), path.name)
+    if draft.from_ is not None and draft.from_ not in shipped():
+        raise FormatError(f"{path.name}.from is wrong", expected=", ".join(shipped()), found=draft.from_[:60])
+    for layer in (draft, *(draft.when or {}).values()):
+        for option, value in (layer.options or {}).items():
+            if not isinstance(value, str | bool):
+                raise FormatError(
+                    f"{path.name}: the option {option} is wrong", expected="a text, true or false"
+                )
+    for trait in draft.when or ():
+        if not re.fullmatch("cpu|gpu|adapter|type=.+", trait):
+            raise FormatError(
+                f"{path.name}.when is wrong", expected="cpu, gpu, adapter or type=…", found=trait[:60]
+            )
+    return [*(read_drafts(draft.from_) if draft.from_ else ()), draft]
+
+
+def check_draft(name: str) -> None:
+    """Refuse a draft that is wrong or whose program is missing, without hashing anything."""
+    _program(name, _merged(read_drafts(name), set()))
+
+
+def _program(name: str, draft: Mapping[str, Any]) -> str:
+    if not draft.get("command"):
+        raise FormatError(
+            f"{name} names no command", advice="Give `command`, or start `from` a shipped engine."
+        )
+    return _find(draft.get("program", draft["command"][0]), draft.get("image"))
+
+
+def make_recipe(
+    name: str,
+    model: Model,
+    given: Draft | None = None,
+    *,
+    progress: Callable[[int, int], None] = lambda _done, _total: None,
+) -> tuple[Recipe, str]:
+    """Make a recipe, and say what keeps its walls from being full.
+
+    Args:
+        name: a shipped draft, or a file.
+        model: what is to be served.
+        given: overrides the draft.
+        progress: told how many bytes of the server's files are hashed.
+
+    Raises:
+        InputError, FormatError, MachineError: the draft is wrong, or does not fit the model or the machine.
+    """
+    drafts = [*read_drafts(name), given or Draft()]
+    names = _merged(drafts, set()).get("devices")
+    if names is None:
+        names = (devices.ALL_GPUS,) if devices.ALL_GPUS in devices.known() else ()
+    gpus = devices.resolve(names).gpus
+    draft = _merged(drafts, model.traits(gpus))
+    program, image = _program(name, draft), draft.get("image")
+    files = (image,) if image else draft.get("files") or tuple(sorted(set(_installed(Path(program)))))
+    slots, context = draft.get("slots", 1), draft.get("context")
+    values = {"slots": slots, "gpus": gpus, "context": context, "tokens": context and context * slots}
+    command = (
+        program,
+        *_arguments(draft, values | {"gguf": model.gguf, "projector": model.projector}, model),
+    )
+    installed = installation.examine(files, image=bool(image), progress=progress)
+    level, lacking = walls.probe().level(os.geteuid(), installed.changeable)
+    sees = (
+        model.projector is not None if draft.get("server") == "llamacpp" else "vision_config" in model.config
+    )
+    recipe = Recipe(
+        server=draft.get("server", "other"),
+        command=command,
+        environment=draft.get("environment", {}),
+        files=files,
+        digest=installed.digest,
+        walls=draft.get("walls", level),
+        slots=slots,
+        image=bool(image),
+        devices=names,
+        vision=draft.get("vision", sees),
+        **{key: draft[key] for key in _PASSED if key in draft},
+    )
+    if fault := fault_of(recipe):
+        raise FormatError(f"the recipe of {name} {fault}")
+    return recipe, lacking
+
+
+def _merged(drafts: list[Draft], traits: set[str]) -> dict[str, Any]:
+    """Lay drafts over each other, each followed by its parts that apply. Mappings are joined."""
+    merged: dict[str, Any] = {}
+    for draft in drafts:
+        applying = [part for pattern, part in (draft.when or {}).items() if fnmatch.filter(traits, pattern)]
+        for layer in (draft, *applying):
+            for key in fields(layer):
+                if (value := getattr(layer, key.name)) is not None:
+                    joined = key.name in {"options", "environment"}
+                    merged[key.name] = merged.get(key.name, {}) | value if joined else value
+    return merged
+
+
+def _arguments(draft: Mapping[str, Any], values: Mapping[str, object], model: Model) -> Iterator[str]:
+    """Fill in the command and the options. An option whose placeholder has no value is left out."""
+
+    def filled(text: str) -> str | None:
+        known = all(values[name] is not None for name in _PLACEHOLDER.findall(text))
+        return _PLACEHOLDER.sub(lambda match: str(values[match[1]]), text) if known else None
+
+    for word in draft["command"][1:]:
+        if (argument := filled(word)) is None:
+            found = ", ".join(sorted(model.ggufs))[:300] or "no GGUF file"
+            needs = "exactly one GGUF model, whole or split" if "{gguf}" in word else f"a value for {word}"
+            raise InputError("this engine cannot serve this model", expected=needs, found=found)
+        yield argument
+    for option, value in draft.get("options", {}).items():
+        if value is True:
+            yield option
+        elif value is not False and (argument := filled(value)) is not None:
+            yield from (option, argument)
+
+
+def _find(program: str, image: str | None) -> str:
+    if image:
+        paths = (
+            [program]
+            if "/" in program
+            else [f"{folder}/{program}" for folder in ("/usr/local/bin", "/usr/bin")]
+        )
+        found = next((path for path in paths if os.path.lexists(image + path)), None)
+    else:
+        found = shutil.which(program) or shutil.which(program, path=Path(sys.executable).parent)
+        found = found and os.path.realpath(found)
+    if not found:
+        raise MachineError(
+            f"there is no program {program} " + (f"in {image}" if image else "on PATH"),
+            advice="Install it in an environment of its own, and put that on PATH.",
+        )
+    return found
+
+
+def _installed(program: Path) -> Iterator[str]:
+    """Yield the paths that a program needs beside /usr: its prefix, and those of its Python."""
+    if program.parent.name != "bin":
+        yield from map(str, (program, *program.parent.glob("*.so*")))
+        return
+    with program.open("rb") as file:
+        shebang = re.match(rb"#!\s*(/\S+)", file.read(4096))
+    pythons = [Path(os.fsdecode(shebang[1]))] if shebang else []
+    pythons += [program.with_name("python")] if (program.parents[1] / "pyvenv.cfg").exists() else []
+    while pythons and pythons[-1].is_symlink() and len(pythons) < 40:  # the kernel's limit of links
+        pythons.append(Path(os.path.normpath(pythons[-1].parent / pythons[-1].readlink())))
+    prefixes = {path.parents[1] for path in pythons if path.parts[1] not in {"usr", "bin"}}
+    for prefix in {program.parents[1], *prefixes}:
+        yield from (str(prefix / part) for part in _PARTS if os.path.lexists(prefix / part))
+        yield from (
+            str(path.resolve()) for path in prefix.glob("lib/python3*/site-packages") if path.is_symlink()
+        )

@@ -1,0 +1,227 @@
+"""Build every request to the server from allowed fields, and turn its answer into frames.
+
+Servers have routes and fields that hand out weights, load others or run code. The front is not trusted with
+the weights, so nothing of a frame is passed on as it came: each value is checked against its shape here.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import io
+import itertools
+import json
+import re
+import time
+from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
+from typing import Any, Final, cast
+
+from mythos._base.http_async import AsyncPeer
+from mythos.custody.reader import PlainStream, SealedReader
+from mythos.engines.frames import Body, Frame
+from mythos.engines.llama import Slots
+from mythos.engines.openai_wire import StreamDecoder, path_of, refusal, request_body
+from mythos.engines.templates import ControlWords
+from mythos.errors import FormatError, NetworkError
+from mythos.evidence.predicates import Recipe
+from mythos.weights.gguf import CONTROL, tokens_of
+
+_GATHER: Final = 0.05
+"""Seconds in which an answer sends one frame. All answers share the periods, so the front wakes once."""
+_APIS: Final = ("chat", "text", "count")
+_ERROR_BYTES: Final = 1 << 20
+_NUMBER: Final = (int, float)
+_IMAGE: Final = re.compile(r"data:image/(png|jpeg|webp|gif);base64,[A-Za-z0-9+/=]*")
+_FUNCTION: Final = re.compile("function")
+_WORD: Final = re.compile("[a-z]{1,20}")
+
+# A shape is a type or a pattern; [shape] is a list, {name: shape} an object, and a tuple any of several.
+_PART: Final = (
+    {"type": re.compile("text"), "text": str},
+    {"type": re.compile("image_url"), "image_url": {"url": _IMAGE, "detail": _WORD}},
+)
+_MESSAGE: Final = {
+    "role": re.compile("system|user|assistant|tool"),
+    "content": (str, [_PART], type(None)),
+    "tool_calls": [{"id": str, "type": _FUNCTION, "function": {"name": str, "arguments": str}}],
+    **dict.fromkeys(("name", "reasoning_content", "tool_call_id"), str),
+}
+_DESCRIBED: Final = {"name": str, "description": str, "strict": bool}
+_BODY: Final = {
+    "messages": [_MESSAGE],
+    "prompt": (str, [int]),
+    "tenant": str,
+    "stop": [str],
+    "logit_bias": [[_NUMBER]],
+    "logprobs": (bool, int),
+    "json_schema": dict,
+    "json_format": _DESCRIBED,
+    "tools": [{"type": _FUNCTION, "function": {**_DESCRIBED, "parameters": dict}}],
+    **dict.fromkeys(("max_tokens", "top_k", "seed", "top_logprobs"), int),
+    **dict.fromkeys(("temperature", "top_p", "min_p", "presence_penalty", "frequency_penalty"), _NUMBER),
+    "repeat_penalty": _NUMBER,
+    **dict.fromkeys(("json_object", "thinking", "parallel_tool_calls"), bool),
+    **dict.fromkeys(("tool_choice", "reasoning_effort"), _WORD),
+}
+_MAX_LOGPROBS: Final = 20  # all of a token's logits give the last layer away; -1 asks vLLM for them
+_IGNORED_BY_TRANSFORMERS: Final = ("json_schema", "json_object", "logprobs", "presence_penalty")
+
+
+class _RefusedError(ValueError):
+    """A field that does not reach the server; its argument is the field's name."""
+
+
+def _copy(value: Any, shape: Any) -> Any:
+    """Copy the part of a value that a shape names. Raises `ValueError` where it is of another kind."""
+    kind, given = cast("type", type(shape)), cast("type", type(value))
+    if kind is tuple:
+        for choice in shape:
+            with contextlib.suppress(ValueError):
+                return _copy(value, choice)
+    elif kind is given is dict and (value.get("type") or "type" not in shape):
+        return {name: _copy(value[name], shape[name]) for name in shape if value.get(name) is not None}
+    elif kind is given is list:
+        return [_copy(item, shape[0]) for item in value]
+    elif given is shape or (kind is re.Pattern and given is str and shape.fullmatch(value)):
+        return value
+    raise ValueError
+
+
+def allowed(body: Mapping[str, Any], control: ControlWords) -> Body:
+    """Copy the allowed fields of a request, with the words that mark a conversation made harmless.
+
+    Raises:
+        ValueError: names a field that is not of its shape.
+    """
+    copied: dict[str, Any] = {}
+    for name in (name for name in _BODY if body.get(name) is not None):
+        try:
+            copied[name] = _copy(body[name], _BODY[name])
+        except ValueError:
+            raise _RefusedError(name) from None
+    for name in ("logprobs", "top_logprobs"):
+        if not 0 <= copied.get(name, 0) <= _MAX_LOGPROBS:
+            raise _RefusedError(name)
+    for message in copied.get("messages", ()):
+        if isinstance(message.get("content"), list):
+            message["content"] = list(_joined(message["content"]))
+    escaped = {name: _escaped(copied[name], control) for name in ("messages", "tools") if name in copied}
+    return cast("Body", copied | escaped)
+
+
+def _joined(parts: list[Frame]) -> Iterator[Frame]:
+    """Join neighbouring texts as a template would, so that no control word is split between two."""
+    for is_text, run in itertools.groupby(parts, lambda part: part["type"] == "text"):
+        alike = list(run)
+        yield from [{"type": "text", "text": "".join(p.get("text", "") for p in alike)}] if is_text else alike
+
+
+def _escaped(value: Any, control: ControlWords) -> Any:
+    if isinstance(value, dict):
+        return {control.escape(name): _escaped(item, control) for name, item in cast("Frame", value).items()}
+    if isinstance(value, list):
+        return [_escaped(item, control) for item in cast("list[Any]", value)]
+    return control.escape(value) if isinstance(value, str) else value
+
+
+def control_words(readers: Mapping[str, SealedReader]) -> ControlWords:
+    """Collect the special tokens of every tokenizer among a model's files."""
+    words: list[str] = []
+    for path, reader in readers.items():
+        size = reader.file.plaintext_bytes
+        if reader.file.format == "gguf":
+            tokens = tokens_of(io.BufferedReader(PlainStream(reader), 1 << 20), size, path)
+            words += [word for word, kind in tokens if kind == CONTROL]
+        elif path.rpartition("/")[2] in {"tokenizer.json", "tokenizer_config.json", "tekken.json"}:
+            try:
+                document = json.loads(reader.read(0, size))
+                added = [
+                    *document.get("added_tokens", ()),
+                    *document.get("added_tokens_decoder", {}).values(),
+                ]
+                words += [token["content"] for token in added if token.get("special")]
+                words += [
+                    token["token_str"] for token in document.get("special_tokens", ()) if "token_str" in token
+                ]
+            except (ValueError, LookupError, TypeError, AttributeError):
+                raise FormatError(f"{path} is not a tokenizer", code="cannot_load") from None
+    return ControlWords(set(words))
+
+
+class Relay:
+    """Asks one server, on three routes: health, chat completions and completions."""
+
+    def __init__(self, recipe: Recipe, port: int, model: str, control: ControlWords) -> None:
+        self._recipe, self._model, self._control = recipe, model, control
+        self._peer = AsyncPeer(f"http://127.0.0.1:{port}", {"content-type": "application/json"}, direct=True)
+        self._turns = asyncio.Semaphore(recipe.slots)
+        self._slots = Slots(recipe.slots)
+        self._cached: dict[int, str] = {}
+
+    async def healthy(self, seconds: float) -> bool:
+        """Tell whether the server says in time that it can answer."""
+        try:
+            return (await self._peer.request("GET", "/health", b"", seconds=seconds))[0] == 200
+        except NetworkError:
+            return False
+
+    async def answer(self, frame: Frame, send: Callable[[Mapping[str, Any]], None]) -> Mapping[str, Any]:
+        """Answer a `generate` through `send`, and return the last frame. Cancelling stops the server."""
+        try:
+            body = self._checked(frame)
+        except _RefusedError as refused:
+            message = f"This model's engine does not take {refused.args[0]!r} as it was given."
+            return {"kind": "failed", "code": "invalid_request", "message": message, "param": refused.args[0]}
+        request = request_body(frame["api"], body, self._model, self._recipe.server)
+        try:
+            async with self._turns, self._slot(body) as (fields, keep):
+                last = await self._stream(f"/v1{path_of(frame['api'])}", request | fields, send)
+                if last["kind"] == "done":
+                    keep()
+                return last
+        except (OSError, NetworkError) as error:
+            return {"kind": "failed", "code": "engine_failure", "message": type(error).__name__}
+
+    def _checked(self, frame: Frame) -> Body:
+        if frame["api"] not in _APIS:
+            raise _RefusedError("api")
+        body = allowed(frame["body"], self._control)
+        if self._recipe.server == "transformers":  # it would answer as if they had not been given
+            ignored = [name for name in _IGNORED_BY_TRANSFORMERS if body.get(name)]
+            if ignored := ignored + ["tool_choice"] * (body.get("tool_choice", "auto") != "auto"):
+                raise _RefusedError(ignored[0])
+        return body
+
+    @contextlib.asynccontextmanager
+    async def _slot(self, body: Body) -> AsyncGenerator[tuple[Frame, Callable[[], None]]]:
+        """Give llama-server, which takes no salt, a slot whose cache is reused only by the same tenant."""
+        if self._recipe.server != "llamacpp":
+            yield {}, lambda: None
+            return
+        tenant = body.get("tenant", "")
+        texts = (str(message.get("content")) for message in body.get("messages", ()))
+        with self._slots.take(tenant, "\n".join(texts) or str(body.get("prompt"))) as (slot, known):
+            # After a request that failed, the slot may still hold the tenant's before it.
+            own = self._cached.pop(slot, None) == tenant and known
+            yield {"id_slot": slot, "cache_prompt": own}, lambda: self._cached.update({slot: tenant})
+
+    async def _stream(
+        self, path: str, request: Frame, send: Callable[[Mapping[str, Any]], None]
+    ) -> Mapping[str, Any]:
+        async with self._peer.stream("POST", path, json.dumps(request).encode()) as response:
+            if response.status != 200:
+                failed = refusal(response.status, await response.body(_ERROR_BYTES), request)
+                return failed or {
+                    "kind": "failed",
+                    "code": "engine_failure",
+                    "message": f"HTTP {response.status}",
+                }
+            send({"kind": "started"})
+            decoder = StreamDecoder(tools="tools" in request)
+            while data := await response.read():
+                deltas = decoder.feed(data)
+                for delta in deltas:
+                    send(delta)
+                if deltas and not response.complete:
+                    await asyncio.sleep(-time.monotonic() % _GATHER)
+            return decoder.finish()

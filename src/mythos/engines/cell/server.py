@@ -1,0 +1,256 @@
+"""Start a recipe's server behind the walls, so that the kernel ends all its processes with the custodian.
+
+With namespaces it sees its own files, the system's libraries, /sys, its devices and the weights, all
+read-only, and two scratch folders in memory. Without, Landlock allows it the same files.
+"""
+
+# ruff: noqa: S108 (/tmp and /dev/shm are the cell's own)
+from __future__ import annotations
+
+import fcntl
+import os
+import resource
+import signal
+import socket
+import subprocess
+import threading
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import IO, Final
+
+from mythos._base import linux
+from mythos._base.resources import read_setting
+from mythos.engines import confine, landlock
+from mythos.engines.cell.devices import Devices
+from mythos.engines.cell.folder import Folder
+from mythos.engines.cell.installation import NOT_OF_IMAGES
+from mythos.engines.cell.walls import Walls, mount_memory
+from mythos.errors import EngineError
+from mythos.evidence.predicates import Recipe
+
+_SYSTEM: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/ld.so.cache", "/etc/alternatives")
+_OWN_SETTINGS: Final = ("passwd", "group", "hosts")
+_DRIVER: Final = "/run/driver"
+_SET_SIGNAL: Final = 10  # F_SETSIG
+_TAIL: Final = 256 << 10
+
+
+class Server:
+    """A server in a cell. Start it from a thread that lives as long as the process.
+
+    Args:
+        stage: an empty folder for mounts and scratch space, which somebody removes afterwards.
+        folder: the weights, already shown.
+        echo: receives the server's output. Only for plain weights: it can hold prompts and tensors.
+
+    Attributes:
+        tail: the end of its output, for `diagnosis` alone.
+        model: the name to ask it for.
+    """
+
+    def __init__(
+        self,
+        recipe: Recipe,
+        walls: Walls,
+        devices: Devices,
+        stage: Path,
+        folder: Folder,
+        echo: Callable[[bytes], object] | None = None,
+    ) -> None:
+        self._recipe, self._walls, self._devices = recipe, walls, devices
+        self._stage, self._folder = stage, folder
+        self.tail = b""
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            self.port: int = free.getsockname()[1]
+        self.model = self._filled(recipe.model)
+        self._tripwire = os.pipe()
+        self._filter = confine.server_filter(grouped=not walls.processes)
+        try:
+            self.process = self._start_walled(walls.bubblewrap) if walls.bubblewrap else self._start_plain()
+        except (OSError, subprocess.SubprocessError) as error:
+            found = error.strerror if isinstance(error, OSError) else "a wall could not be raised"
+            raise EngineError(
+                "the engine's program did not start", found=found or "", code="bad_recipe"
+            ) from None
+        self._reading = threading.Thread(target=self._read, args=(self.process.stdout, echo), daemon=True)
+        self._reading.start()
+
+    def _filled(self, text: str) -> str:
+        root = "" if self._walls.bubblewrap else self._folder.place
+        for name, value in (("model", f"{root}/model"), ("adapter", f"{root}/adapter"), ("port", self.port)):
+            text = text.replace(f"{{{name}}}", str(value))
+        return text
+
+    def _command(self, scratch: str) -> list[str]:
+        """Return the command behind `env`, so that no variable of a recipe reaches what raises the walls."""
+        recipe = self._recipe
+        driver = [_DRIVER] if self._devices.files and self._walls.bubblewrap else []
+        variables = {
+            **dict.fromkeys(("HOME", "TMPDIR"), scratch),
+            "USER": "engine",
+            "LC_ALL": "C.UTF-8",
+            "PATH": ":".join([str(Path(recipe.command[0]).parent), *driver, "/usr/local/bin:/usr/bin:/bin"]),
+            **self._devices.environment,
+            **{name: self._filled(value) for name, value in recipe.environment.items()},
+            "PYTHONPYCACHEPREFIX": f"{scratch}/.pycache",  # the digest does not cover __pycache__
+        }
+        if driver:
+            variables["LD_LIBRARY_PATH"] = ":".join(
+                [*driver, *filter(None, [variables.get("LD_LIBRARY_PATH")])]
+            )
+        settings = [f"{name}={value}" for name, value in variables.items()]
+        return ["/usr/bin/env", "-i", "--", *settings, *map(self._filled, recipe.command)]
+
+    def _start_walled(self, bubblewrap: str) -> subprocess.Popen[bytes]:
+        user = self._walls.user
+        for name in ("tmp", "shm"):
+            mount_memory(self._stage / name, self._recipe.scratch_bytes, 0o1777)
+        uid, gid = (user, user) if user else (os.getuid(), os.getgid())
+        texts = (f"engine:x:{uid}:{gid}::/tmp:/bin/sh\n", f"engine:x:{gid}:\n", "127.0.0.1 localhost\n")
+        for name, text in zip(_OWN_SETTINGS, texts, strict=True):
+            (self._stage / name).write_text(text, encoding="ascii")
+        rules = linux.memory_file("filter")
+        os.pwrite(rules, self._filter, 0)
+        command = [
+            bubblewrap,
+            "--die-with-parent",
+            "--unshare-ipc",
+            "--unshare-uts",
+            "--hostname",
+            "localhost",
+        ]
+        command += (
+            ["--unshare-pid", "--proc", "/proc"] if self._walls.processes else ["--ro-bind", "/proc", "/proc"]
+        )
+        made = {Path("/")}
+        for mount in self._mounts():
+            above = set(Path(mount[-1]).parents) - made  # bubblewrap would make them for its own user alone
+            command += [*(word for path in sorted(above) for word in ("--dir", str(path))), *mount]
+            made |= {*above, Path(mount[-1])}
+        command += ["--remount-ro", "/dev", "--remount-ro", "/", "--chdir", "/tmp", "--seccomp", str(rules)]
+        command += ["--cap-drop", "ALL"]
+        if user:  # bubblewrap mounts as root, who may read the server's files wherever they lie
+            command += ["--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID", "/usr/bin/setpriv"]
+            command += [f"--reuid={user}", f"--regid={user}", "--clear-groups", "--inh-caps=-all"]
+        return self._spawn([*command, *self._command("/tmp")], [rules], lambda: None)
+
+    def _mounts(self) -> Iterator[tuple[str, ...]]:
+        recipe, stage = self._recipe, self._stage
+        yield from (("--dev", "/dev"), ("--ro-bind", "/sys", "/sys"))
+        yield from (("--bind", f"{stage}/tmp", "/tmp"), ("--bind", f"{stage}/shm", "/dev/shm"))
+        root = recipe.files[0] if recipe.image else ""
+        if recipe.image:
+            paths = [
+                f"/{top.name}" for top in Path(root).iterdir() if top.name not in {*NOT_OF_IMAGES, "etc"}
+            ]
+            settings = () if Path(root, "etc").is_symlink() else Path(root, "etc").glob("*")
+            paths += [f"/etc/{path.name}" for path in settings if path.name not in _OWN_SETTINGS]
+        else:
+            shown = {*_SYSTEM, *recipe.files}
+            paths = [path for path in shown if shown.isdisjoint(map(str, Path(path).parents))]
+        for path in sorted(paths):
+            source = Path(root + path)
+            if source.is_symlink():
+                yield "--symlink", str(source.readlink()), path
+            elif source.exists():
+                yield "--ro-bind", str(source), path
+        for name in _OWN_SETTINGS:
+            yield "--ro-bind", f"{stage}/{name}", f"/etc/{name}"
+        for inside, host in self._devices.nodes.items():
+            yield "--dev-bind", host, inside
+        for inside, host in self._devices.files.items():
+            yield "--ro-bind", host, f"{_DRIVER}/{Path(inside).name}"
+        yield "--ro-bind", f"{self._folder.place}/model", "/model"
+        yield "--ro-bind-try", f"{self._folder.place}/adapter", "/adapter"
+
+    def _start_plain(self) -> subprocess.Popen[bytes]:
+        scratch, user = self._stage / "tmp", self._walls.user
+        scratch.mkdir(mode=0o700)
+        for path in (scratch, self._stage) if user else ():
+            os.chown(path, user or 0, -1)
+        readable = [
+            *self._recipe.files,
+            *self._devices.files.values(),
+            self._folder.place,
+            self._folder.place / "model",
+        ]
+        writable = [scratch, "/dev/shm", *self._devices.nodes.values()]
+
+        def confined() -> None:
+            self._folder.hold()
+            if user:
+                os.setgroups([])
+                os.setgid(user)
+                os.setuid(user)
+            os.chdir(scratch)
+            landlock.around_server(writable, readable)
+            confine.load_filter(self._filter)
+
+        return self._spawn(self._command(str(scratch)), self._folder.descriptors, confined)
+
+    def _spawn(
+        self, command: list[str], inherited: list[int], confined: Callable[[], None]
+    ) -> subprocess.Popen[bytes]:
+        def prepare() -> None:
+            # Only the custodian keeps this pipe. When it ends, however, the first end that closes makes the
+            # kernel kill this process group. Without a PID namespace the filter lets nobody leave the group.
+            for end in self._tripwire:
+                fcntl.fcntl(end, fcntl.F_SETOWN, -os.getpid())
+                fcntl.fcntl(end, _SET_SIGNAL, signal.SIGKILL)
+                fcntl.fcntl(end, fcntl.F_SETFL, os.O_ASYNC)
+            confined()
+
+        return subprocess.Popen(
+            command,
+            env={},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            pass_fds=inherited,
+            start_new_session=True,
+            preexec_fn=prepare,
+        )
+
+    def _read(self, output: IO[bytes], echo: Callable[[bytes], object] | None) -> None:
+        while data := os.read(output.fileno(), 1 << 16):
+            self.tail = (self.tail + data)[-_TAIL:]
+            if echo is not None:
+                echo(data)
+
+    def kill(self) -> None:
+        """End all its processes, as the custodian's end would."""
+        for end in self._tripwire:
+            os.close(end)
+
+    def wait(self) -> int:
+        """Wait until the server's first process has ended, and return its status as a shell would."""
+        status = self.process.wait()
+        self._reading.join(1)  # its daemons may keep the pipe open
+        return 128 - status if status < 0 else status
+
+    def cpu_seconds(self) -> float:
+        """Add up the processor time of the server's processes."""
+        ticks, pending = 0, [str(self.process.pid)]
+        while pending:
+            process = Path("/proc", pending.pop())
+            ticks += sum(map(int, read_setting(process / "stat").rpartition(")")[2].split()[11:15]))
+            try:
+                pending += [
+                    pid
+                    for task in (process / "task").iterdir()
+                    for pid in read_setting(task / "children").split()
+                ]
+            except OSError:
+                continue
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def set_limits() -> None:
+    """Set what a server inherits, such as having no core dumps. Call while this process is dumpable."""
+    Path("/proc/self/coredump_filter").write_text("0", encoding="ascii")
+    # A limit of 0 does not stop a dump into a pipe, as systemd sets it up; a limit of 1 does (fs/coredump.c).
+    core = 1 if resource.getrlimit(resource.RLIMIT_CORE)[1] else 0
+    resource.setrlimit(resource.RLIMIT_CORE, (core, core))
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # one for each shard and each running request
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    os.umask(0o022)  # the server's user must get through the folders that are made for it

@@ -1,0 +1,126 @@
+"""Find out which walls this machine offers a cell, and raise those that the custodian stands in too.
+
+The custodian leaves the host's mounts and network. So what it mounts is seen by nobody else, and the loopback
+on which the server listens is theirs alone.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import fcntl
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from mythos._base import child, linux
+from mythos._base.resources import read_setting
+from mythos.custody.recipe import FULL, NO_NAMESPACES, SHARED_USER
+
+READ_ONLY, NO_SUID_NO_DEVICES, NO_PROGRAMS, REMOUNT = 1, 6, 8, 32
+_PRIVATE_TREE: Final = 0x44000  # MS_REC | MS_PRIVATE
+_NEW_MOUNTS, _NEW_USERS, _NEW_NETWORK = 0x20000, 0x1000_0000, 0x4000_0000
+_SET_FLAGS, _UP_AND_RUNNING = 0x8914, 0x41
+_UNUSED_USERS: Final = (range(1_900_000_000, 1_900_000_000 + (1 << 22)), range(60_706, 61_184))
+"""Ranges that systemd's UIDS-GIDS.md lists as unused. The second is for containers with 65,536 users."""
+_SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/local/bin"
+
+
+@dataclass(frozen=True, slots=True)
+class Walls:
+    """What this process can give a cell.
+
+    Attributes:
+        bubblewrap: the program; None where there are no namespaces, and `lacking` says why.
+        processes: whether the cell gets a PID namespace. A container that masks /proc allows none.
+        user: the user that the server becomes, if this process is root.
+    """
+
+    bubblewrap: str | None
+    processes: bool
+    user: int | None
+    lacking: str = ""
+
+    def level(self, front: int, changeable: str | None = None) -> tuple[str, str]:
+        """Name the level, and what keeps it from being full.
+
+        Args:
+            front: the front's user.
+            changeable: a file of the server that another user could change.
+        """
+        if self.bubblewrap is None:
+            return NO_NAMESPACES, self.lacking
+        if self.user is None and os.geteuid() in {0, front}:
+            return SHARED_USER, "the cell has no user of its own: run `mythos cell serve` as another user"
+        if changeable:
+            return SHARED_USER, f"another user than root can change {changeable}"
+        return FULL, ""
+
+
+def probe() -> Walls:
+    """Try the walls in a child, and report what held."""
+    user, failure = _spare_user(), "bubblewrap is not installed"
+    program = shutil.which("bwrap", path=_SYSTEM_PATH) or shutil.which("bwrap")
+    for processes in (True, False) if program else ():
+        own = ["--unshare-pid", "--proc", "/proc"] if processes else []
+        command = [str(program), "--ro-bind", "/", "/", "--unshare-ipc", "--unshare-uts", *own, "true"]
+        try:
+            trial = child.start(command, stderr=subprocess.PIPE, preexec_fn=enter)
+        except (OSError, subprocess.SubprocessError):
+            failure = "this user may not create namespaces"
+            break
+        failure = trial.communicate()[1].decode(errors="replace").strip()[:200]
+        if trial.returncode == 0:
+            return Walls(program, processes, user)
+    return Walls(None, processes=False, user=user, lacking=failure)
+
+
+def _spare_user() -> int | None:
+    """Choose a user that nobody else has, for as long as this process lives. Only root can become it."""
+    if os.geteuid():
+        return None
+    mapped = [[*map(int, line.split())] for line in read_setting(Path("/proc/self/uid_map")).splitlines()]
+    wanted = (users[os.getpid() % len(users)] for users in _UNUSED_USERS)
+    return next((user for user in wanted for first, _, count in mapped if 0 <= user - first < count), None)
+
+
+def enter() -> None:
+    """Leave the host's mounts and network. Call while this process has one thread and is dumpable."""
+    while len([*Path("/proc/self/task").iterdir()]) > 1:  # a thread that was joined takes a moment to go
+        time.sleep(0.001)
+    user, group = os.geteuid(), os.getegid()
+    linux.call("unshare", _NEW_MOUNTS | _NEW_NETWORK | (_NEW_USERS if user else 0))
+    if user:
+        for name, text in (
+            ("setgroups", "deny"),
+            ("uid_map", f"{user} {user} 1"),
+            ("gid_map", f"{group} {group} 1"),
+        ):
+            Path("/proc/self", name).write_text(text, encoding="ascii")
+    mount("", Path("/"), _PRIVATE_TREE)
+    with socket.socket() as handle:
+        fcntl.ioctl(handle, _SET_FLAGS, struct.pack("16sH22x", b"lo", _UP_AND_RUNNING))
+
+
+def mount(kind: str, place: Path, flags: int, options: str = "") -> None:
+    """Mount a file system that has no source."""
+    linux.call("mount", b"mythos", os.fsencode(place), kind.encode(), ctypes.c_ulong(flags), options.encode())
+
+
+def mount_memory(place: Path, size: int, mode: int, flags: int = 0, *, huge: bool = False) -> bool:
+    """Mount a tmpfs, and tell whether it is kept out of swap: only root may ask for that, since Linux 6.4."""
+    place.mkdir(exist_ok=True)
+    options = f"size={size},mode={mode:o}"
+    for extra in (",noswap,huge=within_size", ",noswap", ",huge=within_size") if huge else (",noswap",):
+        try:
+            mount("tmpfs", place, NO_SUID_NO_DEVICES | flags, options + extra)
+        except OSError:
+            continue
+        return "noswap" in extra
+    mount("tmpfs", place, NO_SUID_NO_DEVICES | flags, options)
+    return False

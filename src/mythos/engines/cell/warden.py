@@ -1,0 +1,107 @@
+"""The warden of a cell: it holds no secret, outlives the custodian, and says when the cell is empty.
+
+    python -m mythos.engines.cell.warden FD
+
+The front starts it, or `serve` forks it for a front of another user. It sends the cell's last two frames:
+`ended` as soon as the custodian is gone, and `empty` once the kernel has released every process below it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import select
+import shutil
+import signal
+import socket
+import struct
+import sys
+import tempfile
+from pathlib import Path
+from typing import Final, NoReturn
+
+from mythos._base import linux
+from mythos.engines.cell.client import process_space
+from mythos.engines.cell.custodian import keep
+from mythos.engines.process import Channel, last_words, silence
+
+_DIE_WITH_PARENT, _ADOPT_ORPHANS = 1, 36  # prctl(2)
+_MEMORY: Final = "/dev/shm"  # noqa: S108 (mkdtemp makes a private folder in it)
+
+
+def guard(sock: socket.socket) -> NoReturn:
+    """Run one cell for the front at the other end of `sock`. Call in a process with one thread."""
+    silence()
+    with contextlib.suppress(PermissionError):  # it leads a session already
+        os.setpgid(0, 0)
+    linux.call("prctl", _ADOPT_ORPHANS, 1, 0, 0, 0)
+    stage = Path(
+        tempfile.mkdtemp(prefix="mythos-cell-", dir=_MEMORY if os.access(_MEMORY, os.W_OK) else None)
+    )
+    (words, mouth), warden = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC), os.getpid()
+    if (custodian := os.fork()) == 0:
+        _be_custodian(sock, stage, mouth, warden)
+    handle = linux.open_process(custodian)
+    events = select.poll()
+    events.register(handle, select.POLLIN)
+    events.register(sock, select.POLLRDHUP)
+
+    def kill(*_: object) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            linux.signal_process(handle, signal.SIGKILL)
+
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, kill)
+    events.poll()
+    kill()  # the front has left, and a stopped custodian would not notice
+    ended = {"kind": "ended", "status": os.waitstatus_to_exitcode(os.waitpid(custodian, 0)[1])}
+    with contextlib.suppress(OSError, ValueError):
+        ended |= json.loads(os.read(words, select.PIPE_BUF))
+    channel = Channel(sock)
+    with contextlib.suppress(OSError):
+        channel.send(ended, fresh=True)  # the custodian may have left half a frame
+    with contextlib.suppress(ChildProcessError):
+        while True:
+            os.wait()
+    shutil.rmtree(stage, ignore_errors=True)
+    with contextlib.suppress(OSError):
+        channel.send({"kind": "empty"})
+    os._exit(0)
+
+
+def _be_custodian(sock: socket.socket, stage: Path, mouth: int, warden: int) -> NoReturn:
+    def end(error: BaseException) -> NoReturn:
+        try:
+            words = last_words(error)
+            os.write(mouth, json.dumps({**words, "message": words["message"][:600]}).encode())
+        finally:
+            os._exit(1)
+
+    try:
+        linux.call("prctl", _DIE_WITH_PARENT, signal.SIGKILL, 0, 0, 0)
+        if os.getppid() == warden:
+            front = struct.unpack("3I", sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1]
+            keep(Channel(sock), front, stage, {"space": process_space(), "groups": [warden]}, end)
+    except BaseException as error:  # noqa: BLE001 (its text could carry what must not leave; its name cannot)
+        end(error)
+    os._exit(0)
+
+
+def serve(listener: socket.socket) -> NoReturn:
+    """Give every front that connects a cell of its own, under this process's user."""
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel reaps the wardens
+    while True:
+        sock, _ = listener.accept()
+        with sock:
+            if os.fork() == 0:
+                try:
+                    listener.close()
+                    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+                    guard(sock)
+                finally:
+                    os._exit(70)
+
+
+if __name__ == "__main__":
+    guard(socket.socket(fileno=int(sys.argv[1])))

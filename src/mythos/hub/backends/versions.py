@@ -1,0 +1,166 @@
+"""Open a new version of the model beside the one that serves, and let it take over its names.
+
+`mythos grant take --sealed` leaves its wish in hub.db. Until the new engine is ready the old one serves as
+before; if it never is, nothing changes. Then new requests go to it, under its own name and under those of its
+predecessors, and the `Keeper` wipes the old engine when its last answer has ended.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+import socket
+from collections.abc import Callable
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any, Final
+
+from mythos.engines import Ended
+from mythos.engines.frames import Loading
+from mythos.errors import MythosError
+from mythos.hub.backends.lifecycle import Backend, Serving
+from mythos.hub.backends.sealed import TAKEN, Release, Site
+from mythos.hub.storage.receipts import Receipts
+from mythos.units import Digest
+
+_LOG: Final = logging.getLogger("mythos.hub")
+_POLL_SECONDS: Final = 1.0
+_SLOTS: Final = ("", " beside")
+
+NEXT: Final = "next"
+COMING: Final = "coming"
+VERSION: Final = "version"
+"""Keys in the hub's database: the grant and folder to open, how far that has come, what has taken over."""
+
+
+class Versions:
+    """Opens whichever version of a model is the current one (a `lifecycle.Opener`).
+
+    Args:
+        site: what the hub was started with.
+        release: makes the release flow for a site, with the keywords `slot` and `left`.
+        receipts: where facts go.
+        left: the engine connection inherited from a killed front.
+    """
+
+    def __init__(
+        self,
+        site: Site,
+        release: Callable[..., Release],
+        receipts: Receipts,
+        left: socket.socket | None = None,
+    ) -> None:
+        self._site, self._release, self._receipts, self._left = site, release, receipts, left
+        self._version: dict[str, Any] = {"slot": 0, "replaces": "", "sealed": "", "names": []}
+        self._current: Release | None = None
+        self._model = ""
+        self._open: dict[Backend, Release] = {}
+        self._coming: asyncio.Task[tuple[Release, Site, Serving]] | None = None
+
+    @property
+    def loading(self) -> Loading | None:
+        """How far the current version's engine has come, while it is being opened."""
+        return self._current.loading if self._current else None
+
+    async def open(self) -> Serving:
+        """Open the current version; or the next, if that became ready while none served."""
+        if self._coming is not None and self._coming.done():
+            return await self._take_over(*self._coming.result())
+        self._current = self._current or await self._resume()
+        return self._named(self._current, await self._current.open())
+
+    async def _resume(self) -> Release:
+        """Go on with the version that had taken over from the one that this hub is started with."""
+        site, version = self._site, self._version
+        version |= json.loads(await self._receipts.fact(VERSION) or b"{}")
+        if version["replaces"] == str(site.grant):
+            site = replace(site, grant=Digest.parse(version["grant"]), folder=Path(version["sealed"]))
+        if version["sealed"] != str(site.folder.resolve()):
+            version["names"] = []
+        await self._release(site, slot=_SLOTS[1 - version["slot"]]).recover()
+        return self._release(site, slot=_SLOTS[version["slot"]], left=self._left)
+
+    def _named(self, release: Release, serving: Serving) -> Serving:
+        self._open[serving.engine], self._model = release, serving.model
+        return replace(serving, former_names=tuple(self._version["names"]))
+
+    async def renew(self, serving: Serving, /) -> Serving:
+        """Renew the lease of either version."""
+        return await self._open[serving.engine].renew(serving)
+
+    async def wiped(self, serving: Serving, ended: Ended, /) -> None:
+        """Log the end of either version."""
+        try:
+            await self._open[serving.engine].wiped(serving, ended)
+        finally:
+            del self._open[serving.engine]
+
+    async def watch(self, serving: Serving, /) -> Ended | Serving:
+        """Watch a version's grant, and return the next version once that is ready."""
+        release = self._open[serving.engine]
+        if release is not self._current:
+            return await release.revoked()
+        # It outlives this call: an engine that dies must not stop the loading of its successor.
+        coming = self._coming = self._coming or asyncio.create_task(self._await_next())
+        own = asyncio.create_task(release.watch(serving))
+        try:
+            await asyncio.wait([own, coming], return_when=asyncio.FIRST_COMPLETED)
+            if own.done():
+                return own.result()
+        finally:
+            own.cancel()
+        return await self._take_over(*coming.result())
+
+    async def _await_next(self) -> tuple[Release, Site, Serving]:
+        while True:
+            await asyncio.sleep(_POLL_SECONDS)
+            if len(self._open) > 1 or not (wish := await self._receipts.fact(NEXT)):
+                continue  # the version before this one still has answers to finish
+            grant, folder = json.loads(wish)
+            try:
+                site = replace(self._site, grant=Digest.parse(grant), folder=Path(folder))
+                release = self._release(site, slot=_SLOTS[1 - self._version["slot"]])
+                return release, site, await self._reporting(release)
+            except (MythosError, OSError) as error:
+                _LOG.warning("the new version was not opened: %s", error)
+                await self._answer(grant, str(error))
+
+    async def _reporting(self, release: Release) -> Serving:
+        opening = asyncio.create_task(release.open())
+        try:
+            while not (await asyncio.wait([opening], timeout=_POLL_SECONDS))[0]:
+                loading = asdict(release.loading or Loading("asking for the keys"))
+                await self._receipts.post([], **{COMING: json.dumps(loading).encode()})
+            return opening.result()
+        finally:
+            opening.cancel()
+            await asyncio.wait([opening])  # it logs its wipe
+
+    async def _take_over(self, release: Release, site: Site, serving: Serving) -> Serving:
+        version = {
+            "slot": 1 - self._version["slot"],
+            "replaces": str(self._site.grant),
+            "grant": str(site.grant),
+            "sealed": str(site.folder.resolve()),
+            "names": sorted({*self._version["names"], self._model} - {serving.model}),
+        }
+        await self._answer(str(site.grant), "", **{VERSION: json.dumps(version).encode()})
+        self._version, self._current, self._coming = version, release, None
+        return self._named(release, serving)
+
+    async def _answer(self, grant: str, problem: str, **facts: bytes) -> None:
+        await self._receipts.post(
+            [], **facts, **{NEXT: b"", COMING: b"", TAKEN: json.dumps([grant, problem]).encode()}
+        )
+
+    async def close(self) -> None:
+        """End a version that has not taken over yet. The next start opens it again."""
+        if (coming := self._coming) is None:
+            return
+        coming.cancel()
+        await asyncio.wait([coming])
+        if not coming.cancelled():
+            release, _, serving = coming.result()
+            await serving.engine.close()
+            await release.wiped(serving, Ended("stopped", "the hub was stopped"))

@@ -1,0 +1,112 @@
+"""From a draft to a recipe, and the digest that pins an installation."""
+
+import os
+import socket
+
+import pytest
+
+from mythos.engines.cell import drafts
+from mythos.engines.cell.devices import Devices
+from mythos.engines.cell.drafts import Draft, Model, make_recipe
+from mythos.engines.cell.installation import examine
+from mythos.engines.cell.walls import Walls
+from mythos.errors import InputError, MythosError
+
+
+@pytest.fixture
+def prefix(tmp_path, monkeypatch):
+    """Somebody's home, in which the three programs are installed."""
+    for name in ("bin/vllm", "bin/llama-server", "bin/transformers", "lib/a.py", ".ssh/key"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text("#!/bin/sh\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"))
+    monkeypatch.setattr(drafts.walls, "probe", lambda: Walls("bwrap", processes=True, user=None))
+    monkeypatch.setattr(drafts.devices, "FOLDERS", ())
+    return tmp_path
+
+
+def options(recipe):
+    return dict(zip(recipe.command, [*recipe.command[1:], None], strict=True))
+
+
+def test_the_shipped_drafts_fit_the_model_and_the_machine(prefix, monkeypatch):
+    assert drafts.shipped() == ["llama-server", "transformers", "vllm"]
+    recipe, lacking = make_recipe("vllm", Model(config={"model_type": "qwen3_moe", "vision_config": {}}))
+    assert recipe.files == (str(prefix / "bin"), str(prefix / "lib"))
+    assert (recipe.walls, recipe.vision, options(recipe)["--reasoning-parser"]) == (
+        "shared-user",
+        True,
+        "qwen3",
+    )
+    assert "mythos cell serve" in lacking
+    assert "--max-model-len" not in recipe.command
+    parts = ["q/m-00002-of-00002.gguf", "q/m-00001-of-00002.gguf", "mmproj-f16.gguf"]
+    llama = options(make_recipe("llama-server", Model(parts, adapter=True), Draft(slots=3, context=100))[0])
+    assert (llama["--model"], llama["--mmproj"]) == (f"{{model}}/{parts[1]}", f"{{model}}/{parts[2]}")
+    assert (llama["--ctx-size"], llama["--lora"]) == ("300", "{adapter}/adapter.gguf")
+    monkeypatch.setattr(
+        drafts.devices, "resolve", lambda _: Devices({f"/dev/nvidia{n}": "" for n in range(8)})
+    )
+    recipe = make_recipe("vllm", Model())[0]
+    assert (options(recipe)["--tensor-parallel-size"], recipe.slots) == ("8", 256)
+    assert "--enforce-eager" not in recipe.command
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_a_draft_changes_a_shipped_one(encoding, prefix):
+    text = 'from: vllm\r\nslots: 3\r\noptions:\r\n  --enforce-eager: false\r\n  --speculative-config: \'{"method": "ngram"}\'\r\n'
+    (prefix / "own.yaml").write_bytes(text.encode(encoding))
+    recipe = make_recipe(str(prefix / "own.yaml"), Model())[0]
+    assert (options(recipe)["--max-num-seqs"], options(recipe)["--speculative-config"]) == (
+        "3",
+        '{"method": "ngram"}',
+    )
+    assert "--enforce-eager" not in recipe.command
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("", "expected a mapping"),
+        ("form: vllm", "Did you mean from"),
+        ("from: sglang", "llama-server, transformers, vllm"),
+        ("from: vllm\nslots: many", "slots is wrong"),
+        ("from: vllm\noptions: {--x: [1]}", "option --x"),
+        ("from: vllm\nwhen: {cuda: {}}", "cpu, gpu"),
+        ("from: vllm\nprogram: sglang", "no program sglang on PATH"),
+        ("from: vllm\nwalls: some", "needs walls of"),
+        ("from: vllm\nfiles: [/nowhere]", "/nowhere: No such file"),
+        ("from: vllm\ndevices: [nvidia.com/gpu=0]", "no CDI file"),
+        ("from: llama-server", "exactly one GGUF model"),
+        ("slots: 1", "names no command"),
+    ],
+)
+def test_a_wrong_draft_names_its_cause(text, message, prefix):
+    (prefix / "own.yaml").write_text(text)
+    with pytest.raises(MythosError, match=message):
+        make_recipe(str(prefix / "own.yaml"), Model())
+
+
+def test_every_change_but_bytecode_changes_the_digest(prefix):
+    lib = prefix / "lib"
+    changes = [
+        lambda: (lib / "a.py").write_text("b"),
+        lambda: (lib / "a.py").chmod(0o644),
+        lambda: (lib / "a.py").rename(lib / "b.py"),
+        lambda: (lib / "__pycache__x").mkdir(),
+        lambda: (lib / "link").symlink_to("b.py"),
+        lambda: ((lib / "link").unlink(), (lib / "link").symlink_to("/usr/b.py")),
+    ]
+    digests = [examine([str(lib)]).digest]
+    for change in changes:
+        change()
+        digests.append(examine([str(lib)]).digest)
+    assert len(set(digests)) == len(digests)
+    (lib / "__pycache__").mkdir()
+    os.utime(lib / "b.py", (0, 0))
+    assert examine([str(lib)]).digest == digests[-1]
+    with socket.socket(socket.AF_UNIX) as daemon:
+        daemon.bind(str(lib / "s"))
+    with pytest.raises(InputError, match="socket"):
+        examine([str(lib)])

@@ -1,0 +1,223 @@
+"""A cell behind the real front, with real approvers and a real log."""
+
+import asyncio
+import functools
+import json
+import os
+import signal
+import socket
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from tests.engines.cell.cells import alive, doing, family
+from tests.hub.test_release import estate_of, run
+from tests.waiting import until
+
+from mythos.custody.recipe import recipe_digest
+from mythos.engines.cell.client import Cell
+from mythos.errors import EngineError, GrantError
+from mythos.evidence.predicates import Revocation
+from mythos.hub.backends.lifecycle import Keeper
+from mythos.hub.backends.sealed import TAKEN, Release
+from mythos.hub.backends.versions import COMING, NEXT, Versions
+from mythos.hub.storage.store import open_store
+from mythos.units import Instant
+
+ROUTES = Path(__file__).with_name("routes.txt").read_text().splitlines()[1:]
+
+
+def model(folder, name):
+    (folder / name).mkdir()
+    (folder / name / "config.json").write_text(name)
+    return folder / name
+
+
+@pytest.fixture(scope="module")
+def estate(world, public, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("estate")
+    with estate_of(world, model(folder, "first"), folder) as made:
+        yield made
+
+
+def versions(site, signer, follower, receipts):
+    return Versions(
+        site, functools.partial(Release, signer=signer, follower=follower, receipts=receipts), receipts
+    )
+
+
+def hub_of(estate, grant, folder, act, release=versions):
+    run(estate, grant, folder, act, engine=(), release=release, slots=2)
+
+
+async def asked(hub, act, **more):
+    reply = await hub.client.post(
+        "/v1/chat/completions", json={"messages": [{"role": "user", "content": act}], **more}
+    )
+    assert reply.status_code == 200, reply.text
+    return json.loads(reply.json()["choices"][0]["message"]["content"])
+
+
+def test_receipts_name_the_recipe_and_no_route_of_an_engine_is_reached(estate, recipe, tmp_path):
+    grant = estate.grant(recipe=recipe)
+
+    async def act(hub):
+        for route in ROUTES:
+            for method in ("GET", "POST"):
+                await hub.client.request(method, route, json={})
+        assert await asked(hub, "seen") == []
+        name = (await hub.ask()).headers["x-mythos-receipt"]
+        while (receipt := await hub.client.get(f"/v1/receipts/{name}")).status_code == 202:
+            await asyncio.sleep(0.1)
+        state = hub.parts.keeper.state
+        assert (state.lease["recipe"], state.lease["walls"]) == (str(recipe_digest(recipe)), recipe.walls)
+        assert str(recipe_digest(recipe)) in state.build
+        assert receipt.status_code == 200
+
+    hub_of(estate, grant, tmp_path, act)
+    assert estate.acts(grant) == ["release", "release", "opened", "lease", "wiped"]
+
+
+def test_an_engine_that_differs_from_the_grant_spends_no_opening(estate, recipe, room, tmp_path):
+    grant = estate.grant(recipe=recipe)
+    (room / "bin" / "plugin.py").write_text("")
+    with pytest.raises(EngineError, match="files differ") as caught:
+        hub_of(estate, grant, tmp_path, None)
+    assert (caught.value.code, estate.acts(grant)) == ("other_recipe", [])
+
+
+def test_loading_is_a_state_in_which_the_lease_is_renewed_and_a_revocation_counts(
+    estate, recipe, tmp_path, monkeypatch
+):
+    grant, keepers, members = estate.grant(recipe=doing(recipe, "sleep 86400"), lease=600), [], []
+    opening = Keeper.open
+    monkeypatch.setattr(Keeper, "open", lambda self: keepers.append(self) or opening(self))
+
+    class Watched(Release):
+        async def _log_opened(self, engine, reply, now):
+            self.revoking = asyncio.create_task(self.revoke(engine))
+            return replace(await super()._log_opened(engine, reply, now), until=Instant.now())
+
+        async def revoke(self, engine):
+            await until(lambda: len(engine.trace["groups"]) == 2)
+            while (await asyncio.to_thread(estate.acts, grant)).count("lease") < 2:
+                await asyncio.sleep(0.1)
+            members.extend(family(engine.pid))
+            keepers.append(keepers[0].state.to_dict()["error"])
+            await asyncio.to_thread(estate.say, Revocation(grant, "seized", Instant.now()), "owner")
+
+    with pytest.raises(GrantError, match="revoked"):
+        hub_of(estate, grant, tmp_path, None, Watched)
+    assert keepers[1]["loading"] == {
+        "stage": "starting the engine",
+        "done": keepers[1]["loading"]["done"],
+        "total": 5,
+    }
+    assert estate.acts(grant)[:5] == ["release", "release", "opened", "lease", "lease"]
+    assert "wiped" in estate.acts(grant)
+    assert not any(map(alive, members))
+
+
+@pytest.mark.parametrize("seen", [True, False])
+def test_wiped_is_logged_only_when_the_cell_is_empty(seen, estate, recipe, tmp_path, monkeypatch):
+    grant = estate.grant(recipe=recipe, opens=1)
+
+    async def act(hub):
+        cell, empty = hub.parts.keeper.state.engine, asyncio.get_running_loop().create_future()
+        monkeypatch.setattr(Cell, "emptied", lambda _: asyncio.shield(empty))  # a worker hangs in a driver
+        os.kill(cell.hello["pid"], signal.SIGKILL)
+        await cell.ended
+        await until(lambda: not hasattr(hub.parts.keeper.state, "engine"))
+        assert (await hub.ask()).status_code == 503
+        assert await hub.parts.receipts.fact("engine")
+        empty.set_result(seen)
+        while await hub.parts.receipts.fact("engine"):
+            await asyncio.sleep(0.01)
+
+    hub_of(estate, grant, tmp_path, act)
+    assert (estate.acts(grant).count("wiped"), estate.acts(grant).count("incident")) == (seen, 1)
+
+
+def test_the_next_front_takes_a_cell_up(estate, recipe, tmp_path):
+    grant, kept = estate.grant(recipe=recipe), []
+
+    async def act(hub):
+        first, receipts = hub.parts.keeper.state, hub.parts.receipts
+        first.engine._writer.transport.pause_reading()  # as a killed front reads no more
+        left = socket.socket(fileno=os.dup(first.engine.descriptor))
+        kept.append(
+            await Release(hub.release._site, estate.world.host, estate.view, receipts, left=left).open()
+        )
+        assert (kept[0].build, kept[0].engine.abilities) == (first.build, first.engine.abilities)
+        await kept[0].engine.close()
+        assert await kept[0].engine.emptied()
+        first.engine._writer.transport.resume_reading()
+        hub.stop.set()
+
+    hub_of(estate, grant, tmp_path, act, Release)
+    assert kept
+
+
+def test_a_new_version_takes_the_name_without_a_failed_request(estate, recipe, room, tmp_path):
+    second = estate.sealing(model(tmp_path, "second"), tmp_path / "sealed", "next")
+    grant, broken = estate.grant(recipe=recipe), second.grant(recipe=doing(recipe, "die std::bad_alloc"))
+    following, answers = second.grant(recipe=recipe), []
+
+    async def take(wanted):
+        with open_store(tmp_path, exclusive=False) as store:
+            store.set_fact(TAKEN, b"")
+            store.set_fact(NEXT, json.dumps([str(wanted), str(second.sealed)]).encode())
+            while not (answer := store.fact(TAKEN)):
+                await asyncio.sleep(0.05)
+            assert not store.fact(COMING)
+        return json.loads(answer)[1]
+
+    async def traffic(hub):
+        while answers[-3:] != ["second"] * 3:
+            answers.append(await asked(hub, "config", model="smollm2"))
+            await asyncio.sleep(0.1)
+
+    async def act(hub):
+        old = hub.parts.keeper.state.engine
+        asking, long = asyncio.create_task(traffic(hub)), asyncio.create_task(asked(hub, "wait go"))
+        assert "ran out of memory" in await take(broken)
+        assert await take(following) == ""
+        await asking
+        assert not old.ended.done(), "it still has an answer to finish"
+        (room / "bin" / "go").touch()
+        assert await long is None
+        await old.emptied()
+        (room / "bin" / "go").unlink()
+
+    async def restarted(hub):
+        assert (
+            await asked(hub, "config", model="smollm2")
+            == await asked(hub, "config", model="next")
+            == "second"
+        )
+
+    hub_of(estate, grant, tmp_path, act)
+    assert answers == sorted(answers)
+    assert answers[0] == "first"
+    assert estate.reasons(grant) == ["replaced: a new version took over"]
+    assert "incident" not in estate.acts(grant)
+    hub_of(estate, grant, tmp_path, restarted)
+
+
+def test_an_adapter_is_shown_beside_its_base_under_a_grant_of_its_own(estate, recipe, tmp_path):
+    adapter = estate.sealing(model(tmp_path, "adapter"), tmp_path / "sealed", "tuned")
+    applying = doing(recipe, "list {adapter}", model="adapter")
+
+    def both(grant):
+        def release(site, *rest):
+            return Release(replace(site, adapter=replace(site, grant=grant, folder=adapter.sealed)), *rest)
+
+        return release
+
+    async def act(hub):
+        assert await asked(hub, "read /adapter/config.json", model="tuned") == "adapter"
+        assert (await asked(hub, "seen"))[0][1]["model"] == "adapter"
+
+    hub_of(estate, estate.grant(recipe=applying), tmp_path, act, both(adapter.grant(recipe=applying)))
+    with pytest.raises(EngineError, match="applies none"):
+        hub_of(estate, estate.grant(recipe=recipe), tmp_path, None, both(adapter.grant(recipe=recipe)))
