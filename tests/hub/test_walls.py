@@ -151,3 +151,37 @@ sys.exit(process.returncode)
 
 def test_a_process_that_may_send_no_signal_still_ends_its_child():
     assert subprocess.run([sys.executable, "-c", WITHOUT_SIGNALS]).returncode == 0
+
+
+ASKING = """
+import sys
+from datetime import date
+from pathlib import Path
+from mythos.engines import landlock
+known = min(landlock.available(), 1)
+landlock.available = lambda: known
+data, cache = map(Path, sys.argv[1:])
+landlock.around([cache], [data])
+from mythos.errors import DataError
+from mythos.synthesis.sql.sandbox import Cells
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import read_catalog
+from mythos.synthesis.tables.view import view_for
+landlock.alone()
+with Cells(capture(view_for(read_catalog(data, today=date(2026, 12, 1)), "first"), cache), seconds=60) as cells:
+    print(cells.run("SELECT count(*) > 0 FROM orders").rows)
+    cells._seconds = 0.1
+    try:
+        cells._ask({"sql": "SELECT count(*) FROM range(100000000) a, range(1000000) b", "limit": 1, "seconds": 0.1})
+    except DataError as error:
+        print(error.code)
+"""
+
+
+def test_behind_the_oldest_walls_rows_are_captured_and_a_slow_query_ends(tmp_path):
+    pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
+    data = Path(__file__).parents[2] / "examples" / "company"
+    done = subprocess.run(
+        [sys.executable, "-c", ASKING, data, tmp_path], capture_output=True, text=True, umask=0o077
+    )
+    assert done.stdout.split() == ["(('true',),)", "too_much"], done.stderr

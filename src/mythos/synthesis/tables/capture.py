@@ -123,8 +123,14 @@ def _rule(whole: Table, seen: Table, person: Person) -> list[Any]:
 def _build(view: View, originals: dict[str, Table], taken: Capture, fetched: Mapping[str, Raw]) -> None:
     import duckdb  # slow to import, and a cached capture needs none
 
-    with tempfile.TemporaryDirectory(dir=taken.file.parent) as working:
-        path = Path(working) / "capture.duckdb"
+    with contextlib.ExitStack() as stack:
+        # Named after the capture, so that another question which finishes meanwhile does not prune it.
+        working = stack.enter_context(
+            tempfile.TemporaryDirectory(dir=taken.file.parent, prefix=taken.file.stem)
+        )
+        # Beside its final name: the first Landlock (before Linux 5.19) lets no file move to another folder.
+        path = Path(f"{working}.partial")
+        stack.callback(path.unlink, missing_ok=True)
         with contextlib.closing(duckdb.connect(str(path))) as database:
             database.execute(f"SET memory_limit='{MEMORY}'; SET temp_directory='{working}/spill'")
             database.execute("SET preserve_insertion_order=true; SET TimeZone='UTC'")
