@@ -132,15 +132,21 @@ class AsyncPeer:
     Args:
         address: `unix:PATH`, `http://HOST:PORT[/PREFIX]` or https.
         headers: sent with every request.
+        tls: whom to trust over https. Default: the system's authorities.
         direct: use no proxy, because Mythos itself started the server.
     """
 
     def __init__(
-        self, address: str, headers: Mapping[str, str] | None = None, *, direct: bool = False
+        self,
+        address: str,
+        headers: Mapping[str, str] | None = None,
+        *,
+        direct: bool = False,
+        tls: ssl.SSLContext | None = None,
     ) -> None:
         self.address = address
         self._url = url = where("http://localhost" if address.startswith("unix:") else address)
-        self._tls = ssl.create_default_context() if url.scheme == "https" else None
+        self._tls = (tls or ssl.create_default_context()) if url.scheme == "https" else None
         self._prefix = quote(url.path.rstrip("/"), safe="/%:+,;=")
         self._proxy = None if direct or address.startswith("unix:") else proxy_for(url)
         self._forwarded = self._proxy is not None and not self._tls  # else it is direct, or a tunnel
@@ -186,7 +192,9 @@ class AsyncPeer:
         return unanswered(self.address, error, self._proxy)
 
     @contextlib.asynccontextmanager
-    async def stream(self, method: str, path: str, body: bytes = b"") -> AsyncGenerator[Response]:
+    async def stream(
+        self, method: str, path: str, body: bytes = b"", headers: Mapping[str, str] | None = None
+    ) -> AsyncGenerator[Response]:
         """Yield the response once its status is known. Leaving before its end closes the connection.
 
         Raises:
@@ -194,7 +202,8 @@ class AsyncPeer:
         """
         connection = await self._connect()
         response = connection.response = Response(connection.transport)
-        head = f"{method} {self._prefix}{path} HTTP/1.1\r\n{self._headers}content-length: {len(body)}\r\n\r\n"
+        fields = self._headers + "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
+        head = f"{method} {self._prefix}{path} HTTP/1.1\r\n{fields}content-length: {len(body)}\r\n\r\n"
         try:
             if connection.transport.is_closing():
                 raise ConnectionError("the server closed the connection")
