@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import signal
+import sqlite3
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -19,6 +20,7 @@ from tests.waiting import stopped, until
 from mythos.errors import HubError
 from mythos.evidence.verify import verify
 from mythos.hub.http.app import create_app
+from mythos.hub.storage.store import Store
 
 CAPITAL = "What is the capital of Japan?"
 LONG = "one two three four " * 200
@@ -491,3 +493,21 @@ def test_a_full_disk_is_503_with_its_cause_for_clients_and_its_folder_in_the_log
     assert "disk" in answer.json()["error"]["message"]
     assert answer.headers["retry-after"] == "30"
     assert "the disk of /srv/mythos/host is full" in caplog.text
+
+
+def test_a_disk_that_fills_ends_a_stream_with_an_error_and_the_hub_is_not_ready(runner, hub, monkeypatch):
+    def full(*_):
+        raise sqlite3.OperationalError("database or disk is full")
+
+    async def scenario():
+        with monkeypatch.context() as disk:
+            disk.setattr(Store, "finish", full)
+            disk.setattr(Store, "set_fact", full)
+            response = await hub.chat(CAPITAL, stream=True, max_tokens=2)
+            assert events(response.text)[-1]["error"]["code"] == "disk_full"
+            probe = await hub.client.get("/readyz")
+            assert (probe.status_code, probe.json()["error"]["code"]) == (503, "disk_full")
+        assert (await hub.client.get("/readyz")).status_code == 200
+        assert await receipt(hub, response.headers["x-mythos-receipt"])
+
+    runner.run(scenario())

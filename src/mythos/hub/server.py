@@ -234,8 +234,10 @@ async def serve(
         callers = Callers(store, enforcement.key_refusal if enforcement else None)
         console = settings.console(parts, callers) if settings.console else ()
         more = (*signals, *audit, *settings.pages, *settings.routes(parts), *console)
+        unready = enforcement.refusal if enforcement else lambda: None
         app: ASGIApp = Counted(
-            create_app(parts, store, _LOOPBACK | settings.names, more, callers=callers), usage
+            create_app(parts, store, _LOOPBACK | settings.names, more, callers=callers, unready=unready),
+            usage,
         )
         app = Observed(app, (parts.metrics.observe, *settings.observers))
         if settings.origins:  # never with cookies: those are the console's

@@ -31,7 +31,15 @@ from mythos.hub.protocol.dialects import DIALECTS, Dialect, dialect_at
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import Intake, Json, parse_json
 from mythos.hub.protocol.fitting import fit
-from mythos.hub.serving.answer import CLIENT_LEFT, Answer, Parts, count_tokens, send_problem
+from mythos.hub.serving.answer import (
+    CLIENT_LEFT,
+    DISK_FULL,
+    Answer,
+    Parts,
+    count_tokens,
+    problem_of,
+    send_problem,
+)
 from mythos.hub.serving.outlet import left_out_header
 from mythos.hub.storage.receipts import Erased, Pending
 from mythos.hub.storage.store import Caller, Store
@@ -49,13 +57,6 @@ _NO_EMBEDDINGS: Final = Problem(
     "embeddings_not_available",
     kind="not_implemented",
 )
-_DISK_FULL: Final = Problem(
-    503,
-    "The disk of this hub's home is full; its operator has to free space.",
-    "disk_full",
-    kind="service_unavailable",
-    retry=30,
-)
 _NO_DATA: Final = Problem(
     501,
     "This hub has no data to answer from (mythos serve --data).",
@@ -71,6 +72,7 @@ def create_app(
     more: Sequence[Route] = (),
     *,
     callers: Callers | None = None,
+    unready: Callable[[], Problem | None] = lambda: None,
 ) -> ASGIApp:
     """The ASGI application.
 
@@ -80,8 +82,9 @@ def create_app(
         hosts: the names under which this hub may be called, lower case and without port.
         more: further routes, which do their own authorisation.
         callers: authenticates callers, if `more` shares it. Default: one over `store`.
+        unready: says why nobody is served although a model is open.
     """
-    front = _Front(parts, callers or Callers(store))
+    front = _Front(parts, callers or Callers(store), store, unready)
     routes = [
         *(Route(dialect.path, front.answering(dialect), methods=["POST"]) for dialect in DIALECTS.values()),
         Route("/v1/messages/count_tokens", front.count, methods=["POST"]),
@@ -144,9 +147,7 @@ async def _refused(request: HttpRequest, error: ApiError) -> ASGIApp:
 
 
 async def _server_error(request: HttpRequest, error: Exception) -> ASGIApp:
-    if isinstance(error, HubError) and error.code == "disk_full":
-        return _refusal(request, _DISK_FULL)
-    return _refusal(request, Problem(500, "The hub failed.", "internal_error", kind="server_error"))
+    return _refusal(request, problem_of(error))
 
 
 def _refusal(request: HttpRequest, problem: Problem) -> ASGIApp:
@@ -166,8 +167,11 @@ async def _openapi(_request: HttpRequest) -> Response:
 class _Front:
     """The routes. Each step raises `ApiError`, and one handler says that in the client's dialect."""
 
-    def __init__(self, parts: Parts, callers: Callers) -> None:
+    def __init__(
+        self, parts: Parts, callers: Callers, store: Store, unready: Callable[[], Problem | None]
+    ) -> None:
         self._parts = parts
+        self._store, self._unready = store, unready
         self._callers = callers
         self._since = int(time.time())
         self._arriving: Counter[str] = Counter()
@@ -313,6 +317,8 @@ class _Front:
 
     async def ready(self, _http: HttpRequest) -> Response:
         serving = _serving(self._parts.keeper.state)
+        if problem := DISK_FULL if await self._store.is_full() else self._unready():
+            raise ApiError(problem)
         return JSONResponse({"status": "ready", "model": serving.model, "lease_until": _lease_end(serving)})
 
     async def metrics(self, http: HttpRequest) -> Response:
@@ -325,6 +331,8 @@ class _Front:
         }
         if isinstance(serving, Serving) and serving.sealed:
             gauges["mythos_lease_left_seconds"] = round(serving.until.since(Instant.now()))
+            if serving.grant_until:
+                gauges["mythos_grant_left_seconds"] = round(serving.grant_until.since(Instant.now()))
         return PlainTextResponse(
             self._parts.metrics.text(gauges), media_type="text/plain; version=0.0.4; charset=utf-8"
         )

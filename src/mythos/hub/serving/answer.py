@@ -23,7 +23,7 @@ from typing import Any, Final, Protocol
 from starlette.types import Receive, Scope, Send
 
 from mythos.engines.frames import AnswerFrame, Body, DoneFrame, FailedFrame
-from mythos.errors import EngineError
+from mythos.errors import EngineError, HubError
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.backends.seeds import SeededAnswer, SeedKeys
 from mythos.hub.monitoring.metrics import Metrics
@@ -45,6 +45,13 @@ from mythos.units import Digest, Instant
 __all__ = ["Answer", "Limits", "Parts", "Source", "count_tokens", "send_problem"]
 
 CLIENT_LEFT: Final = Problem(499, "The client left.", "client_left")
+DISK_FULL: Final = Problem(
+    503,
+    "The disk of this hub's home is full; its operator has to free space.",
+    "disk_full",
+    kind="service_unavailable",
+    retry=30,
+)
 _NOT_RECHECKABLE: Final = {"tokenIds": None, "sampler": None, "seedEpoch": None}
 _OPEN_ENDED: Final = 1024
 """Tokens that an answer without `max_tokens` is expected to take, until it has taken more."""
@@ -235,6 +242,11 @@ class Answer:
             if isinstance(error, Cut):
                 parts.metrics.add("mythos_cut_total", f'reason="{stats.outcome}"')
             await self._refuse(error.problem)
+        except HubError as error:
+            stats.outcome = problem_of(error).code
+            if self._outlet.started:  # else the app answers it; either way the app logs it
+                await self._refuse(problem_of(error))
+            raise
         finally:
             parts.metrics.add("mythos_requests_total", f'api="{stats.api}",outcome="{stats.outcome}"')
             stats.duration = time.monotonic() - self._arrived
@@ -441,6 +453,13 @@ async def count_tokens(parts: Parts, caller: Caller, request: Request, serving: 
                     if frame["kind"] == "failed":
                         raise _failed(frame)
     raise ApiError(Problem(503, "The engine ended.", "engine_ended", retry=2))
+
+
+def problem_of(error: Exception) -> Problem:
+    """Tell a client of a failure of the hub itself, without the paths that its message names."""
+    if isinstance(error, HubError) and error.code == "disk_full":
+        return DISK_FULL
+    return Problem(500, "The hub failed.", "internal_error", kind="server_error")
 
 
 def _serving(parts: Parts) -> Serving:
