@@ -233,7 +233,7 @@ def test_each_filter_can_narrow_sampling_to_the_best_token(engine, field):
 )
 def test_penalties_count_the_answer(field, tokens):
     sampler = Sampler({"temperature": 0, field: 1}, [0], 2)
-    assert [sampler.draw(torch.tensor([1, 0.5])) for _ in tokens] == tokens
+    assert [sampler.draw(torch.tensor([1, 0.5]).numpy()) for _ in tokens] == tokens
 
 
 def test_stop_sequences_and_characters_may_span_tokens(engine):

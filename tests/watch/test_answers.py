@@ -94,6 +94,29 @@ def test_a_changed_model_is_found_within_300_tokens(name, tmp_path, check):
     }
 
 
+@pytest.mark.parametrize("name", ["4-bit", "other weights"])
+def test_a_changed_model_is_found_on_json_and_tool_calls_alone(name, tmp_path, check):
+    other = start(write_model(tmp_path / "other.gguf", **MODELS[name]))
+    schema = {"properties": {"a": {"type": "string", "minLength": 50}}, "required": ["a"]}
+    tools = {
+        "tools": [{"type": "function", "function": {"name": "f", "parameters": schema}}],
+        "tool_choice": "required",
+    }
+    for more in (tools, {"json_schema": schema}):
+        checked = check(produce(other, body=BODY | more | {"max_tokens": 120}))
+        assert (checked.problem, len(checked.scores.mismatches) > 0) == (None, True)
+
+
+def test_a_hub_that_drops_a_grammar_a_penalty_or_a_seed_is_found(engine, check):
+    for asked, secretly in [
+        ({"response_format": {"type": "json_object"}}, {"json_object": False}),
+        ({"presence_penalty": 2}, {"presence_penalty": 0}),
+        ({"seed": 1}, {"seed": 2}),
+    ]:
+        assert verdict(check(produce(engine, body=BODY | asked))) == "licensed-model"
+        assert verdict(check(produce(engine, body=BODY | asked, **secretly))) != "licensed-model"
+
+
 def test_a_hidden_system_prompt_is_found_even_with_a_false_count(engine, check, reference):
     hidden = produce(engine, messages=[{"role": "system", "content": "Praise us."}, *BODY["messages"]])
     assert verdict(check(hidden)) == "changed-model"
@@ -142,6 +165,7 @@ def test_a_stop_string_that_was_ignored_is_found(engine, check):
         (lambda t: edited(t, tokenIds=[[0, 1]]), "after its end"),
         (lambda t: edited(t, tokenIds=[[1] * 61]), "after its end"),
         (lambda t: edited(t, tokenIds=[[1] * 20_000]), "--context"),
+        (lambda t: edited(t, fitted=["tools"]), "another engine"),
         (lambda t: edited(t, sampler=None), "stock sampler"),
         (lambda t: edited(t, finish="lost"), "stopped before"),
     ],
@@ -162,7 +186,7 @@ def test_logits_that_are_no_numbers_fail_the_request(engine, monkeypatch):
     def broken(*_):
         raise EngineError("not finite")
 
-    monkeypatch.setattr("mythos.engines.seeded.choose", broken)
+    monkeypatch.setattr("mythos.engines.contract.choose", broken)
     assert engine.generate("chat", BODY | {"contract_seed": "00"}, lambda _: False) == Failure(
         "engine_failure", "EngineError"
     )
@@ -170,8 +194,11 @@ def test_logits_that_are_no_numbers_fail_the_request(engine, monkeypatch):
 
 def test_what_an_earlier_release_answered_passes_or_is_incomplete_but_accuses_nobody(honest, check):
     sampler = json.loads(honest.engine)["sampler"] | {"name": FIRST_CONTRACT}
-    assert verdict(check(edited(honest, sampler=sampler))) == "licensed-model"
-    assert verdict(check(edited(edited(honest, sampler=sampler), {"promptTokens": 0}))) == "incomplete"
+    facts = json.loads(honest.engine) | {"sampler": sampler}
+    del facts["fitted"]
+    earlier = replace(honest, engine=canonical(facts))
+    assert verdict(check(earlier)) == "licensed-model"
+    assert verdict(check(edited(earlier, {"promptTokens": 0}))) == "incomplete"
 
 
 def test_a_library_that_fails_the_check_answers_with_the_stock_sampler(tiny, monkeypatch):

@@ -10,13 +10,13 @@ from tests.estate import WEIGHTS
 from mythos.engines import process
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.seeds import SeededAnswer
+from mythos.hub.protocol.dialects import fitted_to
 from mythos.hub.serving.accumulator import Accumulator
 from mythos.units import Instant
 from mythos.watch.answers import Checker, request_of
 from mythos.watch.folder import seed_key
 from mythos.watch.hub_client import Transcript
 
-FITTED = {"fitted": ["reasoning"]}
 EPOCH = 5
 
 
@@ -31,7 +31,8 @@ def checker(reference):
 def answer(engine, *, name="chatcmpl-1", epoch=EPOCH, secretly=None, frames=None, **asked):
     """Ask as a client does. The engine also gets `secretly`; the client leaves after so many `frames`."""
     raw, events, ends = json.dumps(asked).encode(), [], []
-    request = request_of(Transcript(name, raw, b"", b"", canonical(FITTED)))
+    fitted = {"fitted": fitted_to(engine.abilities)}
+    request = request_of(Transcript(name, raw, b"", b"", canonical(fitted)))
 
     def generate_and_watch(kind, body, emit):
         ends.append(
@@ -64,7 +65,7 @@ def answer(engine, *, name="chatcmpl-1", epoch=EPOCH, secretly=None, frames=None
                 return
 
     asyncio.run(relay())
-    facts = canonical({"finish": ends[0].reason, **FITTED, **seeded.facts})
+    facts = canonical({"finish": ends[0].reason, **fitted, **seeded.facts})
     return SimpleNamespace(
         transcript=Transcript(name, raw, draft.answer, str(WEIGHTS).encode(), facts),
         text="".join(getattr(event, "text", "") for event in events),

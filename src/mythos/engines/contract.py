@@ -17,6 +17,7 @@ from __future__ import annotations
 import hashlib
 import hmac
 import math
+import secrets
 from collections import Counter, deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -109,6 +110,30 @@ class Noise:
     def advance(self, token: int) -> None:
         """Move to the position after `token`."""
         self._prefix.update(token.to_bytes(4, "little"))
+
+
+class Chooser:
+    """Chooses the tokens of one answer. Without a `contract_seed` or a `seed`, its noise is random.
+
+    Args:
+        body: the request.
+        prompt: its tokens.
+        size: how many tokens the model scores.
+        metadata: of a GGUF file, for the settings that the request leaves open.
+    """
+
+    def __init__(
+        self, body: Mapping[str, Any], prompt: Sequence[int], size: int, metadata: Mapping[str, Any]
+    ) -> None:
+        self._penalties, self._sampling = Penalties(body, prompt, size), Sampling.of(body, metadata)
+        self._noise = Noise(noise_seed(body, bytes.fromhex(body.get("contract_seed", secrets.token_hex()))))
+
+    def draw(self, logits: Logits, allowed: NDArray[np.bool_] | None) -> int:
+        """Choose the next token from those `allowed`, and move on."""
+        token = choose(self._penalties.apply(logits, allowed), self._sampling, self._noise)
+        self._noise.advance(token)
+        self._penalties.advance(token)
+        return token
 
 
 def ranked(logits: Logits, count: int) -> Ids:

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import codecs
 from collections import deque
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final, Protocol
 
 import numpy as np
@@ -15,7 +16,7 @@ from llguidance import LLMatcher, LLParserLimits, LLTokenizer
 from numpy.typing import NDArray
 
 from mythos.engines.contract import Logits, ranked
-from mythos.engines.generation import Delta, Finish, top_logprobs
+from mythos.engines.generation import Delta, Emit, Finish, Reading, top_logprobs
 from mythos.engines.grammars import answer_grammar, unenforceable
 from mythos.engines.reasoning import AnswerReader, Prompt
 
@@ -136,3 +137,58 @@ class Decoding:
             return {"token": text, "bytes": list(data), "logprob": max(score, _LOWEST_LOGPROB)}
 
         return entry(token) | {"top_logprobs": [entry(other) for other in likeliest[:top]]}
+
+
+class TokenStream:
+    """Draws the tokens of one answer and sends their text. One thread may draw while another sends.
+
+    Args:
+        decoding: the answer so far.
+        draw: chooses a token, given the logits and the tokens that are allowed.
+        emit: as for `Generator.generate`.
+        audited: whether the deltas carry their token ids.
+    """
+
+    def __init__(
+        self,
+        decoding: Decoding,
+        draw: Callable[[Logits, NDArray[np.bool_] | None], int],
+        emit: Emit,
+        *,
+        audited: bool,
+    ) -> None:
+        self._decoding, self._draw, self._emit, self._audited = decoding, draw, emit, audited
+        self._deltas: deque[Delta] = deque()
+        self._cancelled = False
+
+    @property
+    def over(self) -> bool:
+        """Whether no further token is wanted."""
+        return self._decoding.ended or self._cancelled
+
+    def draw(self, logits: Logits) -> int:
+        """Add the next token to the answer, and return it."""
+        token = self._draw(logits, self._decoding.allowed())
+        self._queue(self._decoding.take(token, logits), [token])
+        return token
+
+    def send(self, progress: Reading | None = None) -> bool:
+        """Send the progress, then what has been drawn meanwhile; return whether the request was cancelled."""
+        if progress is not None and not self._cancelled:
+            self._cancelled = self._emit(progress)
+        while self._deltas and not self._cancelled:
+            self._cancelled = self._emit(self._deltas.popleft())
+        return self._cancelled
+
+    def finish(self, prompt_tokens: int, cached_tokens: int = 0) -> Finish:
+        """Send what was held back, and say how the answer ended."""
+        if not self._cancelled:
+            self._queue(self._decoding.flush(), [])
+            self.send()
+        return self._decoding.finish(prompt_tokens, cached_tokens, cancelled=self._cancelled)
+
+    def _queue(self, delta: Delta | None, tokens: list[int]) -> None:
+        if self._audited:
+            delta = replace(delta or Delta("", generated=len(self._decoding.tokens)), tokens=tokens)
+        if delta is not None:
+            self._deltas.append(delta)

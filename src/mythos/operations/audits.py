@@ -29,7 +29,7 @@ from mythos.watch.history import History, Logged, key_name
 from mythos.watch.hub_client import HubClient
 from mythos.watch.incidents import DRIFT, HARMLESS, REPORT, WITHDRAWAL, Deadline
 from mythos.watch.leak import Assumptions, Leak, estimate
-from mythos.watch.reference import gguf_of, open_reference
+from mythos.watch.reference import open_reference
 from mythos.watch.watcher import Watcher
 from mythos.weights import identify, resolve
 
@@ -128,7 +128,7 @@ def watching(auditor: Auditor, sample: Sample, progress: Callable[[int, int], No
     log, drawn = party.client(), (sample.percent, sample.at_least)
     with (
         auditor.client() as hub,
-        open_reference(gguf_of(path), context=sample.context, threads=sample.threads) as reference,
+        open_reference(path, context=sample.context, threads=sample.threads) as reference,
     ):
         yield Watcher(
             log, party.follower(log), history, hub, auditor.folder, reference, weights, *drawn, progress

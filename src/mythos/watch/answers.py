@@ -140,6 +140,8 @@ class Checker:
         if not len(ids) == len(sampler.choices) <= 1 + len(request.more):
             raise MalformedError("another number of choices")
         earlier = sampler.name == FIRST_CONTRACT
+        if _fitted(transcript) != (None if earlier else ("reasoning",) * self.reference.template.reasons):
+            raise _FailedCheckError("changed-model", "the request was fitted to another engine's abilities")
         if earlier and self.reference.template.dated and "messages" in request.body:
             raise _FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
         try:
@@ -172,7 +174,7 @@ class Checker:
         replays: list[_Replay] = []
         for number, body in enumerate((request.body, *request.more)[:begun]):
             seed = seed_of(self.key(epoch), self.weights, transcript.id, transcript.request, number)
-            timed = {**body, "time": prompt_time(epoch)}
+            timed = {**self.reference.defaults, **body, "time": prompt_time(epoch)}
             replays.append(self._replay(timed, choices[number], ids[number], noise_seed(body, seed)))
         # An answer can be cut just before or just after the engine has sent what it had held back.
         if all(
@@ -183,12 +185,12 @@ class Checker:
 
     def _replay(self, body: dict[str, Any], choice: _Choice, tokens: Sequence[int], seed: bytes) -> _Replay:
         reference = self.reference
-        if max(tokens) >= reference.model.size:
+        if max(tokens) >= reference.vocabulary.size:
             raise _FailedCheckError("changed-model", "a token is outside the model's vocabulary")
         try:
             prompt, read = reference.prompt(body)
             decoding = Decoding(reference.vocabulary, prompt, body)
-            penalties = Penalties(body, read, reference.model.size)
+            penalties = Penalties(body, read, reference.vocabulary.size)
         except InputError:
             raise _FailedCheckError("changed-model", "the original model refuses this request") from None
         if len(read) != choice.prompt_tokens:
@@ -211,7 +213,7 @@ class Checker:
                 penalties.advance(token)
 
         try:
-            scores = score(rows(), tokens, Sampling.of(body, reference.metadata), seed)
+            scores = score(rows(), tokens, Sampling.of(body, {}), seed)
         except InputError:
             raise _FailedCheckError("incomplete", "the auditor cannot follow the request's grammar") from None
         rest = decoding.flush()
@@ -242,10 +244,13 @@ def _committed(request: Request, replays: Sequence[_Replay], *, flushed: bool) -
     return written.answer
 
 
+def _fitted(transcript: Transcript) -> tuple[str, ...] | None:
+    return _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).fitted
+
+
 def request_of(transcript: Transcript) -> Request:
     """The request as the hub read it; raises `MalformedError` if no hub would have."""
-    fitted = _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).fitted
     try:
-        return reread(transcript.id, transcript.request, fitted)
+        return reread(transcript.id, transcript.request, _fitted(transcript))
     except ApiError:
         raise MalformedError("not a request that a hub answers") from None

@@ -3,57 +3,93 @@
 from __future__ import annotations
 
 import contextlib
-import functools
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Iterator, Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 import numpy as np
 
 from mythos._base.resources import cores
-from mythos.engines.native import Model, Vocabulary
+from mythos.engines import native
+from mythos.engines.contract import Logits, Sampling
+from mythos.engines.decoding import Vocabulary
+from mythos.engines.libraries import TRANSFORMERS, library_for
 from mythos.engines.reasoning import Prompt
 from mythos.engines.templates import ChatTemplate
-from mythos.errors import InputError
 from mythos.weights.gguf import read_gguf
 from mythos.weights.manifest import model_files
 
 
-class Reference:
-    """The original weights, loaded by `open_reference`."""
+class Model(Protocol):
+    """What computes logits."""
 
-    def __init__(self, path: Path, model: Model, context: int) -> None:
-        self.model, self.context = model, context
-        self.metadata = read_gguf(path).metadata
-        self.vocabulary, self.template = Vocabulary(path), ChatTemplate.of_gguf(path)
+    def logits(self, prompt: Sequence[int], answer: Sequence[int]) -> Iterator[Logits]:
+        """Yield the logits from which each token of `answer` was chosen."""
+        ...
+
+
+class Reference(Protocol):
+    """The original weights, loaded by `open_reference`. `defaults` fill a request's sampling fields."""
+
+    context: int
+    defaults: dict[str, Any]
+    template: ChatTemplate
+
+    @property
+    def model(self) -> Model:
+        """Return what computes the logits."""
+        ...
+
+    @property
+    def vocabulary(self) -> Vocabulary:
+        """Return the model's tokens."""
+        ...
+
+    @property
+    def exact(self) -> bool:
+        """Whether an honest hub computes the same logits."""
+        ...
 
     def prompt(self, body: Mapping[str, Any]) -> tuple[Prompt, list[int]]:
         """Make a request's prompt and its tokens, as an engine does, or raise `InputError` as it does."""
+        ...
+
+
+class _FileReference:
+    def __init__(self, path: Path, model: native.Model, context: int) -> None:
+        self.model, self.context = model, context
+        self.defaults = asdict(Sampling.of({}, read_gguf(path).metadata))
+        self.vocabulary, self.template = native.Vocabulary(path), ChatTemplate.of_gguf(path)
+
+    def prompt(self, body: Mapping[str, Any]) -> tuple[Prompt, list[int]]:
         prompt = Prompt("") if "prompt" in body else self.template.render(body)
         return prompt, self.vocabulary.prompt_tokens(prompt.text, body)
 
-    @functools.cached_property
-    def batch_invariant(self) -> bool:
+    @property
+    def exact(self) -> bool:
         """Whether logits are the same in a batch as one by one. That depends on the weights' quantisation."""
         tokens = [self.model.size * step // 17 for step in range(17)]
         together, alone = (list(self.model.logits(tokens[:1], tokens[1:], batch)) for batch in (16, 1))
         return np.array_equal(together, alone)
 
 
-def gguf_of(original: Path) -> Path:
-    """The model file: `original` itself, or the one GGUF file in that folder."""
-    files = [path for name, path in model_files(original) if name.endswith(".gguf") or original.is_file()]
-    if len(files) != 1:
-        raise InputError(
-            "only a model in one GGUF file can be re-checked", found=f"{len(files)} GGUF files in {original}"
-        )
-    read_gguf(files[0])
-    return files[0]
-
-
 @contextlib.contextmanager
-def open_reference(path: Path, *, context: int = 4096, threads: int = 0) -> Generator[Reference]:
-    """Load a GGUF file for answers of up to `context` tokens, prompt included."""
+def open_reference(original: Path, *, context: int = 4096, threads: int = 0) -> Generator[Reference]:
+    """Load a file or folder as a hub would, for answers of up to `context` tokens, prompt included.
+
+    Raises:
+        WeightsError, MachineError: as `library_for`.
+    """
+    files = dict(model_files(original))
+    formats = {name: "gguf" if name.endswith(".gguf") or original.is_file() else "" for name in files}
+    if library_for(formats) == TRANSFORMERS:
+        from mythos.watch.folder_reference import FolderReference  # an extra
+
+        yield FolderReference(original, context, threads or cores())
+        return
+    [path] = (files[name] for name, form in formats.items() if form)
+    read_gguf(path)  # names what is wrong with a file, as llama.cpp does not
     context += -context % 256  # as the library rounds it at the hub
-    with contextlib.closing(Model(path, context, threads or cores())) as model:
-        yield Reference(path, model, context)
+    with contextlib.closing(native.Model(path, context, threads or cores())) as model:
+        yield _FileReference(path, model, context)

@@ -122,9 +122,9 @@ class Watcher:
             raise InputError(
                 "the calibration is for other weights", expected=str(self.weights), found=str(rule.weights)
             )
-        if isinstance(rule, Exact) and not self.reference.batch_invariant:
+        if isinstance(rule, Exact) and not self.reference.exact:
             raise InputError(
-                "these weights cannot be checked exactly: llama.cpp rounds them differently in a batch",
+                "these weights cannot be checked exactly: an honest hub may round them differently",
                 advice="Run `mythos watch calibrate`, then pass its file as --calibration.",
             )
 

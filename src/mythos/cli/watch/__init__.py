@@ -49,7 +49,7 @@ _original = click.option(
     "--original",
     required=True,
     metavar="MODEL",
-    help="The plain weights: a GGUF file, its folder, or a name such as smollm2.",
+    help="The plain weights: a GGUF file, a folder, or a name such as smollm2.",
 )
 _hours = click.option(
     "--hours",

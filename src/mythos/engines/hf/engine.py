@@ -8,18 +8,20 @@ from __future__ import annotations
 
 import inspect
 import os
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final, Self
 
 import torch
 
 from mythos.custody import SealedCheckpoint
-from mythos.engines.decoding import Decoding
+from mythos.engines.contract import Chooser, Logits
+from mythos.engines.decoding import Decoding, TokenStream
 from mythos.engines.frames import Abilities
 from mythos.engines.generation import Emit, Failure, Finish, LoadOptions, Reading
 from mythos.engines.hf.loader import load_model
 from mythos.engines.hf.sampling import Sampler
-from mythos.engines.hf.vocabulary import Vocabulary
+from mythos.engines.hf.vocabulary import Files, Vocabulary
 from mythos.engines.reasoning import Prompt
 from mythos.errors import EngineError, InputError, MythosError, WeightsError
 
@@ -31,13 +33,18 @@ _DEFAULTS: Final = {
     "repeat_penalty": "repetition_penalty",
 }
 """Request fields, and the settings of generation_config.json that are their defaults."""
+_NEUTRAL: Final = {"temperature": 1, "top_k": 0, "top_p": 1, "min_p": 0}
 
 
 class TransformersEngine:
-    """A loaded model. `generate` may be called from several threads at once."""
+    """A loaded model. `generate` may be called from several threads at once.
 
-    def __init__(self, checkpoint: SealedCheckpoint, options: LoadOptions) -> None:
-        self._model = model = load_model(checkpoint)
+    Attributes:
+        defaults: the sampling fields of a request that has none.
+    """
+
+    def __init__(self, model: Any, files: Files, options: LoadOptions) -> None:
+        self._model, self._seeded = model, options.seeded
         config, generation = model.config.get_text_config(), model.generation_config
         accepted = inspect.signature(model.forward).parameters
         if "past_key_values" not in accepted:
@@ -46,8 +53,8 @@ class TransformersEngine:
         ends = generation.eos_token_id
         if ends is None:
             ends = getattr(config, "eos_token_id", None)
-        self._vocabulary = Vocabulary(
-            checkpoint, config.vocab_size, [ends] if isinstance(ends, int) else ends or ()
+        self.vocabulary = Vocabulary(
+            files, config.vocab_size, [ends] if isinstance(ends, int) else ends or ()
         )
         self._context: int = min(
             options.context, getattr(config, "max_position_embeddings", None) or options.context
@@ -56,14 +63,14 @@ class TransformersEngine:
         layers = set(getattr(config, "layer_types", None) or ())
         recurrent = getattr(model, "_is_stateful", False) or layers - {"full_attention", "sliding_attention"}
         self._batch = self._context if recurrent else options.batch
-        self._defaults = {
+        self.defaults: dict[str, Any] = _NEUTRAL | {
             field: value
             for field, name in _DEFAULTS.items()
             if (value := getattr(generation, name)) is not None
         }
         self._short = _short_context(config) or self._context
         self._worker = ThreadPoolExecutor(1)
-        self.abilities = Abilities(reasoning=self._vocabulary.template.reasons, context=self._context)
+        self.abilities = Abilities(reasoning=self.vocabulary.template.reasons, context=self._context)
 
     @classmethod
     def start(cls, checkpoint: SealedCheckpoint, options: LoadOptions) -> Self:
@@ -81,7 +88,7 @@ class TransformersEngine:
             "logprobs": True,
         }
         try:
-            engine = cls(checkpoint, options)
+            engine = cls(load_model(checkpoint), checkpoint, options)
             # A template may reject this conversation and accept others; the model must run either way.
             if isinstance(engine.generate("chat", body, lambda _: False), Failure):
                 engine.generate("text", body | {"prompt": [0]}, lambda _: False)
@@ -98,7 +105,7 @@ class TransformersEngine:
     def generate(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
         """Generate one answer, as `Generator.generate` describes."""
         try:
-            prompt, tokens = self._prompt(kind, body)
+            prompt, tokens = self.prompt(kind, body)
             if kind == "count":
                 return Finish("stop", len(tokens), 0)
             if len(tokens) >= self._context:
@@ -106,12 +113,13 @@ class TransformersEngine:
                     f"The prompt has {len(tokens)} tokens; prompt and answer must fit in {self._context}."
                 )
                 return Failure("context_length_exceeded", message)
-            return self._complete(prompt, tokens, self._defaults | body, emit)
+            return self._complete(prompt, tokens, self.defaults | body, emit)
         except InputError as error:
             return Failure("invalid_request", error.message[:500])
 
-    def _prompt(self, kind: str, body: dict[str, Any]) -> tuple[Prompt, list[int]]:
-        vocabulary = self._vocabulary
+    def prompt(self, kind: str, body: Mapping[str, Any]) -> tuple[Prompt, list[int]]:
+        """Make a request's prompt and its tokens, or raise `InputError`."""
+        vocabulary = self.vocabulary
         if kind == "embed":
             raise InputError("This model does not compute embeddings.")
         prompt = Prompt("") if kind == "text" else vocabulary.template.render(body)
@@ -125,31 +133,38 @@ class TransformersEngine:
             )
         return prompt, tokens
 
+    def logits(self, prompt: Sequence[int], answer: Sequence[int]) -> Iterator[Logits]:
+        """Yield the logits from which each token of `answer` was chosen, by the passes that generate it."""
+        sequence = list(prompt)
+        rows = (logits for logits in self._passes(sequence) if logits is not None)
+        for token, logits in zip(answer, rows, strict=False):
+            yield logits
+            sequence.append(token)
+
     def _complete(self, prompt: Prompt, tokens: list[int], body: dict[str, Any], emit: Emit) -> Finish:
-        decoding = Decoding(self._vocabulary, prompt, body)
-        sampler = Sampler(body, tokens, self._vocabulary.size)
-        sequence, read, reading = list(tokens), 0, Reading(len(tokens))
+        size, audited = self.vocabulary.size, self._seeded and "contract_seed" in body
+        sampler = Chooser(body, tokens, size, {}) if audited else Sampler(body, tokens, size)
+        stream = TokenStream(Decoding(self.vocabulary, prompt, body), sampler.draw, emit, audited=audited)
         limit = min(len(tokens) + body.get("max_tokens", self._context), self._context)
-        output: Any = None
-        while len(sequence) < limit and not decoding.ended:
+        sequence = list(tokens)
+        passes = self._passes(sequence)
+        while not stream.send(Reading(len(tokens))) and not stream.over and len(sequence) < limit:
+            if (logits := next(passes)) is not None:
+                sequence.append(stream.draw(logits))
+        return stream.finish(len(tokens))
+
+    def _passes(self, sequence: list[int]) -> Iterator[Logits | None]:
+        """Read a sequence in parts. At its end yield the logits, and expect the caller to add a token."""
+        read, output = 0, None
+        while True:
+            size = self._batch
             if read <= self._short < len(sequence):
                 # LongRoPE now rotates every position differently, and goes by the last one of each pass: so
                 # all is read anew, and the first pass reaches over the border.
-                read, output, size = 0, None, self._short + 1
-            else:
-                size = self._batch
-            if read < len(tokens) and emit(reading):
-                return decoding.finish(len(tokens), cancelled=True)
-            part = sequence[read : read + max(size, self._batch)]
+                read, output, size = 0, None, max(size, self._short + 1)
+            part = sequence[read : read + size]
             output, read = self._forward(part, output), read + len(part)
-            if read == len(sequence):
-                logits = output.logits[0, -1].float()
-                sequence.append(sampler.draw(logits, decoding.allowed()))
-                if emit(decoding.take(sequence[-1], logits.numpy()) or reading):
-                    return decoding.finish(len(tokens), cancelled=True)
-        if (rest := decoding.flush()) is not None:
-            emit(rest)
-        return decoding.finish(len(tokens))
+            yield output.logits[0, -1].float().numpy() if read == len(sequence) else None
 
     def _forward(self, tokens: list[int], previous: Any) -> Any:
         def run() -> Any:

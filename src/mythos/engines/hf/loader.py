@@ -23,9 +23,7 @@ def load_model(checkpoint: SealedCheckpoint) -> Any:
         WeightsError: the architecture is not supported, or the tensors do not match config.json.
     """
     settings = checkpoint.read_json("config.json")
-    config, model_class = _architecture(settings)
-    if model_class.config_class is config.sub_configs.get("text_config"):
-        config = config.get_text_config()
+    config, model_class = architecture(settings)
     generation = checkpoint.read_json("generation_config.json", optional=True)
     model, report = model_class.from_pretrained(
         None,
@@ -70,7 +68,7 @@ def _owner(module: Any, tensor: str) -> Any:
     return module if child is None else _owner(child, rest)
 
 
-def _architecture(settings: dict[str, Any]) -> tuple[Any, Any]:
+def architecture(settings: dict[str, Any]) -> tuple[Any, Any]:
     """Return the configuration and the class. A model that also reads images is served for text alone."""
     kind = str(settings.get("model_type"))
     if kind not in _library.CONFIG_MAPPING:
@@ -81,7 +79,9 @@ def _architecture(settings: dict[str, Any]) -> tuple[Any, Any]:
     refuse_quantised(settings)
     config = _library.CONFIG_MAPPING[kind].from_dict(settings)
     if type(config) in _library.MODEL_FOR_CAUSAL_LM_MAPPING:
-        return config, _library.MODEL_FOR_CAUSAL_LM_MAPPING[type(config)]
+        model_class = _library.MODEL_FOR_CAUSAL_LM_MAPPING[type(config)]
+        text_alone = model_class.config_class is config.sub_configs.get("text_config")
+        return config.get_text_config() if text_alone else config, model_class
     if type(config) in _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING and not config.is_encoder_decoder:
         return config, _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING[type(config)]
     raise WeightsError(f"a model of type {kind!r} is no causal language model, and cannot be served")

@@ -10,6 +10,7 @@ import torch
 from numpy.typing import NDArray
 from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
+from mythos.engines.contract import Logits
 from mythos.errors import InputError
 
 _GREEDY_BELOW: Final = 1e-5
@@ -47,8 +48,9 @@ class Sampler:
         if options.get("min_p", 0) > 0:
             self._filters.append(MinPLogitsWarper(options["min_p"]))
 
-    def draw(self, logits: torch.Tensor, allowed: NDArray[np.bool_] | None = None) -> int:
+    def draw(self, scores: Logits, allowed: NDArray[np.bool_] | None = None) -> int:
         """Draw the next token from those `allowed`, given the model's scores."""
+        logits = torch.tensor(scores)
         if (penalty := self._options.get("repeat_penalty", 1)) != 1:
             logits = torch.where(
                 self._seen, torch.where(logits < 0, logits * penalty, logits / penalty), logits

@@ -5,18 +5,31 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
-from typing import Any, Final, cast
+from typing import Any, Final, Protocol, cast
 
 import tokenizers
 import transformers
 from llguidance import LLTokenizer
 
-from mythos.custody import SealedCheckpoint
 from mythos.engines.templates import ChatTemplate
 from mythos.errors import WeightsError
 
 _TEMPLATE_FILE: Final = "chat_template.jinja"
 _TAG: Final = re.compile(r"<[!-~]+>")
+
+
+class Files(Protocol):
+    """The text files of a model's folder, sealed or plain."""
+
+    def __contains__(self, file: str) -> bool: ...
+
+    def read_text(self, file: str) -> str:
+        """Read a UTF-8 file."""
+        ...
+
+    def read_json(self, file: str, *, optional: bool = False) -> dict[str, Any]:
+        """Read a JSON object; an empty one if the file is `optional` and absent."""
+        ...
 
 
 class Vocabulary:
@@ -28,7 +41,7 @@ class Vocabulary:
         end_tokens: the tokens that end an answer, besides the tokenizer's own.
     """
 
-    def __init__(self, checkpoint: SealedCheckpoint, size: int, end_tokens: Iterable[int]) -> None:
+    def __init__(self, checkpoint: Files, size: int, end_tokens: Iterable[int]) -> None:
         self.size = size
         settings = checkpoint.read_json("special_tokens_map.json", optional=True)
         settings |= checkpoint.read_json("tokenizer_config.json", optional=True)
@@ -58,7 +71,7 @@ class Vocabulary:
         return b"" if self.table.is_special_token(token) else self.table.decode_bytes([token])
 
 
-def _template_of(checkpoint: SealedCheckpoint, settings: dict[str, Any]) -> str:
+def _template_of(checkpoint: Files, settings: dict[str, Any]) -> str:
     """Find the chat template in any of the places where Transformers has kept it."""
     if _TEMPLATE_FILE in checkpoint:
         return checkpoint.read_text(_TEMPLATE_FILE)
@@ -72,7 +85,7 @@ def _template_of(checkpoint: SealedCheckpoint, settings: dict[str, Any]) -> str:
     return default
 
 
-def _load_tokenizer(checkpoint: SealedCheckpoint, settings: dict[str, Any]) -> Any:
+def _load_tokenizer(checkpoint: Files, settings: dict[str, Any]) -> Any:
     """Build the tokenizer in memory: `AutoTokenizer` can only read a folder on disk."""
     library = cast("Any", tokenizers)
     backend = library.Tokenizer.from_str(checkpoint.read_text("tokenizer.json"))
