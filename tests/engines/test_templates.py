@@ -103,6 +103,11 @@ def test_the_effort_is_the_nearest_that_a_template_takes():
     assert '"reasoning_effort": "none"' in rendered("mistral_medium_3_5")
 
 
+def test_a_template_written_for_llama_cpp_gets_no_tools_at_all():
+    source = "{% if tools is defined and tools | length %}Tools{% endif %}{{ messages[0].content }}"
+    assert ChatTemplate(source, (), {}).render({"messages": turns("Hi")}).text == "Hi"
+
+
 def test_the_clock_is_the_requests_in_utc():
     assert (
         "Today Date: 02 Jan 1970"

@@ -201,6 +201,11 @@ def test_what_an_earlier_release_answered_passes_or_is_incomplete_but_accuses_no
     assert verdict(check(edited(earlier, {"promptTokens": 0}))) == "incomplete"
 
 
+def test_a_tokenizer_that_cannot_spell_a_character_costs_only_that_request(tmp_path):
+    engine = start(write_model(tmp_path / "m.gguf", metadata={"tokenizer.ggml.model": "llama"}))
+    assert isinstance(engine.generate("text", {"prompt": "京", "max_tokens": 1}, lambda _: False), Failure)
+
+
 def test_a_library_that_fails_the_check_answers_with_the_stock_sampler(tiny, monkeypatch):
     monkeypatch.setattr(native, "sampler_hook", native.SamplerHook)
     monkeypatch.setattr(native, "_writable", lambda _: False)

@@ -342,7 +342,9 @@ class _ChunkCollector:
         if "error" in chunk:
             self._failure = _failure(chunk["error"])
             return True
-        [choice] = chunk["choices"]
+        if not chunk.get("choices"):
+            return False
+        choice = chunk["choices"][0]
         self._reason, self._generated = choice["finish_reason"], chunk["timings"]["predicted_n"]
         event: Delta | Reading | None = Delta("")
         if progress := chunk.get("prompt_progress"):

@@ -41,6 +41,8 @@ _BATCH: Final = 128
 _TOKEN_DATA: Final = np.dtype([("id", "i4"), ("logit", "f4"), ("p", "f4")])
 _MODEL_FLAGS: Final = 18, 1 << 16
 """Of llama_model_params: the 32-bit word whose first byte is `vocab_only`, and its default."""
+_SENTENCEPIECE: Final = 1
+_BYTE: Final = 1 << 5  # an attribute of tokens
 _SILENCE: Final = ctypes.CFUNCTYPE(None, c_int32, c_char_p, c_void_p)(lambda *_: None)
 _CONTEXT_FIELDS: Final = {  # llama_context_params: the index of the 32-bit word, and its default
     "n_ctx": (0, 512),
@@ -95,6 +97,8 @@ _SIGNATURES: Final[dict[str, tuple[Any, ...]]] = {  # the result, then the argum
     "llama_vocab_n_tokens": (c_int32, c_void_p),
     "llama_vocab_is_eog": (c_bool, c_void_p, c_int32),
     "llama_token_to_piece": (c_int32, c_void_p, c_int32, c_char_p, c_int32, c_int32, c_bool),
+    "llama_vocab_type": (c_int32, c_void_p),
+    "llama_vocab_get_attr": (c_int32, c_void_p, c_int32),
     "llama_vocab_bos": (c_int32, c_void_p),
     "llama_tokenize": (c_int32, c_void_p, c_char_p, c_int32, c_void_p, c_int32, c_bool, c_bool),
     "llama_log_set": (None, c_void_p, c_void_p),
@@ -214,6 +218,13 @@ class Vocabulary:
         weakref.finalize(self, library.llama_model_free, model)
         self._pointer = library.llama_model_get_vocab(model)
         self.size: int = library.llama_vocab_n_tokens(self._pointer)
+        if library.llama_vocab_type(self._pointer) == _SENTENCEPIECE:
+            # The library throws at a character that it cannot spell, which through ctypes ends the process.
+            attributes = (library.llama_vocab_get_attr(self._pointer, token) for token in range(self.size))
+            if sum(bool(attribute & _BYTE) for attribute in attributes) < 256:
+                raise EngineError(
+                    "this tokenizer cannot spell every byte, so its answers cannot be re-checked"
+                )
         self.end_tokens = {
             token for token in range(self.size) if library.llama_vocab_is_eog(self._pointer, token)
         }

@@ -12,6 +12,7 @@ import re
 import time
 from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
+from itertools import product
 from pathlib import Path
 from typing import Any, Final, NoReturn, Self, cast
 
@@ -31,10 +32,12 @@ _CHATML: Final = (
 """For a model without a chat template, as in llama.cpp."""
 
 _TRAINING_TAG: Final = re.compile(r"(\{%[-+]?\s*)(end)?generation(?=\s*[-+]?%\})")
+_CLOCK: Final = re.compile("strftime_now|date_string|datetime")  # llama.cpp sets the last two as well
 _EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")
 _REASONING_NAMES: Final = ("reasoning_content", "reasoning", "thinking")
 """Under which templates look for the reasoning of an earlier turn."""
 
+_NO_TOOLS: Final[dict[str, None]] = {"tools": None, "documents": None}
 _TOOL_RESULT: Final = "<tool_response>"
 _SAMPLE: Final = "Zq7 sample"
 
@@ -59,17 +62,18 @@ class ChatTemplate:
 
     def __init__(self, source: str, control: Collection[str], named: Mapping[str, str]) -> None:
         source = _CHATML if source in {"", "chatml"} else source
-        self.named, self.dated = dict(named), "strftime_now" in source
+        self.named, self.dated = dict(named), bool(_CLOCK.search(source))
         self._template = _compile(source)
         self._markers = markers = _markers_of(source, control)
         # llama.cpp reads the marks of channels as such even where the file does not call them control tokens.
         self.control = ControlWords({*control, *(markers.words if markers.answer else ())})
         self._efforts = _efforts_of(source)
         user = {"role": "user", "content": _SAMPLE}
-        self._takes_parts = False
-        if _SAMPLE not in self._try([user]):
-            self._takes_parts = True
-            self._takes_parts = _SAMPLE in self._try([user])
+        # For absent tools Transformers passes None, llama.cpp nothing. Some templates take text as parts.
+        for takes_parts, absent in (*product((False, True), (_NO_TOOLS, {})), (False, _NO_TOOLS)):
+            self._takes_parts, self._absent = takes_parts, absent
+            if _SAMPLE in self._try([user]):
+                break
         self._takes_system = _SAMPLE in self._try([user | {"role": "system"}, user | {"content": "Hi"}])
         plain, thinking = self._try([user]), self._try([user], thinking=True)
         self.reasons = (
@@ -82,10 +86,11 @@ class ChatTemplate:
     def of_gguf(cls, path: Path) -> Self:
         """Read the template of a GGUF file."""
         metadata, tokens = read_gguf(path).metadata, read_tokens(path)
-        ids = {name: metadata.get(f"tokenizer.ggml.{name}_id") for name in ("bos_token", "eos_token")}
-        named = {
-            name: tokens[at][0] for name, at in ids.items() if isinstance(at, int) and 0 <= at < len(tokens)
-        }
+        usual = (1, 2) if metadata.get("tokenizer.ggml.model") == "llama" else (None, None)  # as in llama.cpp
+        named: dict[str, str] = {}
+        for name, default in zip(("bos_token", "eos_token"), usual, strict=True):
+            at = metadata.get(f"tokenizer.ggml.{name}_id", default)
+            named[name] = tokens[at][0] if isinstance(at, int) and 0 <= at < len(tokens) else ""
         control = [word for word, kind in tokens if kind == CONTROL]
         return cls(str(metadata.get("tokenizer.chat_template", "")), control, named)
 
@@ -137,9 +142,8 @@ class ChatTemplate:
         try:
             return self._template.render(
                 messages=messages,
-                tools=None,
-                documents=None,
                 add_generation_prompt=True,
+                **self._absent,
                 **self.named,
                 **names,
             )
