@@ -6,10 +6,12 @@ What travels between them are the files that the page lets them send: they lie i
 from __future__ import annotations
 
 import contextlib
+import io
 import json
 import re
 import shlex
 import shutil
+import tarfile
 import tempfile
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
@@ -35,6 +37,14 @@ def steps(heading: str) -> Iterator[tuple[str, str]]:
     text = PAGE.read_text(encoding="utf-8").partition(f"\n{heading}")[2]
     for machine, line in _COMMAND.findall(re.split(r"\n(?:## |\*\*)", text)[0]):
         yield machine, line.replace("\\\n", " ")
+
+
+def sample() -> dict[str, bytes]:
+    """A small model that really answers, and the facts that the law asks about it."""
+    archive = Path(__file__).parents[1] / "golden" / "released" / "0.1.0" / "home.tar.xz"
+    with tarfile.open(archive) as held:
+        names = {"model.gguf": "model/mythos-small.gguf", "facts.yaml": "facts.yaml"}
+        return {name: (held.extractfile(path) or io.BytesIO()).read() for name, path in names.items()}
 
 
 def engines_of(hub: int) -> set[str]:

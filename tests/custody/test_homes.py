@@ -1,8 +1,6 @@
 """An estate on machines of their own, as the how-to says it, and who may change it."""
 
-import io
 import sys
-import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,7 +12,7 @@ from tests.waiting import EVER, wait_until
 from mythos._base.files import write_atomic
 from mythos.errors import InputError, NotTrustedError
 
-from .homes import LOG, Homes, homes, steps
+from .homes import LOG, Homes, homes, sample, steps
 
 DEVELOPER, OFFICER, MINISTRY, HUB = (
     ("developer", "owner"), ("officer", "approver-a"), ("ministry", "approver-b"), ("hub", "host"),
@@ -127,11 +125,7 @@ def test_the_others_remove_an_organisation_that_does_not_sign_after_everybody_sa
 
 @pytest.fixture
 def sent() -> dict[str, bytes]:
-    """A small model that really answers, and the facts that the law asks about it."""
-    archive = Path(__file__).parents[1] / "golden" / "released" / "0.1.0" / "home.tar.xz"
-    with tarfile.open(archive) as held:
-        names = {"model.gguf": "model/mythos-small.gguf", "facts.yaml": "facts.yaml"}
-        return {name: (held.extractfile(path) or io.BytesIO()).read() for name, path in names.items()}
+    return sample()
 
 
 def completed(estate: Homes, key: str, port: str = "8642") -> httpx.Response:
@@ -220,6 +214,7 @@ def start_hub(estate: Homes, country: str, port: str, facts: str) -> str:
             line += f" {third}"
         estate.type(machine, line.replace("--hub host", f"--hub {name} --lease 3000"))
     _, serve = next(steps("## 5."))
+    serve = serve.replace("my-model", "GRANT")  # by now the name fits several grants
     estate.type(country, serve.replace("--port 8642", f"--as {name} {third} --port {port}"))
     return estate.type(country, f"serve-key new --as {name} --name first")["key"]
 

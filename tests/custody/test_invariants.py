@@ -402,7 +402,10 @@ FAULTS = {
         | {"mythos.operations.trust.fatal_losses": lambda trust: dict.fromkeys(trust.witnessing, "")},
     ),
     "a later bar is ignored": ("3: a later", {"mythos.custody.history.later_determinations": lambda *_: []}),
-    "revoking needs the log": ("2: .* cannot revoke", {"mythos.operations.revocation._read": _needs_the_log}),
+    "revoking needs the log": (
+        "2: .* cannot revoke",
+        {"mythos.operations.revocation.read_or_recall": _needs_the_log},
+    ),
     "who joined cannot revoke": (
         "2: auditor cannot revoke",
         NO_FURTHER_ROLES | {"mythos.evidence.trust.Trust.may": _by_role_alone},

@@ -107,6 +107,7 @@ def routes() -> dict[str, list[str]]:
     from mythos.hub.policy.signals import Signals
     from mythos.hub.scim.endpoint import ScimEndpoint
     from mythos.services.directives import directives_app
+    from mythos.services.inbox import inbox_routes
     from mythos.services.log import log_app
     from mythos.services.release import release_app
     from mythos.services.witness import witness_app
@@ -134,7 +135,7 @@ def routes() -> dict[str, list[str]]:
             "console": of(console(b"")),
             "scim": of(ScimEndpoint.routes),
             "audit": of(AuditRoute),
-            "log": of(log_app),
+            "log": of(log_app, inbox_routes),
             "witness": of(witness_app),
             "release": of(release_app),
             "directives": of(directives_app),

@@ -53,6 +53,7 @@ SECTIONS: Final = {
         "directive": "Preview, issue and follow orders about people.",
     },
     "Approve and witness": {
+        "approve": "Approve, decline and revoke in a browser.",
         "keys": "Make, list and rotate keys.",
         "release": "Hold a key share and release it to granted hubs.",
         "witness": "Cosign the heads of a log.",

@@ -20,6 +20,15 @@ FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 
 
+releases_option = click.option(
+    "--release",
+    "releases",
+    multiple=True,
+    metavar="KEYNAME=ADDRESS",
+    help="An approver's release service. Default: the home's own sockets. Repeatable.",
+)
+
+
 def stacked(*options: Callable[[Any], Any]) -> Callable[[_F], _F]:
     """Join options into one decorator; the help lists them in this order."""
 

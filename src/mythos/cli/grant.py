@@ -19,6 +19,7 @@ from mythos.cli._options import (
     json_option,
     log_option,
     named,
+    releases_option,
 )
 from mythos.cli._output import emit, say
 from mythos.cli._session import Session, acting, reading
@@ -27,7 +28,7 @@ from mythos.errors import InputError
 from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party
-from mythos.operations import grants, revocation
+from mythos.operations import grants, inbox, revocation
 from mythos.units import Instant
 
 
@@ -42,15 +43,6 @@ def _tenant_uses(
         if use not in END_USES or uses.setdefault(tenant, use) != use:
             raise click.BadParameter(f"{tenant} needs exactly one of {', '.join(END_USES)}")
     return uses
-
-
-_release_option = click.option(
-    "--release",
-    "releases",
-    multiple=True,
-    metavar="KEYNAME=ADDRESS",
-    help="An approver's release service. Default: the home's own sockets. Repeatable.",
-)
 
 
 @click.group()
@@ -90,10 +82,10 @@ def command() -> None:
 )
 @click.option(
     "--determination",
-    required=True,
     metavar="INDEX",
     help="The log index printed by `mythos regimes determine --append`, or the model's name for the newest.",
 )
+@click.option("--facts", type=FILE, help="Instead: determine the law for these facts today, and log that.")
 @click.option(
     "--days", type=click.IntRange(1, 3650), default=30, show_default=True, help="How long the grant runs."
 )
@@ -151,34 +143,41 @@ def command() -> None:
 )
 @click.option("--new", is_flag=True, help="Make a new request even when OUT holds a usable one.")
 @reading
-def request(session: Session, out: Path, new: bool, **terms: Any) -> None:
-    r"""Write a request for exactly one release; nothing is signed yet. Safe to repeat.
+def request(session: Session, out: Path, new: bool, facts: Path | None, **terms: Any) -> None:
+    r"""Write a request for exactly one release, and send it to the approvers. Safe to repeat.
 
     \b
     mythos grant request --weights sha256:… --name my-model --sealed sealed/my-model --hub host \
         --determination 4 --days 30 --out request.json
     """
+    if (facts is None) == (terms["determination"] is None):
+        raise click.UsageError("Give one of --determination and --facts.")
+    if facts is not None:
+        terms["determination"] = grants.determine_today(session.party, facts, terms["name"], terms["sealed"])
     made = grants.request(session.party, grants.Terms(**terms), out, new=new)
+    inbox.send_request(session.party, out)
     document = {"request": str(out), "digest": str(request_digest(made)), "notAfter": str(made.not_after)}
     session.emit(document, f"{out}: request {document['digest']} until {made.not_after}")
 
 
 @command.command()
-@click.argument("file", type=FILE)
+@click.argument("file", metavar="REQUEST")
 @click.option(
     "--max-lease", type=click.IntRange(min=1), metavar="SECONDS", help="A shorter lease than was asked for."
 )
 @click.option("--until", metavar="TIME", help="An earlier end than was asked for.")
 @click.option("--yes", is_flag=True, help="Sign without asking; needed when there is no terminal.")
 @acting("approver-a")
-def approve(session: Session, file: Path, max_lease: int | None, until: str | None, yes: bool) -> None:
-    r"""Show the request in FILE, then sign and log your approval of it.
+def approve(session: Session, file: str, max_lease: int | None, until: str | None, yes: bool) -> None:
+    r"""Show a request, then sign and log your approval of it. `mythos approve` does so in a browser.
+
+    REQUEST is a file, or a waiting request by its model's name or the start of its digest.
 
     \b
     mythos grant approve request.json --as approver-a
     """
     party, end = session.party, Instant.parse(until) if until else None
-    reviewed = grants.review(party, file)
+    reviewed = grants.review(party, inbox.request_file(party, file))
     say(_table(reviewed.shown))
     grants.role_in(party, reviewed)  # nobody is asked to confirm what cannot be signed
     if not yes:
@@ -201,7 +200,7 @@ def approve(session: Session, file: Path, max_lease: int | None, until: str | No
 
 @command.command()
 @click.argument("file", type=FILE)
-@_release_option
+@releases_option
 @click.option(
     "--shares",
     type=click.Path(path_type=Path, file_okay=False),
@@ -242,14 +241,25 @@ def show(session: Session, target: str) -> None:
 @command.command("list")
 @reading
 def list_grants(session: Session) -> None:
-    """List every grant with its state now. The first column is enough to name one."""
-    rows = [grant.to_dict() for grant in grants.listed(session.party)]
+    """List every grant with its state now, and who has signed the requests that wait."""
+    record = session.party.follower(own=False).update()
+    rows, waiting = (
+        [grant.to_dict() for grant in grants.listed_in(record)],
+        inbox.read(session.party, record).rows(),
+    )
     columns = ("grant", "state", "notAfter", "opens", "hub", "purpose", "model")
     table = [["GRANT", "STATE", "UNTIL", "OPENS", "HUB", "PURPOSE", "MODEL"]]
     table += [[names.short(str(row["grant"])), *(str(row[name]) for name in columns[1:])] for row in rows]
     widths = [max(map(len, column)) for column in zip(*table, strict=True)]
     lines = ["  ".join(map(str.ljust, cells, widths)).rstrip() for cells in table]
-    session.emit({"grants": rows}, "\n".join(lines) if rows else "the log holds no grant")
+    lines = lines if rows else ["the log holds no grant"]
+    for row in waiting:
+        signed = ", ".join(row["approved"]) or "nobody"
+        lines.append(
+            f"waiting: {names.short(row['request'])} {row['model']} to {row['hub']}, approved by {signed}"
+        )
+        lines += [f"  declined by {name}: {reason!r}" for name, reason in row["declined"].items()]
+    session.emit({"grants": rows, "requests": waiting}, "\n".join(lines))
 
 
 @command.command()
@@ -279,7 +289,7 @@ def take(
 @command.command()
 @click.argument("grant")
 @click.option("--reason", required=True, help="Why; this is written to the log.")
-@_release_option
+@releases_option
 @acting("owner")
 def revoke(session: Session, grant: str, reason: str, releases: Sequence[str]) -> None:
     r"""End GRANT, and every other grant of its weights to its hub, until a quorum approves anew.

@@ -81,14 +81,18 @@ def rotate(home: Home, party: str, name: str | None, as_json: bool) -> None:
 @click.option(
     "--out", type=click.Path(path_type=Path, dir_okay=False), required=True, help="The file for the card."
 )
+@click.option("--new", "make", is_flag=True, help="First make the party's keys and a spare, where missing.")
 @json_option
-def card(home: Home, party: str, organisation: str, country: str | None, out: Path, as_json: bool) -> None:
+def card(
+    home: Home, party: str, organisation: str, country: str | None, out: Path, make: bool, as_json: bool
+) -> None:
     r"""Write PARTY's public keys to a file for whoever drafts the trust root. It contains no secrets.
 
     \b
-    mythos keys new --as approver-b --hpke
-    mythos keys card --as approver-b --organisation Ministry --out ministry.json
+    mythos keys card --new --as approver-b --organisation Ministry --out ministry.json
     """
+    if make:
+        keys.make_for_card(Party(home, party))
     made = keys.card(Party(home, party), organisation, out, country=country)
     key_ids = [VerifyKey.parse(text).id for text in (*(key.vkey for key in made.keys), *made.witnesses)]
     document = {"path": str(out), "organisation": organisation, "keys": key_ids}

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from mythos.cli._options import FOLDER
+from mythos.cli._options import FOLDER, named, releases_option
 from mythos.cli._session import Session, acting
 from mythos.cli.adapt import limit_lines, limits_as_json
 from mythos.cli.adapt.options import settings_of, training_options
@@ -23,13 +23,6 @@ _OUT = click.Path(path_type=Path, file_okay=False)
 
 _grant = click.option(
     "--grant", required=True, metavar="DIGEST", help="The grant's digest, or the start of it."
-)
-_releases = click.option(
-    "--release",
-    "releases",
-    multiple=True,
-    metavar="KEYNAME=ADDRESS",
-    help="An approver's release service. Default: the home's own sockets. Repeatable.",
 )
 _out = click.option("--out", type=_OUT, required=True, help="A new folder for sealed/ and keys.json.")
 
@@ -64,7 +57,7 @@ def command() -> None:
 @click.option("--no-renew", is_flag=True, help="Do not renew the lease; stop when it expires.")
 @region_option
 @_out
-@_releases
+@releases_option
 @pack_option
 @acting("host")
 def adapt(
@@ -108,7 +101,7 @@ def adapt(
 @click.argument("sealed", type=FOLDER)
 @_grant
 @_out
-@_releases
+@releases_option
 @acting("host")
 def export(session: Session, sealed: Path, grant: str, out: Path, releases: Sequence[str]) -> None:
     r"""Reseal an adapter for the hub named in a grant that its owner and data holder approved.
@@ -122,9 +115,8 @@ def export(session: Session, sealed: Path, grant: str, out: Path, releases: Sequ
 
 
 def _job(session: Session, sealed: Path, grant: str, out: Path, releases: Sequence[str]) -> sandbox.Job:
-    given = {name: address for name, _, address in (item.partition("=") for item in releases)}
     leaf = names.grant(grant, lambda: session.party.follower().update())
-    return sandbox.Job(session.party, sealed, leaf, out, given)
+    return sandbox.Job(session.party, sealed, leaf, out, named(releases))
 
 
 def _document(done: Done, out: Path) -> dict[str, Any]:

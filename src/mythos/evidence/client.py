@@ -119,6 +119,16 @@ class LogClient(Peer):
             details = {"witnesses": witnesses, "problem": str(document["problem"])}
             return {"origin": str(document["origin"]), **sizes, **details}
 
+    def send(self, message: bytes) -> None:
+        """Put a signed message into the inbox beside the log."""
+        self._expect(self.request("POST", "/v1/inbox", message))
+
+    def inbox(self) -> list[bytes]:
+        """Fetch the messages of the inbox, which nobody has checked yet. An older log has no inbox."""
+        reply = self.request("GET", "/v1/inbox")
+        body = b"" if reply.status == 404 else self._expect(reply).body
+        return unpack(body) if body else []
+
     def _text(self, path: str, timeout: float | None = None) -> str:
         return self._expect(self.request("GET", path, timeout=timeout)).body.decode(errors="replace")
 

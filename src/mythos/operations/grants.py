@@ -144,6 +144,16 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
     return wanted
 
 
+def determine_today(party: Party, facts: Path, name: str, sealed: Path) -> int:
+    """Determine the law for sealed weights as of today, log that, and return its index."""
+    from mythos.home.law import law_of
+    from mythos.operations import regimes  # only who determines pays for loading the law
+
+    question = regimes.read_question(facts)
+    body = regimes.answer(question, Instant.now().datetime.date(), law_of(party.home))
+    return regimes.append(party, question, body, Subject(name, read_manifest(sealed).weights.root)).index
+
+
 def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
     return check_request(wanted, record) or check_new(wanted, record) or check_approvable(wanted, record)
 
@@ -244,7 +254,12 @@ def _hub(record: Record, name: str) -> HubIdentity:
 def review(party: Party, file: Path) -> Review:
     """Describe the request in `file` from the exact bytes that an approval would sign."""
     data, _ = file.read_bytes(), party.key  # without a key, say so before anything is shown
-    wanted, record = read_request(data), party.follower().update()
+    return review_in(party.follower().update(), data)
+
+
+def review_in(record: Record, data: bytes) -> Review:
+    """Describe a request's bytes by a record that was read already."""
+    wanted = read_request(data)
     return Review(wanted, _describe(data, record), _refuse(wanted, record), record)
 
 
@@ -422,7 +437,11 @@ def show(party: Party, target: str) -> list[tuple[str, object]]:
 
 def listed(party: Party) -> list[Listed]:
     """List every grant in the log, oldest first, with its state now."""
-    record = party.follower(own=False).update()
+    return listed_in(party.follower(own=False).update())
+
+
+def listed_in(record: Record) -> list[Listed]:
+    """List the grants of a record that was read already."""
     return [
         Listed(leaf, wanted, verdict, len(record.opens(leaf))) for leaf, wanted, verdict in _judged(record)
     ]

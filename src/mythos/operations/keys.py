@@ -119,6 +119,12 @@ def _public_keys(folder: Path) -> dict[Path, str]:
     return {path: path.read_text(encoding="utf-8").strip() for path in paths}
 
 
+def make_for_card(party: Party) -> None:
+    """Make the keys that a party needs, where they are missing: an approver's also receives shares."""
+    receives = party.name != "host" and not party.name.endswith("witness")
+    new(party, hpke=receives, recovery=True)
+
+
 def card(party: Party, organisation: str, out: Path, *, country: str | None = None) -> Card:
     """Write a party's public keys to a file for whoever drafts the trust root."""
     public = _public_keys(party.home.key(party.name).parent)

@@ -68,7 +68,7 @@ def revoke(party: Party, target: str, reason: str, *, releases: Mapping[str, str
     """
     client = party.client(_PATIENCE)
     view = party.follower(client)
-    before, failure = _read(view)
+    before, failure = read_or_recall(view)
     leaf, request = _target(target, before, failure)
     data = _signed(party.key_in(before), leaf, request, reason, before)
     after, index, now = view.keep(data), None, Instant.now()
@@ -97,7 +97,7 @@ def revoke(party: Party, target: str, reason: str, *, releases: Mapping[str, str
     return Revoked(leaf, index, max(ends, default=now), told, valid)
 
 
-def _read(view: Follower) -> tuple[Record, MythosError | None]:
+def read_or_recall(view: Follower) -> tuple[Record, MythosError | None]:
     """Read the log, or else recall what was read last, and say why."""
     try:
         return view.update(), None

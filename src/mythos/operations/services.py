@@ -114,6 +114,7 @@ def open_log(party: Party, name: str = "log", policy: Path | None = None, quota:
 
 def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path | None = None) -> Starlette:
     """Assemble the service of an open log, which publishes it and asks the witnesses."""
+    from mythos.services.inbox import inbox_routes
     from mythos.services.log import News, log_app  # Starlette: only for who serves
 
     projection, news = Projection(party.home.log), News()
@@ -126,7 +127,9 @@ def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path 
 
     own = [(OWN_WITNESS, _own_witness(party, log))] if witnesses else []  # none while a log is repaired
     publisher = Publisher(log, projection, cast(Policy, log.policy), [*witnesses, *own], changed)
-    return log_app(log, projection, publisher, news)
+    app = log_app(log, projection, publisher, news)
+    app.router.routes += inbox_routes(party.home.party(party.name) / "inbox", lambda: log.trust)
+    return app
 
 
 def _own_witness(party: Party, log: Log) -> Ask:

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import logging
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from shamir_mnemonic.wordlist import WORDLIST
+
 from mythos._base.files import private_folder, read_private, write_atomic
 from mythos.custody.hardware import platforms
-from mythos.errors import EvidenceError, InputError, MythosError, NoTrustError, NotTrustedError
+from mythos.errors import EvidenceError, InputError, MythosError, NetworkError, NoTrustError, NotTrustedError
 from mythos.evidence import verifier
+from mythos.evidence.client import LogClient
 from mythos.evidence.estate import (
     DATA_CENTRE,
     NOTICE,
@@ -32,9 +37,11 @@ from mythos.evidence.trust import Trust, rotate
 from mythos.home.layout import Home
 from mythos.home.party import Party, acts_of, own_keys, policy_of
 from mythos.operations.keys import OWN_WITNESS, holder_of, own_witness, read_card, spares
+from mythos.operations.keys import new as new_key
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
+_START_TRIES: Final = 60
 _HOLDERS: Final = {
     "owner": ("owner", "Owner"),
     "root": ("owner", "Owner"),
@@ -79,6 +86,7 @@ def init(
     countries: Mapping[str, str] | None = None,
     cards: Sequence[Path] = (),
     notice: int = NOTICE,
+    origin: str | None = None,
 ) -> SignedRoot:
     """Create the first trust root, sign it with this home's keys and write the policy. Safe to repeat.
 
@@ -88,7 +96,10 @@ def init(
         countries: likewise the country of a hub.
         cards: the public keys of the other parties.
         notice: the notice period for changes, in seconds.
+        origin: the log's name. With it, the owner's keys are made where they are missing.
     """
+    for name in ("owner", "root", "log") if origin else ():
+        new_key(Party(home, "owner"), name, key_name=origin if name == "log" else None)
     path, organisations, countries = _folder(home) / "1.dsse", organisations or {}, countries or {}
     if not path.exists():
         holders = {
@@ -115,7 +126,9 @@ def init(
         write_atomic(path, _sign_with_all(home, root).to_bytes())
         write_atomic(home.policy, policy_text(root).encode())
     envelope = Envelope.parse(path.read_bytes())
-    return SignedRoot(path, envelope, _waiting_for(envelope, None))
+    if cards:
+        _LOG.info(words_to_compare(envelope.payload))
+    return SignedRoot(path, envelope, waiting_for(envelope, None))
 
 
 def _examine(root: TrustRoot) -> None:
@@ -163,7 +176,7 @@ def upgrade(
         updated = replace(updated, verifier=Digest.of(verifier.build()))
         path, envelope = out or _folder(home) / f"{updated.version}.dsse", _sign_with_all(home, updated)
         write_atomic(path, envelope.to_bytes())
-        if waiting := _waiting_for(envelope, current):
+        if waiting := waiting_for(envelope, current):
             return SignedRoot(path, envelope, waiting)
         current = publish(party, path).root
     write_policy(party)
@@ -188,7 +201,7 @@ def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None 
     root = TrustRoot.of(Statement.parse(payload))
     current = in_force(party)[0] if root.version > 1 else None
     changes = ["", *(f"CHANGE {line}" for line in differences(current, root))] if current else []
-    _LOG.info("%s", "\n".join([*lines(root), *changes]))
+    _LOG.info("%s", "\n".join([*lines(root), *changes, words_to_compare(payload)]))
     _examine(root)
     if existing is not None and existing.payload != payload:
         raise InputError(
@@ -223,10 +236,20 @@ def publish(party: Party, file: Path | None = None) -> SignedRoot:
         raise InputError(f"{path} is not a signed trust root", advice="Sign it: mythos trust sign")
     signed, client = SignedRoot(path, envelope), party.client()
     refuse_sole_control(Trust.parse(signed.root.to_dict()))
+    _await_start(client)
     [place] = client.append([envelope.to_bytes()])
     if signed.announced:
         write_atomic(announcement_checkpoint(path), client.wait(place.index + 1).encode())
     return replace(signed, index=place.index)
+
+
+def _await_start(client: LogClient) -> None:
+    """Give a log that was started a moment ago, as in a pasted block of commands, the time to listen."""
+    for _ in range(_START_TRIES):
+        with contextlib.suppress(NetworkError):
+            client.status()
+            return
+        time.sleep(0.25)
 
 
 def announcement_checkpoint(path: Path) -> Path:
@@ -294,6 +317,7 @@ def accept(home: Home, file: Path) -> Policy:
                 advice="Ask for the policy: mythos trust policy --out FILE",
             )
         data = policy_text(root).encode()
+        _LOG.info(words_to_compare(envelope.payload))
     try:
         accepted = Policy.parse(data)
     except MythosError as error:
@@ -304,7 +328,7 @@ def accept(home: Home, file: Path) -> Policy:
     return accepted
 
 
-def _waiting_for(envelope: Envelope, before: TrustRoot | None) -> str:
+def waiting_for(envelope: Envelope, before: TrustRoot | None) -> str:
     """Describe the signatures that a trust root still needs; empty if it can be published."""
     statement = envelope.statement()
     trust = None if before is None else Trust.parse(before.to_dict())
@@ -362,6 +386,20 @@ def read_draft(path: Path) -> TrustRoot:
 
 def _folder(home: Home) -> Path:
     return private_folder(home.party("owner") / "trust")
+
+
+def fingerprint(payload: bytes) -> list[str]:
+    """Spell a trust root's digest in words that are hard to mishear (SLIP-39's).
+
+    Sixteen words are 160 bits: whoever drafts it cannot make two trust roots that read the same.
+    """
+    number = int(Digest.of(payload).hex, 16)
+    return [WORDLIST[number >> shift & 1023] for shift in range(246, 86, -10)]
+
+
+def words_to_compare(payload: bytes) -> str:
+    """Say which words the parties compare by telephone before they sign or accept a trust root."""
+    return f"compare by telephone: {' '.join(fingerprint(payload))}"
 
 
 def differences(before: TrustRoot, after: TrustRoot) -> list[str]:

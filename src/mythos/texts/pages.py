@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Any, Final
 
-from jinja2 import Environment, PackageLoader, StrictUndefined
+from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup, escape
 
 from mythos.texts import TEXTS, clean, translated
@@ -27,7 +27,7 @@ class Words:
     def __call__(self, key: str, /, **values: object) -> Markup:
         """Give a sentence; values are escaped unless they are markup."""
         parts = _PLACEHOLDER.split(self.template(key))
-        return _join(values[part] if n % 2 else part for n, part in enumerate(parts))
+        return join(values[part] if n % 2 else part for n, part in enumerate(parts))
 
     def template(self, key: str) -> str:
         """Give the raw sentence, with its placeholders left for a script to fill in."""
@@ -38,10 +38,10 @@ class Words:
         return {key: self.template(key) for key in self._section}
 
 
-def environment(package: str, **helpers: Any) -> Environment:
-    """Load the templates in a package's folder `templates`; `helpers` are names that all of them can use."""
+def environment(*packages: str, **helpers: Any) -> Environment:
+    """Load the templates in the packages' folders `templates`; `helpers` are names that all can use."""
     pages = Environment(
-        loader=PackageLoader(package),
+        loader=ChoiceLoader([PackageLoader(package) for package in packages]),
         autoescape=True,
         finalize=_shown,
         undefined=StrictUndefined,
@@ -50,7 +50,7 @@ def environment(package: str, **helpers: Any) -> Environment:
         auto_reload=False,
     )
     filters: dict[str, Any] = {
-        "join": _join,  # Jinja's own would escape its items without cleaning them
+        "join": join,  # Jinja's own would escape its items without cleaning them
         "translated": translated,
         "verbatim": escape,  # for the value of a field, which has to come back as it was
         "lines": _lines,
@@ -66,10 +66,11 @@ def _shown(value: object) -> Markup:
     return value if isinstance(value, Markup) else escape(clean(str(value)))
 
 
-def _join(parts: Iterable[object], between: str = "") -> Markup:
+def join(parts: Iterable[object], between: str = "") -> Markup:
+    """Join markup and text, which is cleaned and escaped."""
     return escape(between).join(map(_shown, parts))
 
 
 def _lines(text: str) -> Markup:
     """Keep the line breaks of a text, for `<pre>` and `<textarea>`."""
-    return _join(text.split("\n"), "\n")
+    return join(text.split("\n"), "\n")

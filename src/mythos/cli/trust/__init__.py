@@ -14,7 +14,7 @@ from mythos.cli._session import Session, acting, reading
 from mythos.cli.trust import changes, platforms
 from mythos.cli.trust.changes import OUT, cards_option, describe
 from mythos.home.layout import Home
-from mythos.operations import trust
+from mythos.operations import inbox, trust
 
 
 @click.group()
@@ -45,14 +45,10 @@ command.add_command(platforms.platform)
 )
 @cards_option
 @changes.notice_option
+@click.option("--origin", metavar="NAME", help="First make the owner's missing keys, for a log of this name.")
 @json_option
 def init(
-    home: Home,
-    organisations: Sequence[str],
-    countries: Sequence[str],
-    cards: Sequence[Path],
-    notice: int,
-    as_json: bool,
+    home: Home, organisations: Sequence[str], countries: Sequence[str], as_json: bool, **options: Any
 ) -> None:
     r"""Create the first trust root, sign it with this home's keys and write trust.policy. Safe to repeat.
 
@@ -63,9 +59,7 @@ def init(
     mythos trust init --card ministry.json --card host.json --organisation owner=Developer
     mythos trust sign first.dsse --as approver-b          # at the ministry
     """
-    signed = trust.init(
-        home, organisations=named(organisations), countries=named(countries), cards=cards, notice=notice
-    )
+    signed = trust.init(home, organisations=named(organisations), countries=named(countries), **options)
     line = f"trust root 1, signed by {', '.join(signed.envelope.signers)}; {home.policy}"
     if signed.waiting:
         line += f"\nstill to sign {signed.path}: {signed.waiting}"
@@ -73,7 +67,7 @@ def init(
 
 
 @command.command()
-@click.argument("statement", type=FILE)
+@click.argument("statement")
 @click.option("--name", help="Which of PARTY's keys. Default: root for the owner, else the party's own.")
 @click.option(
     "--out",
@@ -82,10 +76,11 @@ def init(
 )
 @click.option("--publish", "append", is_flag=True, help="Append it to the log too, once enough have signed.")
 @acting("owner")
-def sign(session: Session, statement: Path, name: str | None, out: Path | None, append: bool) -> None:
+def sign(session: Session, statement: str, name: str | None, out: Path | None, append: bool) -> None:
     r"""Show a trust root, decoded from the exact bytes to be signed, and sign it.
 
-    STATEMENT is a draft, a statement written by `trust draft`, or a file that others have already signed.
+    STATEMENT is a draft, a file that others have signed, or `next` for the one that they sent to the log's
+    inbox. Unless it is published, your signature is sent there too.
 
     If this home has no policy yet, signing the first trust root writes one that trusts it. Compare the keys
     shown with those that the parties gave you in person.
@@ -93,11 +88,13 @@ def sign(session: Session, statement: Path, name: str | None, out: Path | None, 
     \b
     mythos trust sign next.dsse --as approver-b --publish
     """
-    signed = trust.sign(session.party, statement, name=name, out=out)
+    signed = trust.sign(session.party, inbox.root_file(session.party, statement), name=name, out=out)
     line = f"{signed.path}: signed by {', '.join(signed.envelope.signers)}"
     if append:
         signed = trust.publish(session.party, signed.path)
         line += f"\n{_published(signed)}"
+    else:
+        inbox.send_root(session.party, signed)
     session.emit(describe(signed), line)
 
 

@@ -1,0 +1,268 @@
+"""The console's routes. Whoever knows its link can sign with the party's key, so the link is the session.
+
+Every path begins with a secret that is made at the start. A cookie would not do: browsers send those to every
+port of the same host. Requests under another host name (DNS rebinding) and forms of other pages are refused.
+"""
+
+from __future__ import annotations
+
+import secrets
+import threading
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from importlib.resources import files
+from typing import Any, Final
+from urllib.parse import parse_qsl
+
+from starlette.applications import Starlette
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
+from starlette.routing import Route
+
+from mythos.approvals import terms
+from mythos.approvals.changes import changes
+from mythos.console.answers import FORMS, KINDS, posted
+from mythos.console.page import SIGNS, language_of
+from mythos.custody import Record, request_digest
+from mythos.custody.approval import request_bytes
+from mythos.custody.grant import Granted
+from mythos.errors import InputError, MythosError
+from mythos.evidence.predicates import TrustRoot
+from mythos.home import names
+from mythos.home.party import Party
+from mythos.hub.http.sessions import same_origin
+from mythos.operations import grants, inbox, revocation, trust
+from mythos.texts import Language
+from mythos.texts.pages import Words, environment
+from mythos.units import Digest
+
+_TEMPLATES: Final = environment(
+    "mythos.approvals", "mythos.console", SIGNS=SIGNS, moment=terms.moment, short=names.short
+)
+_STATIC: Final = {
+    "console.css": "mythos.console/static",
+    "console.js": "mythos.console/static",
+    "approver.css": "mythos.approvals/.",
+}
+_REFUSALS: Final = {
+    "other_origin": "This request did not come from the console's own page, so nothing was done.",
+    "no_session": "Open the link that `mythos approve` showed when it started. Each start makes a new one.",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class _Visit:
+    """One request of the browser: the party with its own connections, and the log as far as it is known."""
+
+    party: Party
+    language: Language
+    record: Record
+    silent: MythosError | None
+    form: Mapping[str, str]
+
+    @property
+    def organisation(self) -> str:
+        return self.record.organisation(self.party.key_in(self.record).id)
+
+    def inbox(self) -> inbox.Inbox:
+        if self.silent:
+            raise self.silent
+        return inbox.read(self.party, self.record)
+
+
+_Page = tuple[str, dict[str, Any]]
+"""A template and its values."""
+
+
+@dataclass(frozen=True, slots=True)
+class Console:
+    """A party's console.
+
+    Attributes:
+        releases: release services by key name, which hear of a revocation even while the log is away.
+    """
+
+    party: Party
+    releases: Mapping[str, str] = field(default_factory=dict[str, str])
+    secret: str = field(default_factory=lambda: secrets.token_urlsafe(24), repr=False)
+    _busy: threading.Lock = field(default_factory=threading.Lock, repr=False)
+
+    def app(self) -> Starlette:
+        """Make the web application."""
+        pages = {"request": self._request, "grant": self._grant, "root": self._root}
+        acts = {
+            "approve": self._approve,
+            "decline": self._decline,
+            "revoke": self._revoke,
+            "sign": self._sign,
+        }
+        return Starlette(
+            routes=[
+                self._route("", self._overview),
+                *(self._route(f"{kind}/{{digest}}", page) for kind, page in pages.items()),
+                *(self._route(f"{name}/{{digest}}", act, "POST") for name, act in acts.items()),
+                *(Route(f"/{name}", _static(name)) for name in _STATIC),
+                Route("/{other:path}", _refusal("no_session")),
+            ]
+        )
+
+    def _route(self, path: str, handle: Callable[..., _Page | str], method: str = "GET") -> Route:
+        async def endpoint(request: Request) -> Response:
+            if request.url.hostname not in {"127.0.0.1", "localhost"} or (
+                method == "POST" and not same_origin(request)
+            ):
+                return _refusal("other_origin")
+            if not secrets.compare_digest(request.path_params["secret"].encode(), self.secret.encode()):
+                return _refusal("no_session")
+            form = dict(parse_qsl((await posted(request)).decode(errors="replace")))
+            return await run_in_threadpool(self._answer, handle, request, form)
+
+        return Route(f"/{{secret}}/{path}", endpoint, methods=[method])
+
+    def _answer(
+        self, handle: Callable[..., _Page | str], request: Request, form: Mapping[str, str]
+    ) -> Response:
+        language, base, status = language_of(request), f"/{self.secret}/", 200
+        values: dict[str, Any] = {"me": "", "silent": None}
+        # One at a time: what a party has read of the log is kept in one file.
+        with self._busy, replace(self.party) as party:
+            try:
+                visit = _Visit(
+                    party, language, *revocation.read_or_recall(party.follower(party.client(5))), form
+                )
+                values = {"me": visit.organisation, "silent": visit.silent}
+                digests = (
+                    [Digest.parse(f"sha256:{request.path_params['digest']}")]
+                    if "digest" in request.path_params
+                    else []
+                )
+                answer = handle(visit, *digests)
+            except MythosError as error:
+                answer, status = ("failed", {"error": error}), 409
+        if isinstance(answer, str):
+            return RedirectResponse(f"{base}{answer}?language={language}", 303, FORMS)
+        page = _TEMPLATES.get_template(f"approver/{answer[0]}.html")
+        body = page.render(values | answer[1], language=language, say=Words("approver", language), base=base)
+        return Response(body, status, FORMS, KINDS[".html"])
+
+    def _overview(self, visit: _Visit) -> _Page:
+        waiting, unread = inbox.Inbox(visit.record), None
+        try:
+            waiting = visit.inbox()
+        except MythosError as error:  # grants can be revoked all the same
+            unread = error
+        listed = grants.listed_in(visit.record)[::-1]
+        live = [grant for grant in listed if isinstance(grant.verdict, Granted)]
+        ended = [grant for grant in listed if not isinstance(grant.verdict, Granted)]
+        return "overview", {"inbox": waiting, "unread": unread, "live": live, "ended": ended}
+
+    def _request(self, visit: _Visit, digest: Digest) -> _Page | str:
+        waiting = visit.inbox()
+        if digest not in waiting.requests:
+            issued = (
+                grant for grant in grants.listed_in(visit.record) if request_digest(grant.request) == digest
+            )
+            return next((f"grant/{grant.leaf.hex}" for grant in issued), "")
+        reviewed, may = self._review(visit, digest, waiting), True
+        try:
+            grants.role_in(visit.party, reviewed)
+        except MythosError:
+            may = False
+        return "request", _described(reviewed, visit.language) | {
+            "digest": digest,
+            "answers": waiting.answers_to_request(reviewed.request),
+            "refused": reviewed.refused,
+            "may": may,
+            "seen": _seen(reviewed),
+        }
+
+    def _review(self, visit: _Visit, digest: Digest, waiting: inbox.Inbox) -> grants.Review:
+        if digest not in waiting.requests:
+            raise InputError("this request is no longer waiting", code="not_waiting")
+        return grants.review_in(visit.record, request_bytes(waiting.requests[digest]))
+
+    def _approve(self, visit: _Visit, digest: Digest) -> str:
+        reviewed = self._review(visit, digest, visit.inbox())
+        # An approval also signs that its signer was shown every revocation so far.
+        if visit.form.get("seen") != _seen(reviewed):
+            raise InputError(
+                "the log has changed what this page said", advice="Read it again.", code="page_outdated"
+            )
+        grants.approve(visit.party, reviewed)
+        return f"request/{digest.hex}"
+
+    def _decline(self, visit: _Visit, digest: Digest) -> str:
+        kind = "root" if digest in visit.inbox().roots else "request"
+        inbox.decline(visit.party, visit.record, digest, visit.form.get("reason", ""))
+        return f"{kind}/{digest.hex}"
+
+    def _grant(self, visit: _Visit, digest: Digest) -> _Page | str:
+        grant = next((grant for grant in grants.listed_in(visit.record) if grant.leaf == digest), None)
+        if grant is None:
+            return ""
+        signer = visit.party.key_in(visit.record).id
+        return "grant", _described(
+            grants.review_in(visit.record, request_bytes(grant.request)), visit.language
+        ) | {
+            "digest": digest,
+            "grant": grant,
+            "live": isinstance(grant.verdict, Granted),
+            "may": visit.record.may_revoke([signer], digest),
+        }
+
+    def _revoke(self, visit: _Visit, digest: Digest) -> _Page:
+        if not (reason := visit.form.get("reason", "").strip()):
+            raise InputError("a revocation needs a reason")
+        target = str(digest)
+        if all(grant.leaf != digest for grant in grants.listed_in(visit.record)):
+            target = str(inbox.request_file(visit.party, target))  # withdraws a request that was approved
+        return "revoked", {"revoked": revocation.revoke(visit.party, target, reason, releases=self.releases)}
+
+    def _root(self, visit: _Visit, digest: Digest) -> _Page | str:
+        waiting, current = visit.inbox(), visit.record.root
+        if digest not in waiting.roots or current is None:
+            return ""
+        envelope = waiting.roots[digest]
+        root = TrustRoot.of(envelope.statement())
+        return "root", {
+            "digest": digest,
+            "version": root.version,
+            "changes": list(changes(current, root, Words("approver", visit.language))),
+            "lines": trust.differences(current, root),
+            "words": trust.fingerprint(envelope.payload),
+            "answers": waiting.answers_to_root(digest),
+        }
+
+    def _sign(self, visit: _Visit, digest: Digest) -> _Page:
+        signed = trust.sign(visit.party, inbox.root_file(visit.party, str(digest)))
+        visit.party.client().send(signed.envelope.to_bytes())
+        if not (waiting := trust.waiting_for(signed.envelope, visit.record.root)):
+            signed = trust.publish(visit.party, signed.path)
+        return "signed", {"waiting": waiting, "signed": signed}
+
+
+def _described(reviewed: grants.Review, language: Language) -> dict[str, Any]:
+    request, record = reviewed.request, reviewed.record
+    said, last = terms.terms(request, record, language), terms.last_granted(request, record)
+    return {
+        "request": request,
+        "terms": [*terms.history(request, record, language), *said],
+        "last": last,
+        "differences": last and terms.differences(terms.terms(last, record, language), said),
+        "shown": reviewed.shown,
+    }
+
+
+def _seen(reviewed: grants.Review) -> str:
+    return Digest.of(repr(reviewed.shown).encode()).hex
+
+
+def _static(name: str) -> Response:
+    package, _, folder = _STATIC[name].partition("/")
+    body = files(package).joinpath(folder, name).read_bytes()
+    return Response(body, headers=FORMS, media_type=KINDS[name[name.rindex(".") :]])
+
+
+def _refusal(code: str) -> Response:
+    return PlainTextResponse(f"{_REFUSALS[code]} [{code}]\n", 403, FORMS)

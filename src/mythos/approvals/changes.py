@@ -1,0 +1,50 @@
+"""Put what a next trust root changes into plain words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from markupsafe import Markup
+
+from mythos.evidence.predicates import TrustRoot
+from mythos.texts.pages import Words
+
+
+def changes(before: TrustRoot, after: TrustRoot, say: Words) -> Iterator[Markup]:
+    """Say who comes, who goes and who may do what. `operations.trust.differences` has every line."""
+    for organisation in after.without:
+        yield say("change-without", organisation=organisation)
+    old, new = (
+        {keyid.partition("+")[0]: key for keyid, key in root.keys.items()} for root in (before, after)
+    )
+    for name in sorted(old.keys() | new.keys()):
+        if name not in old:
+            yield say("change-joins", key=name, organisation=new[name].organisation)
+        elif name not in new:
+            yield say("change-leaves", key=name, organisation=old[name].organisation)
+        elif old[name].organisation != new[name].organisation:
+            yield say("change-hands", key=name, old=old[name].organisation, new=new[name].organisation)
+        elif old[name] != new[name]:
+            yield say("change-key", key=name, organisation=new[name].organisation)
+    for name in dict.fromkeys([*before.roles, *after.roles]):
+        if (role := _role(after, name)) != _role(before, name):
+            yield say("change-role", role=name, n=role[0], organisations=", ".join(role[1]) or "–")
+    others = {
+        "change-log": before.log != after.log,
+        "change-witnesses": (before.witnesses, before.witness_organisations)
+        != (after.witnesses, after.witness_organisations),
+        "change-platforms": before.platforms != after.platforms,
+        "change-notice": before.notice_seconds != after.notice_seconds,
+        "change-verifier": before.verifier != after.verifier,
+    }
+    yield from (say(key) for key, changed in others.items() if changed)
+
+
+def _role(root: TrustRoot, name: str) -> tuple[int, list[str], tuple[str, ...]]:
+    if (role := root.roles.get(name)) is None:
+        return 0, [], ()
+    return (
+        role.threshold,
+        sorted({root.keys[key].organisation for key in role.keys if key in root.keys}),
+        role.acts,
+    )

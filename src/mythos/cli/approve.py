@@ -1,0 +1,42 @@
+"""`mythos approve`: the approver's own console, on this machine, beside the key."""
+
+from __future__ import annotations
+
+import socket
+import sys
+from collections.abc import Sequence
+
+import click
+import uvicorn
+
+from mythos._base.files import write_private
+from mythos.approvals.app import Console
+from mythos.cli._options import named, releases_option
+from mythos.cli._session import Session, acting
+from mythos.home.party import policy_of
+
+
+@click.command()
+@click.option("--port", type=click.IntRange(0, 65535), default=0, help="On 127.0.0.1. Default: any free one.")
+@releases_option
+@acting("approver-a")
+def command(session: Session, port: int, releases: Sequence[str]) -> None:
+    r"""Approve, decline and revoke in a browser, until Ctrl-C. Requests arrive by themselves.
+
+    Whoever has the link can sign with PARTY's key while this runs. Only a terminal is shown it; otherwise it
+    is written to a private file. With --as owner the console shows who has signed.
+
+    \b
+    mythos approve --as approver-b --log https://log.developer.example
+    """
+    party, console = session.party, Console(session.party, named(releases))
+    _ = party.key, policy_of(party.home)  # what is missing, or needs a PIN, shows here and not on a page
+    with socket.create_server(("127.0.0.1", port)) as listener:
+        link = f"http://127.0.0.1:{listener.getsockname()[1]}/{console.secret}/"
+        write_private(path := party.home.party(party.name) / "console.link", f"{link}\n".encode())
+        line = f"Open {link}" if sys.stdout.isatty() else f"Open the link that stands in {path}"
+        session.emit({"link": str(path), "port": listener.getsockname()[1]}, line)
+        config = uvicorn.Config(
+            console.app(), log_level="error", access_log=False, ws="none", http="h11", loop="asyncio"
+        )
+        uvicorn.Server(config).run([listener])

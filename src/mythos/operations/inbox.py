@@ -1,0 +1,205 @@
+"""Send and receive what waits for signatures: requests for a grant, and next trust roots.
+
+Messages travel through the inbox beside the log. One counts only if a key of the trust root in force signed
+it; a request, only if that key may grant.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from mythos._base.files import private_folder, write_atomic
+from mythos.custody import Record, read_request, request_digest
+from mythos.custody.approval import request_bytes
+from mythos.custody.grant import approvals_of
+from mythos.custody.release import sign_message
+from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError
+from mythos.evidence.note import VerifyKey
+from mythos.evidence.predicates import Grant, GrantRequest, Predicate, TrustRoot
+from mythos.evidence.statement import Envelope
+from mythos.home import names
+from mythos.home.party import Party
+from mythos.operations import trust
+from mythos.units import Digest, Instant
+
+_LOG: Final = logging.getLogger(__name__)
+MAX_REASON: Final = 2000
+
+
+@dataclass(frozen=True, slots=True)
+class Proposal(Predicate):
+    """The owner's message that asks for approvals of a request."""
+
+    NAME: ClassVar[str] = "proposal"
+
+    request: GrantRequest
+
+
+@dataclass(frozen=True, slots=True)
+class Decline(Predicate):
+    """A party's message that it will not sign a request or a trust root. It binds nobody."""
+
+    NAME: ClassVar[str] = "decline"
+
+    about: Digest
+    reason: str
+    declined_at: Instant
+
+
+@dataclass(frozen=True, slots=True)
+class Answers:
+    """The organisations that have signed something, and those that declined it instead."""
+
+    signed: list[str]
+    declined: dict[str, Decline]
+
+
+@dataclass(frozen=True, slots=True)
+class Inbox:
+    """What waits for signatures, oldest first, by digest.
+
+    Attributes:
+        requests: those that are neither granted, withdrawn nor over.
+        roots: successors of the trust root in force, each with all signatures that were sent for it.
+        rejected: the codes of messages that were altered, unsigned, or signed by somebody without the right.
+    """
+
+    record: Record
+    requests: dict[Digest, GrantRequest] = field(default_factory=dict[Digest, GrantRequest])
+    roots: dict[Digest, Envelope] = field(default_factory=dict[Digest, Envelope])
+    declines: list[tuple[str, Decline]] = field(default_factory=list[tuple[str, Decline]])
+    rejected: list[str] = field(default_factory=list[str])
+
+    def answers_to_request(self, request: GrantRequest) -> Answers:
+        """Find who has approved a request, by the log, and who declined it."""
+        entries = approvals_of(request, self.record, max(Instant.now(), request.not_before))
+        return self._answers(request_digest(request), [self.record.organisation_at(e) for e in entries])
+
+    def answers_to_root(self, digest: Digest) -> Answers:
+        """Find who has signed a next trust root, and who declined it."""
+        envelope = self.roots[digest]
+        keys = {**TrustRoot.of(envelope.statement()).keys, **self.record.keys}
+        return self._answers(digest, [keys[signer].organisation for signer in envelope.signers])
+
+    def rows(self) -> list[dict[str, Any]]:
+        """List the waiting requests as `mythos grant list` shows them."""
+        answers = {digest: self.answers_to_request(request) for digest, request in self.requests.items()}
+        return [
+            {"request": str(digest), "model": request.model, "hub": request.hub.name}
+            | {"approved": answers[digest].signed}
+            | {"declined": {name: decline.reason for name, decline in answers[digest].declined.items()}}
+            for digest, request in self.requests.items()
+        ]
+
+    def _answers(self, about: Digest, signed: list[str]) -> Answers:
+        declines = sorted((d for d in self.declines if d[1].about == about), key=lambda d: d[1].declined_at)
+        return Answers(list(dict.fromkeys(signed)), {name: no for name, no in declines if name not in signed})
+
+
+def read(party: Party, record: Record) -> Inbox:
+    """Fetch the inbox and keep what is genuine and still waits."""
+    inbox, now = Inbox(record), Instant.now()
+    for data in party.client().inbox():
+        try:
+            _sort(inbox, data, now)
+        except EvidenceError as error:
+            inbox.rejected.append(error.code)
+    return inbox
+
+
+def _sort(inbox: Inbox, data: bytes, now: Instant) -> None:
+    record, envelope = inbox.record, Envelope.parse(data)
+    if not (signers := envelope.verify(record.verify_keys)) or record.trust is None:
+        if any(signer in former.keys for _, former in record.trusts for signer in envelope.signers):
+            return  # of a key that has been replaced since
+        raise NotTrustedError("no key of the trust root signed this message")
+    statement = envelope.statement()
+    if statement.act == Proposal.NAME:
+        if not record.trust.may(signers, Grant.NAME):
+            raise NotTrustedError("the signer of this request may not grant")
+        request = Proposal.of(statement).request
+        digest = request_digest(request)
+        withdrawn = any(revocation.grant == digest for _, revocation in record.revocations(request))
+        if now < request.not_after and not withdrawn and record.grant_of(request) is None:
+            inbox.requests[digest] = request
+    elif statement.act == Decline.NAME:
+        inbox.declines.append((record.organisation(signers[0]), Decline.of(statement)))
+    elif (
+        statement.act == TrustRoot.NAME
+        and (root := TrustRoot.of(statement)).version == record.trust.version + 1
+    ):
+        joining = [VerifyKey.parse(key.vkey) for keyid, key in root.keys.items() if keyid not in record.keys]
+        valid, digest = envelope.verify([*joining, *record.verify_keys]), Digest.of(envelope.payload)
+        earlier = inbox.roots[digest].signatures if digest in inbox.roots else ()
+        signatures = dict(earlier) | {keyid: value for keyid, value in envelope.signatures if keyid in valid}
+        inbox.roots[digest] = Envelope(envelope.payload, tuple(sorted(signatures.items())))
+
+
+@contextlib.contextmanager
+def _or_by_hand(file: Path) -> Iterator[None]:
+    """Sending is a convenience: an older log has no inbox, and a request can be written without a key."""
+    try:
+        yield
+    except MythosError as error:
+        _LOG.warning("not sent to the others (%s): pass %s to them", error.message, file)
+
+
+def send_request(party: Party, file: Path) -> None:
+    """Put a request into the inbox, where the approvers find it."""
+    request = read_request(file.read_bytes())
+    with _or_by_hand(file):
+        key = party.key_in(party.follower(own=False).update())
+        party.client().send(sign_message(Proposal(request), request_digest(request), key))
+
+
+def send_root(party: Party, signed: trust.SignedRoot) -> None:
+    """Put a next trust root with its signatures into the inbox. The first has no log to go to."""
+    if signed.root.version > 1:
+        with _or_by_hand(signed.path):
+            party.client().send(signed.envelope.to_bytes())
+
+
+def decline(party: Party, record: Record, about: Digest, reason: str) -> None:
+    """Tell the others that this party will not sign, and why."""
+    if not 0 < len(reason.strip()) <= MAX_REASON:
+        raise InputError("a decline needs a reason", expected=f"1 to {MAX_REASON} characters")
+    message = Decline(about, reason.strip(), Instant.now())
+    party.client().send(sign_message(message, about, party.key_in(record)))
+
+
+def request_file(party: Party, target: str) -> Path:
+    """Return the file `target`, or fetch the one waiting request that it names by model or by digest."""
+    if Path(target).is_file():
+        return Path(target)
+    if target.endswith(".json"):
+        raise InputError(f"there is no file {target}")
+    waiting = read(party, party.follower().update()).requests
+    digest = names.resolve(target, "waiting requests", lambda: [(d, r.model) for d, r in waiting.items()])
+    if digest not in waiting:
+        raise InputError("no such request is waiting", found=str(digest), advice="See: mythos grant list")
+    return keep(party, request_bytes(waiting[digest]))
+
+
+def root_file(party: Party, target: str) -> Path:
+    """Return the file `target`, or fetch the waiting trust root that it names: `next`, or by digest."""
+    if Path(target).is_file():
+        return Path(target)
+    if target != "next" and not target.removeprefix("sha256:").isalnum():
+        raise InputError(f"there is no file {target}")
+    waiting = read(party, party.follower().update()).roots
+    digest = names.resolve(target, "waiting trust roots", lambda: [(digest, "next") for digest in waiting])
+    if digest not in waiting:
+        raise InputError("no such trust root is waiting", found=str(digest))
+    return keep(party, waiting[digest].to_bytes())
+
+
+def keep(party: Party, data: bytes) -> Path:
+    """Write something that arrived to the party's folder, where the operations on files can read it."""
+    path = private_folder(party.home.party(party.name) / "received") / Digest.of(data).hex
+    write_atomic(path, data)
+    return path

@@ -1,0 +1,286 @@
+"""An approver with only a browser: requests arrive, and are approved, declined and revoked in plain words."""
+
+import html
+import re
+from dataclasses import replace
+
+import pytest
+from starlette.testclient import TestClient
+from tests.console.axe import axe, judge
+from tests.console.browser import CHROMIUM, Browser
+from tests.waiting import wait_until
+from tests.weights.test_formats import GOOD
+
+from mythos.approvals import terms
+from mythos.approvals.app import Console
+from mythos.custody import request_digest
+from mythos.custody.hardware import platforms
+from mythos.custody.recipe import WALLS
+from mythos.custody.release import sign_message
+from mythos.errors import InputError, NotTrustedError
+from mythos.evidence.note import SigningKey
+from mythos.evidence.statement import Envelope
+from mythos.home.party import Party
+from mythos.operations import inbox, trust
+from mythos.services import inbox as inbox_service
+from mythos.texts import TEXTS
+
+from .homes import LOG, homes, sample
+
+RELEASES = (
+    "--release approver-a=http://officer.example:7002 --release approver-b=http://ministry.example:7003"
+)
+OWN = {"sec-fetch-site": "same-origin"}
+
+
+@pytest.fixture(scope="module")
+def estate():
+    with homes() as made:
+        (made.sent / "model.gguf").write_bytes(GOOD)
+        (made.sent / "facts.yaml").write_bytes(sample()["facts.yaml"])
+        made.found()
+        made.type("developer", f"seal model.gguf --out sealed --name my-model {LOG}")
+        yield made
+
+
+def party(estate, machine="ministry", name="approver-b"):
+    return Party(estate.home(machine), name, estate.address())
+
+
+class Visitor:
+    """A browser without scripts, on one party's console."""
+
+    def __init__(self, party):
+        self.console = Console(party)
+        self.client = TestClient(self.console.app(), f"http://127.0.0.1/{self.console.secret}/")
+
+    def read(self, path=""):
+        return words(self.client.get(path).text)
+
+    def press(self, page, button, **fields):
+        """Send the form of a button as the page has it."""
+        text = self.client.get(page).text
+        [form] = [form for form in re.findall(r"<form.*?</form>", text, re.S) if f'id="{button}"' in form]
+        hidden = dict(re.findall(r'type="hidden" name="(\w+)" value="(\w+)"', form))
+        action = re.search(r'action="([^"]+)"', form)[1]
+        return lambda: self.client.post(f"http://127.0.0.1{action}", data=hidden | fields, headers=OWN)
+
+
+def words(page):
+    return " ".join(html.unescape(re.sub(r"<[^>]+>", "", page.partition("<body>")[2])).split())
+
+
+def ask(estate, more=""):
+    """The developer asks; the page of that request."""
+    line = f"grant request --weights my-model --name my-model --sealed sealed --hub host --facts facts.yaml {more}"
+    return "request/" + estate.type("developer", f"{line} --new --out r.json {LOG}")["digest"][7:]
+
+
+def grant(estate, page):
+    for machine, name in (("officer", "approver-a"), ("ministry", "approver-b")):
+        estate.type(machine, f"grant approve {page[8:20]} --as {name} --yes {LOG}")
+    return estate.type("developer", f"grant issue r.json {RELEASES} {LOG}")["grant"]
+
+
+def test_a_request_arrives_is_approved_and_its_grant_revoked(estate):
+    ministry, page = Visitor(party(estate)), ask(estate, "--days 45 --lease 7200")
+    assert page in ministry.client.get("").text
+    said = ministry.read(page)
+    for sentence in ("my-model to Operator", "The weights move: US → JP", "45 days", "stop after 2 hours"):
+        assert sentence in said
+    assert "The host's administrator can read the weights" in said
+    japanese = ministry.read(f"{page}?language=ja").partition("署名する内容の全体")[0]
+    assert "ホストの管理者は重みを読み取れます" in japanese
+    assert not re.search(r"\b(the|is|of)\b", japanese)
+
+    assert "Your organisation has approved" in words(ministry.press(page, "approve")().text)
+    [row] = [r for r in estate.type("developer", f"grant list {LOG}")["requests"] if page[8:] in r["request"]]
+    assert row["approved"] == ["Ministry"]
+    assert "Ministry has signed" in Visitor(party(estate, "developer", "owner")).read(page)
+
+    leaf = grant(estate, page)
+    assert "In force until" in ministry.read(page)  # the request's page leads on to its grant
+    assert "Grants ended" in words(ministry.press(page, "revoke", reason="licence withdrawn")().text)
+    assert estate.type("developer", f"grant show {leaf} {LOG}")["state"] == "revoked"
+
+    again = ministry.read(ask(estate, "--days 45 --lease 600"))
+    assert "Ministry revoked a grant of these weights" in again
+    assert re.search("Before: Without.*after 2 hours.*Now: Without.*after 10 minutes", again)
+    assert "Before: 45 days" not in again
+
+
+def test_a_decline_reaches_the_owner_as_text(estate):
+    ministry, page, reason = Visitor(party(estate)), ask(estate), "<script>no</script> \u202e"
+    assert ministry.press(page, "decline", reason=" ")().status_code == 409
+    assert "Your organisation has declined" in words(ministry.press(page, "decline", reason=reason)().text)
+    [row] = [r for r in estate.type("developer", f"grant list {LOG}")["requests"] if page[8:] in r["request"]]
+    assert (row["approved"], row["declined"]) == ([], {"Ministry": reason})
+    shown = Visitor(party(estate, "developer", "owner")).client.get(page).text
+    assert "&lt;script&gt;no&lt;/script&gt; ⟨U+202E⟩" in shown
+
+
+def test_an_approval_is_withdrawn(estate):
+    ministry, page = Visitor(party(estate)), ask(estate)
+    ministry.press(page, "approve")()
+    assert ministry.press(page, "revoke", reason="a mistake")().status_code == 200
+    assert page not in ministry.client.get("").text
+
+
+@pytest.mark.attack("owner", "has a grant revoked while an approver reads the next request", "page_outdated")
+def test_nobody_approves_past_a_revocation_that_the_page_did_not_show(estate):
+    leaf, ministry = grant(estate, ask(estate)), Visitor(party(estate))
+    approve = ministry.press(page := ask(estate), "approve")
+    estate.type("officer", f"grant revoke {leaf} --as approver-a --reason misuse {LOG}")
+    assert "[page_outdated]" in approve().text
+    assert "Ministry has signed" not in ministry.read(page)
+
+
+@pytest.mark.attack("thief", "has the approver's browser send a form from another page", "other_origin")
+def test_only_the_consoles_own_pages_act(estate):
+    ministry, page = Visitor(party(estate)), ask(estate)
+    decline, reason = page.replace("request", "decline"), {"reason": "no"}
+    for headers in (
+        {},
+        {"sec-fetch-site": "cross-site"},
+        {"sec-fetch-site": "same-site"},
+        {"origin": "http://127.0.0.1:9"},
+    ):
+        assert "[other_origin]" in ministry.client.post(decline, data=reason, headers=headers).text
+    assert "[other_origin]" in ministry.client.get("", headers={"host": "rebound.example"}).text
+    for path in ("/", "/guess/", f"/guess/{page}", "/%E8%AA%9E/"):
+        assert "[no_session]" in ministry.client.get(f"http://127.0.0.1{path}").text
+    assert (
+        "[no_session]" in ministry.client.post(f"http://127.0.0.1/x/{decline}", data=reason, headers=OWN).text
+    )
+    assert "declined" not in ministry.read(page)
+
+
+@pytest.mark.attack("log operator", "alters a request in the inbox, or adds one of a hub's", "bad_signature")
+def test_a_request_that_was_altered_or_is_not_the_owners_is_ignored(estate):
+    page, folder = ask(estate), estate.home("developer").party("owner") / "inbox"
+    with party(estate) as reader, party(estate, "hub", "host") as hub:
+        record = reader.follower().update()
+        [request] = [r for digest, r in inbox.read(reader, record).requests.items() if digest.hex == page[8:]]
+        longer = replace(request, lease_seconds=10**6)
+        forged = sign_message(inbox.Proposal(longer), request_digest(longer), hub.key)
+        hub.client().send(forged)
+        genuine = sign_message(
+            inbox.Proposal(request), request_digest(request), party(estate, "developer", "owner").key
+        )
+        altered = replace(Envelope.parse(genuine), payload=Envelope.parse(forged).payload)
+        (path := folder / "altered.dsse").write_bytes(altered.to_bytes())
+        found = inbox.read(reader, record)
+        assert request_digest(longer) not in found.requests
+        assert sorted(found.rejected) == ["bad_signature", "not_trusted"]
+        assert "Messages that were ignored: 2" in Visitor(party(estate)).read()
+        path.unlink()
+        with pytest.raises(NotTrustedError):
+            hub.client().send(
+                sign_message(inbox.Proposal(longer), request_digest(longer), SigningKey.generate("x"))
+            )
+        with pytest.raises(InputError, match="no such request is waiting"):
+            inbox.request_file(reader, str(request_digest(longer)))
+
+
+def test_a_signer_displaces_only_its_own_messages(estate, tmp_path, monkeypatch):
+    from starlette.applications import Starlette
+
+    monkeypatch.setattr(inbox_service, "KEPT", 2)
+    with party(estate) as reader:
+        record = reader.follower().update()
+    client = TestClient(
+        Starlette(routes=inbox_service.inbox_routes(tmp_path / "inbox", lambda: record.trust))
+    )
+    for key, count in ((party(estate).key, 1), (party(estate, "hub", "host").key, 5)):
+        for n in range(count):
+            message = inbox.Decline(record.root_digest, str(n), record.time)
+            assert client.post("/v1/inbox", content=sign_message(message, record.root_digest, key)).is_success
+    assert len(list(tmp_path.rglob("*.dsse"))) == 3
+
+
+def test_a_change_of_the_trust_root_is_shown_compared_and_signed(estate):
+    estate.type("auditor", "keys card --new --as auditor --organisation Auditor --out auditor.json")
+    estate.type("developer", f"trust add auditor --card auditor.json --role approver --out next.json {LOG}")
+    estate.type("developer", f"trust sign next.json --as owner --out next.dsse {LOG}")
+    ministry, payload = (
+        Visitor(party(estate)),
+        Envelope.parse((estate.sent / "next.dsse").read_bytes()).payload,
+    )
+    page = re.search(r"root/\w+", ministry.client.get("").text)[0]
+    said = ministry.read(page)
+    assert "Auditor gets a new key, auditor" in said
+    assert "".join(trust.fingerprint(payload)) in said
+    assert len(set(trust.fingerprint(payload)) & set(trust.fingerprint(payload + b" "))) < 4
+    assert "the change is in the log" in words(ministry.press(page, "sign")().text)
+    assert estate.type("hub", f"trust show {LOG}")["version"] == 2
+    assert page not in ministry.client.get("").text
+
+
+def test_without_the_log_a_grant_is_still_revoked(estate):
+    leaf, away = grant(estate, ask(estate)), replace(party(estate), log="unix:/nonexistent/log")
+    Visitor(party(estate)).read()
+    ministry = Visitor(away)
+    ministry.console.releases["approver-b"] = estate.address("7003")
+    assert "The log does not answer" in ministry.read()
+    said = words(ministry.press(f"grant/{leaf[7:]}", "revoke", reason="at once")().text)
+    assert "The log does not have it yet" in said
+
+
+def test_every_weakness_is_said_in_japanese_too():
+    english = {sentence["en"] for sentence in TEXTS["approver"].values()}
+    assert {*platforms.WEAKNESSES.values(), *platforms._UNREQUIRED.values(), *WALLS.values()} <= english
+
+
+def test_a_term_that_the_console_does_not_know_is_shown_as_it_is(estate, monkeypatch):
+    page, known = ask(estate), terms.describe
+    monkeypatch.setattr(terms, "describe", lambda *given: [*known(*given), ("novel", "a later term")])
+    assert "Further termsnovel: a later term" in Visitor(party(estate)).read(page)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(CHROMIUM is None, reason="browser missing: chromium")
+def test_one_command_and_a_browser_are_enough(estate, tmp_path):
+    """Approve, decline and revoke by clicking; axe looks at every page on the way."""
+    link = estate.home("ministry").party("approver-b") / "console.link"
+    where = ["--home", str(estate.home("ministry").path), "--log", estate.address()]
+    estate.household.start("console", ["approve", "--as", "approver-b", *where])
+    wait_until(link.exists)
+    url, script = link.read_text().strip(), axe()
+    assert url.split("/")[3] not in "".join(path.read_text() for path in estate.folder.glob("run/*.log"))
+
+    with Browser(tmp_path) as browser:
+
+        def sees(text, picture):
+            browser.until(f"document.readyState == 'complete' && document.body.innerText.includes({text!r})")
+            assert not judge(browser, script)
+            browser.picture(tmp_path / f"{picture}.png")
+
+        def with_reason(act):
+            browser.evaluate(f"document.getElementById('reason-{act}').value = 'no'")
+            browser.evaluate(f"document.getElementById('{act}').click()")
+
+        browser.visit(url)
+        page = ask(estate, "--days 60")
+        browser.until(f"!!document.querySelector('a[href*=\"{page}\"]')")  # without a reload
+        sees("Waiting for signatures", "overview")
+        browser.visit(f"{url}{page}?language=ja")
+        sees("日本", "request-ja")
+        with_reason("decline")
+        sees("却下済みです", "declined")
+        browser.visit(f"{url}{page}?language=en")
+        sees("Japan", "request")
+        browser.evaluate("document.getElementById('approve').click()")
+        sees("Your organisation has approved", "approved")
+        leaf = grant(estate, page)
+        browser.visit(f"{url}grant/{leaf[7:]}")
+        sees("In force until", "grant")
+        with_reason("revoke")
+        sees("Grants ended", "revoked")
+        assert estate.type("hub", f"grant show {leaf} {LOG}")["state"] == "revoked"
+
+        estate.type("officer", "keys rotate --as approver-a")
+        estate.type("officer", f"trust rotate approver-a --out rotated.json {LOG}")
+        estate.type("officer", f"trust sign rotated.json --as approver-a --out rotated.dsse {LOG}")
+        browser.visit(url)
+        browser.evaluate("document.querySelector('a[href*=\"root/\"]').click()")
+        sees("The key approver-a of Developer is replaced", "root")
