@@ -265,6 +265,9 @@ def test_one_command_and_a_browser_are_enough(estate, tmp_path):
         sees("Waiting for signatures", "overview")
         browser.visit(f"{url}{page}?language=ja")
         sees("日本", "request-ja")
+        assert browser.evaluate(
+            "[...document.querySelectorAll('main > dl [lang=en]')].every(n => n.checkVisibility())"
+        )
         with_reason("decline")
         sees("却下済みです", "declined")
         browser.visit(f"{url}{page}?language=en")

@@ -17,7 +17,7 @@ from mythos.custody.recipe import FULL, WALLS
 from mythos.custody.record import hub_name
 from mythos.evidence.predicates import Determination, Grant, GrantRequest
 from mythos.home import names
-from mythos.regimes import coverage
+from mythos.regimes import coverage, shipped
 from mythos.texts import TEXTS, Language, clean
 from mythos.texts.pages import Words, join
 from mythos.units import Bytes, Instant
@@ -143,7 +143,7 @@ def _law(request: GrantRequest, record: Record, say: Words) -> Iterator[Term]:
         yield Term("law", say("law-applies", cites=_english("; ".join(applying))))
     if law.coverage is None:
         yield Term("law", say("gaps-unrecorded"), True)
-    for gap in coverage.describe(law.coverage or (), "ja" if say.language == "ja" else "en"):
+    for gap in coverage.describe(law.coverage or (), say.language, shipped().vocabulary):
         yield Term("law", join([gap[:1].upper() + gap[1:]]), True)
     if request.override:
         yield Term("law", say("override-is", text=_name(request.override)), True)
