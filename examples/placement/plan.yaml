@@ -13,7 +13,13 @@ facts:                       # as `mythos regimes facts` lists them
   subject_to_ear: true
   weights: closed
   ops: 7.0e24
+  end_use: civil
+  recipient_listed: false
+  recipient_controlled_d5: false
+  owner_refused: false
   meti_inform: false
-  act_in_japan: false        # no copyrighted works are copied in Japan for training
+  foreign_user_list: false
+  fefta_listed: false
+  data_us_personal: false
   data_jp_personal: false    # demand.csv says otherwise for one region
   appi28_gateway: none

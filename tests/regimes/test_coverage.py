@@ -5,6 +5,7 @@ from datetime import date
 
 import pytest
 
+from mythos.operations.regimes import read_question
 from mythos.regimes import Leg, bars, determine, determine_route, shipped
 from mythos.regimes.coverage import SUBJECTS, Examined, covered, describe
 from mythos.regimes.facts import COUNTRIES, Facts
@@ -114,3 +115,9 @@ def test_true_in_capitals_is_read():
         "foss": True,
         "modifier": False,
     }
+
+
+@pytest.mark.parametrize("on", [DAY, date(2027, 1, 11), date(2028, 8, 1), date(2040, 1, 1)])
+def test_the_presets_are_barred_on_no_later_day(root, on):
+    for path in (root / "src" / "mythos").glob("**/presets/*.yaml"):
+        assert bars(read_question(path).determine(on, shipped())) == (), path.name

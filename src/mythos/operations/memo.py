@@ -176,7 +176,7 @@ def prepare(
         served[repr((customer.country, customer.facts))].append(customer)
     origin = stated.get("origin")
     arrival = [Leg(str(origin), hub.country, "weights", {"foreign_third_party": False})] if origin else []
-    legs = (*arrival, *(_serving(hub, alike[0], stated, pack) for alike in served.values()))
+    legs = (*arrival, *(_serving(hub, alike[0], pack) for alike in served.values()))
     question = Question({**stated, **derived}, legs, model.name)
     determination = question.determine(on, pack)
     if determination.contradictions:
@@ -222,7 +222,7 @@ def _derive(
     listed = pack.places["us-ear-d5-macau"].codes
     parties = [stated, *({**stated, **customer.facts} for customer in customers)]
     unknown = any(customer.facts["recipient_hq"] is None for customer in customers)
-    derived: dict[str, object] = {"owner_refused": unknown}
+    derived: dict[str, object] = {"owner_refused": unknown, "foreign_third_party": hub.country != "JP"}
     if not unknown and all(
         party.get("recipient_hq") not in listed and party.get("recipient_controlled_d5") is False
         for party in parties
@@ -235,14 +235,13 @@ def _derive(
     return derived | ({} if hub.tpp is None else {"site_tpp": str(hub.tpp)})
 
 
-def _serving(hub: Hub, customer: Customer, stated: Mapping[str, object], pack: Pack) -> Leg:
+def _serving(hub: Hub, customer: Customer, pack: Pack) -> Leg:
     country = customer.country or hub.country
     # Serving a customer puts the model on its market, whatever the model's file said before.
     markets = {
         name: None for name, tie in pack.reach.items() if tie.served and country in (tie.asked_in or ())
     }
-    abroad = stated.get("foreign_third_party", hub.country != "JP")
-    own = {HEADQUARTERS: None, "foreign_third_party": abroad, **markets, **customer.facts}
+    own = {HEADQUARTERS: None, **markets, **customer.facts}
     return Leg(hub.country, country, "api", own)
 
 

@@ -29,7 +29,7 @@ subject: {en: "Examined", ja: "調査した分野"}
 until: {en: "Up to", ja: "調査時点"}
 limits: {en: "Left out", ja: "対象外"}
 stale: {en: "out of date", ja: "要更新"}
-beyond: {en: "The shipment of the hub's chips is not part of this memo, and no name was screened against a list.", ja: "ハブの半導体の出荷は本メモの対象外であり、名称とリストの照合も行っていない。"}
+beyond: {en: "The shipment of the hub's chips is not part of this memo, and no name was screened against a list. The table is taken to hold everybody whom the site serves.", ja: "ハブの半導体の出荷は本メモの対象外であり、名称とリストの照合も行っていない。表は拠点の全顧客を含むものとした。"}
 sources: {en: "Sources", ja: "出典"}
 verified: {en: "Verified to {day}.", ja: "{day}まで確認。"}
 verified-stale: {en: "Verified to {day}, out of date.", ja: "{day}まで確認(要更新)。"}
@@ -51,5 +51,6 @@ fact-site_tpp: {en: "The TPP of all advanced chips at the site and at linked sit
 fact-end_use: {en: "What the customers are known to use the model for", ja: "判明している顧客の用途"}
 fact-data_jp_personal: {en: "Prompts hold personal data under Japanese law", ja: "プロンプトに日本法上の個人データを含む"}
 fact-data_us_personal: {en: "Prompts hold personal data of people in the United States", ja: "プロンプトに米国内の個人のデータを含む"}
+fact-foreign_third_party: {en: "The hub is a third party outside Japan, as Japan's data law sees it", ja: "ハブが個人情報保護法上の外国にある第三者に当たる"}
 fact-meti_inform: {en: "Japan's METI has told you that serving abroad needs a licence", ja: "国外への提供に許可が必要との経済産業省の通知(インフォーム)を受けた"}
 fact-fefta_listed: {en: "What is provided is classified as listed technology under Japan's export law", ja: "提供する技術が外為法のリスト規制に該当"}

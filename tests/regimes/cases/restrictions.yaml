@@ -14,7 +14,10 @@ cases:
   - {set: {subject_to_ear: null}, expect: [{instrument: US-EAR-746, outcome: needs_fact}]}
   - {set: {subject_to_ear: false, origin: US}, expect: [{instrument: US-EAR-746, outcome: applies}]}
   - {set: {subject_to_ear: false, origin: null}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
-  - {set: {transfer: none}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
+  - {set: {transfer: none}, expect: [{instrument: US-EAR-746, outcome: applies}]}
+  - {set: {origin: KP, dest: JP, transfer: api}, expect: [{instrument: US-EAR-746, outcome: applies}]}
+  - {set: {origin: KP, dest: JP}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
+  - {set: {origin: null, dest: JP, transfer: api}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
   - {set: {transfer: null}, expect: [{instrument: US-EAR-746, outcome: applies}]}
 
 - id: services
@@ -67,7 +70,7 @@ cases:
   - {set: {dest: TR}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
   - {set: {dest: null}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
   - {set: {dest: TR, recipient_hq: IR}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
-  - {set: {transfer: none}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
+  - {set: {transfer: none}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
   - {set: {transfer: null}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
 
 - id: whoever-receives
@@ -167,6 +170,8 @@ cases:
   expect: [{instrument: US-EAR-744.24, outcome: needs_review}]
   variants:
   - {set: {us_chips: false}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
+  - {set: {site_tpp: null}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
+  - {set: {site_tpp: 12000000}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
   - {set: {serves_d5: false}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
   - {set: {serves_d5: null}, expect: [{instrument: US-EAR-744.24, outcome: out_of_scope}]}
   - {set: {serves_d5: false, owner_refused: true}, expect: [{instrument: US-EAR-744.24, outcome: needs_review}]}

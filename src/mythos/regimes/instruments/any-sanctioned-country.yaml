@@ -17,6 +17,5 @@ clauses:
   reading: "to such a country, or to a company headquartered in one"
   cite: "15 CFR part 746"
   confidence: M
-- {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "anything that moves, and access by API", cite: "15 CFR part 746", confidence: M}
 opened:
 - "the Commerce Country Chart's notes, in a third party's copy of the eCFR of 23 July 2026"

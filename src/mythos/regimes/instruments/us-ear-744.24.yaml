@@ -15,6 +15,7 @@ clauses:
   - {fact: subject_to_ear, comparator: eq, value: true}
   - all_of:
     - {fact: us_chips, comparator: eq, value: true, unstated: holds}
+    - {fact: site_tpp, comparator: gt, value: 12000000, unstated: fails}
     - any_of:
       - {fact: serves_d5, comparator: eq, value: true, unstated: fails}
       - {fact: owner_refused, comparator: eq, value: true, unstated: fails}

@@ -11,8 +11,16 @@ verified_to: 2026-07-23
 status:
 - {from: null, state: in_force, cite: "15 CFR 746.1(a), 746.4, 746.7, 746.9", confidence: M, note: "its first day was not verified"}
 clauses:
-- {kind: scope, fact: dest, comparator: in, value: [CU, IR, KP, SY], unstated: fails, reading: "to a country of group E:1 or E:2", cite: "15 CFR 746.1(a), 746.4, 746.9(a)", confidence: H}
-- {kind: scope, fact: transfer, comparator: ne, value: none, unstated: holds, reading: "an export, reexport or transfer; access by API is treated as one", cite: "15 CFR 746.1", confidence: M}
+# Whatever a leg says that it moves, a grant may open weights at its end, or at the start of one that answers.
+- kind: scope
+  any_of:
+  - {fact: dest, comparator: in, value: [CU, IR, KP, SY], unstated: fails}
+  - all_of:
+    - {fact: origin, comparator: in, value: [CU, IR, KP, SY], unstated: fails}
+    - {fact: transfer, comparator: eq, value: api}
+  reading: "to or in a country of group E:1 or E:2; access by API is treated as an export"
+  cite: "15 CFR 746.1(a), 746.4, 746.9(a)"
+  confidence: H
 - kind: scope
   any_of:
   - {fact: subject_to_ear, comparator: eq, value: true}
