@@ -79,6 +79,12 @@ def test_a_regime_of_ones_own_is_added(tmp_path: Path) -> None:
     assert (tmp_path / "sweep.svg").exists()
 
 
+def test_a_memo_is_written(tmp_path: Path) -> None:
+    (tmp_path / "examples").symlink_to(ROOT / "examples")
+    assert "--fact end_use=" in run(typed(HOW_TO / "write-a-memo.md", "mythos "), tmp_path)
+    assert (tmp_path / "memo.html").exists()
+
+
 def test_an_order_about_people_is_rehearsed(tmp_path: Path) -> None:
     page = ROOT / "docs" / "tutorial" / "an-order-about-people.md"
     assert "wrongly cut 0, wrongly served 0" in run(typed(page, "mythos directive drill"), tmp_path)

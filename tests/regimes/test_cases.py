@@ -7,6 +7,8 @@ import pytest
 
 from mythos.regimes import check, lint, shipped
 from mythos.regimes.cases import questions, uncovered
+from mythos.regimes.determine import evaluate
+from mythos.regimes.facts import Facts
 from mythos.regimes.pack import load
 
 OWN = sorted((Path(__file__).parent / "cases").glob("*.yaml"))
@@ -81,3 +83,12 @@ def test_a_rule_without_numbers_or_days_still_needs_a_case(tmp_path: Path) -> No
     lines = [line for line in rule.splitlines() if "threshold" not in line]
     (tmp_path / "rule.yaml").write_text("\n".join(lines), encoding="utf-8")
     assert lint(tmp_path, shipped()) == ["MY-EXPORT-BOARD: no case names it"]
+
+
+def test_an_instrument_depends_on_no_fact_but_those_that_it_reads() -> None:
+    """Findings are remembered by these facts alone."""
+    pack = shipped()
+    for question in (question for path in OWN for question in questions(load(path), path.name)):
+        rule, facts = pack[question.expect[0].instrument], Facts.parse(question.facts, pack.vocabulary)
+        fewer = Facts({name: facts.values[name] for name in rule.reads() & facts.values.keys()})
+        assert evaluate(rule, fewer, question.on) == evaluate(rule, facts, question.on), question.case

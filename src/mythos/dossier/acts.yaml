@@ -117,6 +117,8 @@ determination:
     barred: {en: "Barred", ja: "禁止"}
     needs: {en: "Facts still needed", ja: "不足する事実"}
     review: {en: "For review by a lawyer", ja: "法律家の検討を要するもの"}
+    embargoes: {en: "Embargoes", ja: "禁輸措置"}
+    coverage: {en: "How far the law was examined", ja: "法令の調査範囲"}
     document: {en: "Full document", ja: "判定文書"}
 seal:
   title: {en: "Seal", ja: "封印"}

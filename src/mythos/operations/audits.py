@@ -17,8 +17,9 @@ from mythos._base.http import Peer
 from mythos.errors import FormatError, InputError, MalformedError
 from mythos.evidence.predicates import Incident
 from mythos.evidence.statement import canonical
+from mythos.home.law import law_of
 from mythos.home.party import Party, hpke_key
-from mythos.regimes import Pack, shipped
+from mythos.regimes import Pack
 from mythos.units import Digest, Instant
 from mythos.watch import incidents as follow_up
 from mythos.watch.acceptance import Calibration, Exact, Rule
@@ -183,7 +184,7 @@ def leak(auditor: Auditor, original: str, assumed: Assumptions) -> Leak:
 
 def incidents(auditor: Auditor) -> list[Listed]:
     """List what auditors have logged against the hub."""
-    history, pack = auditor.history(), shipped()
+    history, pack = auditor.history(), law_of(auditor.party.home)
     if not history.grants:
         raise InputError(
             f"this log has no grant to a hub {auditor.hub!r}", advice="Check --log and --hub-key."
@@ -236,7 +237,7 @@ def report(
             advice=f"If the alarm was false: mythos watch withdraw {number} --reason TEXT",
         )
     note = f"Found harmless.\n{note}" if harmless else note
-    lines = follow_up.report_lines(logged, _deadlines(logged, history, shipped()), note)
+    lines = follow_up.report_lines(logged, _deadlines(logged, history, law_of(auditor.party.home)), note)
     # The random id keeps anyone from guessing the note by the logged digest.
     lines += ["", f"Report {secrets.token_hex(16)} by {auditor.party.key.id}"]
     data = "".join(f"{escape(line)}\n" for line in lines).encode(errors="replace")

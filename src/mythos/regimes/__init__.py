@@ -14,12 +14,13 @@ from a law is written in Python.
 Logic is three-valued. An unstated fact is unknown: the outcome is `needs_fact` unless every possible value
 gives the same outcome. Where the legal text is ambiguous, the outcome is `needs_review`. A few facts are
 checked only when stated (`unstated:` in a clause: knowledge of an end use, a base model, a generator), and a
-determination lists those it skipped. `bars` lists what blocks an act. A date after `verified_to` gives a
-warning.
+determination lists those it skipped. `bars` lists what blocks an act. `gaps` are what was not examined or is
+out of date: with any, an empty list of bars is no permission.
 
     shape, scalar, facts    a strict reader; exact numbers and days; facts, each of its type
     truth, derived          three values with bounds; facts that follow from others, with their terms
     instrument, pack        one record; the shipped ones, and a user's own beside them
+    coverage, signed        what was examined, and what a route touches; a pack as a signed file
     determine, report       the answer with its trace; as a document, an act, a page
     cases, sweep, picture   what each rule must come to; what if, drawn
 """

@@ -37,6 +37,7 @@ _STEPS: Final[tuple[tuple[Kind, bool, Outcome], ...]] = (
     ("transition", True, "transition"),
     ("review", True, "needs_review"),
 )
+_MAX_REMEMBERED: Final = 5000
 _EXEMPTING_KINDS: Final = frozenset({"scope", "exclusion", "threshold"})
 """Clause kinds that can put an act outside the instrument; the others decide how it applies."""
 
@@ -161,7 +162,7 @@ def _determination(
     contradictions: list[str] = []
     for leg, stated in questions:
         facts, against_route = presume(Facts.parse(stated, pack.vocabulary), pack.reach)
-        findings = tuple(evaluate(instrument, facts, on) for instrument in pack.instruments)
+        findings = tuple(_remembered(instrument, facts, on, pack) for instrument in pack.instruments)
         legs.append((leg, findings))
         coverage.append(tuple(dict.fromkeys(_coverage(findings, facts, on, pack))))
         strangers.update(facts.strangers)
@@ -187,8 +188,23 @@ def _coverage(findings: Sequence[Finding], facts: Facts, on: date, pack: Pack) -
             yield Coverage("", rule.id, "out_of_date", str(rule.verified_to))
         # Asked again without the clauses' defaults, a rule names only what could still change its outcome.
         if pack.expected.intersection(finding.unstated):
-            left_open = pack.expected.intersection(evaluate(rule, insisting, on).needs) - set(finding.needs)
-            yield from (Coverage("", name, "not_stated") for name in sorted(left_open))
+            left_open = pack.expected.intersection(_remembered(rule, insisting, on, pack).needs)
+            yield from (Coverage("", name, "not_stated") for name in sorted(left_open - set(finding.needs)))
+
+
+def _remembered(rule: Instrument, facts: Facts, on: date, pack: Pack) -> Finding:
+    """Evaluate an instrument once for the facts that it reads: a placement asks many like questions."""
+    if len(pack.findings) > _MAX_REMEMBERED:
+        pack.findings.clear()
+    reads = pack.findings.get(rule.id) or pack.findings.setdefault(rule.id, tuple(sorted(rule.reads())))
+    key = (
+        rule.id,
+        on,
+        tuple(map(facts.values.get, reads)),
+        facts.presumed.intersection(reads),
+        facts.required,
+    )
+    return pack.findings.get(key) or pack.findings.setdefault(key, evaluate(rule, facts, on))
 
 
 def bars(determination: Determination) -> tuple[Bar, ...]:

@@ -190,6 +190,20 @@ class Instrument:
         for n, clause in enumerate(self.clauses, 1):
             yield from clause.leaves(f"{n} {clause.kind}")
 
+    def reads(self) -> frozenset[str]:
+        """Name the stated facts on which its outcome and its obligations can depend."""
+        conditions = (*self.clauses, *(duty.when for duty in self.obligations if duty.when))
+        names = {
+            name
+            for c in conditions
+            for _, leaf in c.leaves("")
+            for name in (leaf.fact, leaf.value_of)
+            if name
+        }
+        return frozenset(
+            read for name in names for read in (DERIVED[name].reads if name in DERIVED else [name])
+        )
+
     def days(self) -> frozenset[date]:
         """The days on which something about the instrument itself changes."""
         spans: list[Interval | Clause] = [*self.status, *self.clauses]

@@ -63,6 +63,7 @@ class Pack:
     """Instruments with the facts and country lists they use; `digest` covers exactly these files.
 
     `coverage` is by country and subject. `questions.yaml` explains `expected` and `reach`.
+    `findings` is the evaluator's cache.
     """
 
     instruments: tuple[Instrument, ...]
@@ -73,6 +74,9 @@ class Pack:
     expected: frozenset[str] = field(default=frozenset(), kw_only=True)
     reach: Mapping[str, Reach] = field(default_factory=dict[str, Reach], kw_only=True)
     edition: Edition | None = field(default=None, kw_only=True)
+    findings: dict[object, Any] = field(
+        default_factory=dict[object, Any], init=False, compare=False, repr=False
+    )
 
     def __getitem__(self, name: str) -> Instrument:
         for instrument in self.instruments:
