@@ -372,6 +372,7 @@ def test_a_hub_from_a_copy_of_the_disk_is_refused_and_a_restart_is_not(
             await asyncio.to_thread(run, estate, grant, copy, lambda _: None)
         assert refused.value.code == "second_host"
         assert "Tokyo" in (await hub.ask()).text, "the first goes on"
+        assert not {"wiped", "incident"} & set(estate.acts(grant)), "and the copy has not spoken for it"
 
     run(estate, grant, tmp_path, act)
     assert any("a second host is using" in reason for reason in estate.reasons(grant))

@@ -29,7 +29,7 @@ from starlette.types import ASGIApp
 
 from mythos._base.extras import is_installed
 from mythos._base.files import read_private, write_private
-from mythos.errors import HubError
+from mythos.errors import HubError, MythosError, NetworkError
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import SigningKey
 from mythos.hub.asking.pool import Data, Desk, sweep
@@ -206,6 +206,7 @@ async def serve(
             await stack.enter_async_context(desk)
         vault = Vault(_transcript_key(settings.folder))
         receipts = Receipts(store, vault, settings.signer, settings.log, settings.monitor)
+        receipts.hold(held=True)
         await receipts.recover()
         if settings.watch:
             await settings.watch.start()
@@ -254,7 +255,7 @@ async def serve(
             background(embedding, stop),
             _answering(prefixed(app), sock, stop, settings.tls),
         ):
-            opening = asyncio.create_task(keeper.open())
+            opening = asyncio.create_task(_first_open(keeper, receipts))
             stopping = asyncio.create_task(stop.wait())
             await asyncio.wait({opening, stopping}, return_when=asyncio.FIRST_COMPLETED)
             if stopping.done():
@@ -273,6 +274,18 @@ async def serve(
                 ready(parts)
                 await stop.wait()
                 await admission.drain(_STOPPING, settings.drain)
+
+
+async def _first_open(keeper: Keeper, receipts: Receipts) -> Serving:
+    """Open the first engine. Until the approvers have answered, this may be a copy, and logs nothing."""
+    maybe_copy = False
+    try:
+        return await keeper.open()
+    except MythosError as error:
+        maybe_copy = error.code == "second_host" or isinstance(error, NetworkError)
+        raise
+    finally:
+        receipts.hold(held=maybe_copy)
 
 
 def _served(keeper: Keeper) -> tuple[str, str, int | None]:

@@ -38,7 +38,9 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
                 for grant in grants:
                     if revocation := record.revocation(grant):
                         return Ended("revoked", revocation[1].reason)
-                path = f"/wait?size={follower.heard + 1}&state=acknowledged&timeout={_LISTENING:.0f}"
+                # What is not witnessed yet may replace this hub's key: look again soon.
+                seconds = 1 if record.size < follower.heard else _LISTENING
+                path = f"/wait?size={follower.heard + 1}&state=acknowledged&timeout={seconds:.0f}"
                 await peer.request("GET", path, b"", seconds=_ANSWER)
                 failures = 0
             except MythosError:
