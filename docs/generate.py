@@ -31,7 +31,7 @@ COMMON = {
     "--log ADDRESS": "The log service, unix:PATH or http://HOST:PORT. Default: the one of this home.",
     "--json": "One JSON document on standard output.",
 }
-LIBRARIES = "evidence dossier regimes weights custody access compute data model train hub".split()
+LIBRARIES = "evidence dossier regimes weights custody access compute data model train hub client".split()
 MADE = "<!-- Made by docs/generate.py from the code; edit the code instead. -->\n\n"
 
 

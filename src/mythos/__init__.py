@@ -18,6 +18,7 @@ The packages, from the ground up; each may import only from those before it:
     hub, services, place                the API front; the other parties' servers; the choice of sites
     home                                what a party has on its machine
     marks, watch                        marked copies of weights; audits of what a hub answered
+    client                              a tenant's check of each answer
     console, operations, cli, drills    pages; what a party does; commands; rehearsals
 
 Two commands tell the whole story: `mythos up` and `mythos verify dossier.json`. As a library:

@@ -36,6 +36,7 @@ SECTIONS: Final = {
         "units": "Write systemd units.",
     },
     "Check evidence": {
+        "connect": "Use a hub through a proxy that verifies every answer.",
         "verify": "Verify a dossier, a receipt or a log, offline.",
         "dossier": "Show or export what the log proves about a model.",
         "regimes": "Find which law applies on a route and a date.",

@@ -1,0 +1,105 @@
+"""`mythos connect`: use a hub through a local proxy that verifies every answer."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from pathlib import Path
+
+import click
+
+from mythos.cli._options import FILE, home_option
+from mythos.cli._output import say
+from mythos.client import VerifiedAnswer
+from mythos.client.proxy import PATIENCE, Demands
+from mythos.evidence.policy import Policy
+from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.party import policy_of
+from mythos.operations.connect import connect, line_to
+from mythos.units import Digest
+
+
+def _countries(_context: click.Context, _option: click.Parameter, codes: Sequence[str]) -> tuple[str, ...]:
+    if not all(len(code) == 2 and code.isascii() and code.isalpha() for code in codes):
+        raise click.BadParameter("a country is two letters, such as JP")
+    return tuple(code.upper() for code in codes)
+
+
+@click.command()
+@click.argument("url")
+@click.option(
+    "--policy", type=FILE, help="A trust policy that did not come from the hub. Default: the home's."
+)
+@click.option(
+    "--weights",
+    multiple=True,
+    metavar="DIGEST",
+    help="Weights that may answer. Default: those of the first answer. Repeatable.",
+)
+@click.option(
+    "--country",
+    "countries",
+    multiple=True,
+    metavar="CC",
+    callback=_countries,
+    help="Where the trust root may put the hub. Default: where it is at the first answer. Repeatable.",
+)
+@click.option(
+    "--attest",
+    "log",
+    metavar="LOG",
+    help="Before the first prompt, demand evidence over the hub's TLS key, under a grant in this log.",
+)
+@click.option(
+    "--proofs",
+    type=click.Path(path_type=Path, file_okay=False),
+    default=Path("proofs"),
+    show_default=True,
+    help="The folder for requests, answers and receipts.",
+)
+@click.option(
+    "--port", type=click.IntRange(0, 65535), default=DEFAULT_PORT + 1, show_default=True, help="On 127.0.0.1."
+)
+@click.option(
+    "--timeout",
+    type=click.FloatRange(min=1),
+    default=PATIENCE,
+    show_default=True,
+    help="Seconds after an answer in which its receipt has to come.",
+)
+@home_option
+def command(
+    url: str,
+    policy: Path | None,
+    weights: Sequence[str],
+    countries: tuple[str, ...],
+    log: str | None,
+    proofs: Path,
+    port: int,
+    timeout: float,
+    home: Home,
+) -> None:
+    r"""Relay to the hub at URL, and check every answer against question, weights, country and witnessed log.
+
+    Point any client at the address that it prints, with the same API key. When a check fails or a receipt
+    never comes, it refuses all further requests, and ends with status 1.
+
+    \b
+    mythos connect https://hub.example --policy trust.policy --country JP
+    """
+    trusted = Policy.parse(policy.read_bytes()) if policy else policy_of(home)
+    digests = tuple(map(Digest.parse, weights))
+    demands = Demands(policy=trusted, weights=digests, countries=countries, patience=timeout)
+
+    def ready(address: str) -> None:
+        say(f"relaying to {url}; clients use {address}/v1 (Anthropic's: {address})")
+
+    with line_to(url, demands, log) as line:
+        asyncio.run(connect(line, demands, proofs, port, ready, _print))
+
+
+def _print(proven: VerifiedAnswer) -> None:
+    weights = f"{str(proven.weights)[:19]}…" + ("" if proven.sealed else ", NOT SEALED")
+    click.echo(
+        f"verified: {proven.id}, {proven.model!r} ({weights}), {proven.country or 'country NOT STATED'}"
+    )

@@ -1,0 +1,145 @@
+"""A way to a hub on which nothing is said until its processor has vouched for the TLS key at the other end.
+
+No certificate authority takes part. The hub's certificate is fetched unverified, and is then the only one
+that is accepted: first to ask for evidence about it, and once that holds, for requests.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import socket
+import ssl
+import time
+from collections.abc import Callable
+from typing import Final
+
+from mythos._base.http import where
+from mythos._base.http_async import AsyncPeer
+from mythos._base.proxy import proxy_for
+from mythos.client.proxy import Demands, Line
+from mythos.client.receipts import json_object
+from mythos.custody import Follower
+from mythos.custody.approval import Refused, head_seconds, hub_places
+from mythos.custody.grant import check
+from mythos.custody.hardware import Makers, Proven
+from mythos.custody.hardware.evidence import front_about, judge
+from mythos.errors import AttestationError, GrantError, InputError, NetworkError
+from mythos.evidence.predicates import Platform
+from mythos.hub.http.attestation import PATH
+from mythos.units import Digest, Instant
+
+AGAIN: Final = 600.0
+"""Seconds after which a key is attested anew, so that a revocation or a stricter platform counts."""
+_SECONDS: Final = 60.0
+"""For the evidence: eight GPUs and their switches answer one after the other."""
+
+
+class AttestedLine(Line):
+    """Pins a TLS key that fresh evidence covers. `attested` is told of each new key, with its platform."""
+
+    def __init__(
+        self,
+        address: str,
+        demands: Demands,
+        follower: Follower,
+        attested: Callable[[Proven, Platform], None],
+        makers: Makers | None = None,
+    ) -> None:
+        super().__init__(address)
+        if where(address).scheme != "https":
+            raise InputError("only an https:// address can be attested", found=address)
+        self._demands, self._follower, self._attested, self._makers = demands, follower, attested, makers
+        self._lock, self._until, self._certificate = asyncio.Lock(), 0.0, b""
+
+    async def peer(self, *, anew: bool = False) -> AsyncPeer:
+        """Return connections to the attested key.
+
+        Raises:
+            AttestationError, GrantError: the hub does not prove what is demanded; nothing was sent to it.
+        """
+        before = self._peer
+        async with self._lock:
+            # The boot clock goes on while a laptop sleeps.
+            now = time.clock_gettime(time.CLOCK_BOOTTIME)
+            if now >= self._until or (anew and self._peer is before):
+                self._until = 0.0
+                await self._peer.close()
+                self._peer = await self._attest()
+                self._until = now + AGAIN
+            return self._peer
+
+    async def _attest(self) -> AsyncPeer:
+        nonce = secrets.token_hex(32)
+        try:
+            certificate = await asyncio.to_thread(_certificate, self.address)
+            pinned = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            pinned.check_hostname = False
+            pinned.load_verify_locations(cadata=certificate)
+        except OSError as error:
+            raise self._peer.unanswered(error) from error
+        peer = AsyncPeer(self.address, tls=pinned)
+        try:
+            grant, evidence = await _evidence(peer, nonce)
+            proven, platform = await asyncio.to_thread(self._judge, grant, evidence, certificate, nonce)
+        except BaseException:
+            await peer.close()
+            raise
+        if certificate != self._certificate:
+            self._certificate = certificate
+            self._attested(proven, platform)
+        return peer
+
+    def _judge(
+        self, grant: Digest, evidence: bytes, certificate: bytes, nonce: str
+    ) -> tuple[Proven, Platform]:
+        record, now, demands = self._follower.update(), Instant.now(), self._demands
+        granted = check(grant, record, now)
+        if isinstance(granted, Refused):
+            raise GrantError(f"the hub's grant does not hold: {granted.reason}", code=granted.code)
+        request = granted.request
+        if now.since(record.time) > head_seconds(request):
+            raise GrantError("the log is too old to show that the grant still holds", code="stale_head")
+        if demands.weights and request.weights not in demands.weights:
+            raise GrantError(
+                "the hub's grant is for other weights", found=str(request.weights), code="other_model"
+            )
+        countries = {request.hub.country} if request.hub.country else set(hub_places(request))
+        if demands.countries and not countries <= set(demands.countries):
+            found = ", ".join(sorted(countries))
+            raise GrantError("the hub's grant is for another country", found=found, code="other_country")
+        known = (record.root.platforms if record.root else None) or {}
+        platforms = {name: known[name] for name in request.hardware if name in known}
+        about = front_about(grant, certificate)
+        proven = judge(
+            evidence, about, platforms, now, asked=nonce.__eq__, makers=self._makers, countries=countries
+        )
+        return proven, platforms[proven.platform]
+
+
+def _certificate(address: str) -> bytes:
+    """Fetch the certificate (DER) that a server shows, and send nothing."""
+    url, context = where(address), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    host, port, proxy = url.hostname or "", url.port or 443, proxy_for(url)
+    plain = proxy.tunnel(host, port, _SECONDS) if proxy else socket.create_connection((host, port), _SECONDS)
+    with plain, context.wrap_socket(plain, server_hostname=host) as connection:
+        return connection.getpeercert(binary_form=True) or b""
+
+
+async def _evidence(peer: AsyncPeer, nonce: str) -> tuple[Digest, bytes]:
+    """Ask for evidence, and for the grant that it is said to be about."""
+    advice = "Its operator needs a grant for attested hardware, and attested_tls = true in mythos.toml."
+    try:
+        status, body = await peer.request("GET", f"{PATH}?nonce={nonce}", b"", seconds=_SECONDS)
+    except NetworkError as error:  # among them a certificate of an authority's, which cannot be pinned
+        raise AttestationError(
+            "the hub gives no evidence", found=error.found, advice=advice, code="evidence_missing"
+        ) from error
+    match json_object(body):
+        case {"grant": str(grant), "evidence": str(evidence)} if status == 200:
+            return Digest.parse(grant), evidence.encode(errors="replace")
+        case _:
+            raise AttestationError(
+                "the hub gives no evidence", found=f"HTTP {status}", advice=advice, code="evidence_missing"
+            )

@@ -1,0 +1,97 @@
+"""`GET /v1/attestation?nonce=HEX`: fresh evidence that this front's TLS key is held by the granted machine.
+
+The key is made in this process and never leaves its memory. Evidence over a key from a file would prove
+nothing, since whoever gave the file has the key.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import ssl
+from datetime import UTC, datetime
+from typing import Final
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response
+from starlette.routing import Route
+
+from mythos._base.linux import memory_file
+from mythos.custody import Follower
+from mythos.custody.grant import Granted, check
+from mythos.custody.hardware.evidence import Prover, front_about
+from mythos.errors import MythosError
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.serving.answer import Parts
+from mythos.units import Digest, Instant
+
+PATH: Final = "/v1/attestation"
+_WAITING: Final = 8
+"""Requests that may wait for their turn. The route needs no key, and renewals need the same processor."""
+
+
+def new_context() -> tuple[ssl.SSLContext, bytes]:
+    """Return a server context with a new key, and its self-signed certificate (DER)."""
+    key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string("CN=Mythos hub")
+    # Evidence says how fresh the key is, so the dates must not depend on the guest's clock.
+    dates = datetime(2020, 1, 1, tzinfo=UTC), datetime(9999, 1, 1, tzinfo=UTC)
+    builder = x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number(), *dates)
+    certificate = builder.sign(key, hashes.SHA256())
+    pem, pkcs8 = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    with os.fdopen(memory_file("tls"), "wb", buffering=0) as file:  # OpenSSL reads a key only from a path
+        file.write(
+            key.private_bytes(pem, pkcs8, serialization.NoEncryption()) + certificate.public_bytes(pem)
+        )
+        context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+    return context, certificate.public_bytes(serialization.Encoding.DER)
+
+
+class Attesting:
+    """Makes evidence over a certificate from `new_context` and the grant that is served."""
+
+    def __init__(self, certificate: bytes, machine: Prover, follower: Follower) -> None:
+        self._certificate, self._machine, self._follower = certificate, machine, follower
+        self._turn, self._waiting = asyncio.Lock(), 0
+
+    def routes(self, parts: Parts) -> list[Route]:
+        """Return the route. It takes no API key, which a tenant must not send before this check."""
+
+        async def answer(request: Request) -> Response:
+            nonce, state = request.query_params.get("nonce", ""), parts.keeper.state
+            if not re.fullmatch("[0-9a-f]{32,128}", nonce):
+                raise ApiError(Problem(400, "Give 16 to 64 bytes in hex.", "invalid_value", param="nonce"))
+            if isinstance(state, Problem):
+                raise ApiError(state)
+            if self._waiting > _WAITING:
+                raise ApiError(Problem(429, "Too many wait for evidence.", "rate_limit_exceeded", retry=2))
+            grant = Digest.parse(state.lease["grant"])
+            self._waiting += 1
+            try:
+                async with self._turn:
+                    evidence = await asyncio.to_thread(self._prove, grant, nonce)
+            except MythosError as error:  # its text names paths of this machine
+                message = f"This hub cannot attest now ({error.code})."
+                raise ApiError(Problem(503, message, "attestation_unavailable", retry=30)) from error
+            finally:
+                self._waiting -= 1
+            document = {"grant": str(grant), "evidence": evidence.decode()}
+            return JSONResponse(document, headers={"cache-control": "no-store"})
+
+        return [Route(PATH, answer)]
+
+    def _prove(self, grant: Digest, nonce: str) -> bytes:
+        record, now = self._follower.latest(), Instant.now()
+        granted, known = check(grant, record, now), (record.root.platforms if record.root else None) or {}
+        names = granted.request.hardware if isinstance(granted, Granted) else ()
+        if not names:
+            raise ApiError(
+                Problem(501, "This hub has no grant for attested hardware.", "attestation_unavailable")
+            )
+        gpus = any(known[name].gpus for name in names if name in known)
+        return self._machine.prove(front_about(grant, self._certificate), [nonce], gpus=gpus, now=now)

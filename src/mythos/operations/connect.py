@@ -1,0 +1,122 @@
+"""Run the proxy that checks a hub's answers, until SIGINT or SIGTERM."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import os
+import signal
+from collections.abc import Callable, Generator
+from pathlib import Path
+
+import uvicorn
+
+from mythos._base.files import lock
+from mythos.client.attested import AttestedLine
+from mythos.client.proofs import Proofs
+from mythos.client.proxy import Demands, Line, Proxy
+from mythos.client.receipts import VerifiedAnswer
+from mythos.custody import Follower
+from mythos.custody.hardware import Proven, platforms
+from mythos.errors import EvidenceError, HomeError
+from mythos.evidence.client import LogClient
+from mythos.evidence.predicates import Platform
+from mythos.hub import listen
+
+_LOG = logging.getLogger(__name__)
+
+
+class _Server(uvicorn.Server):
+    @contextlib.contextmanager
+    def capture_signals(self) -> Generator[None]:
+        """Leave signals to the caller, who waits for receipts after the server has ended."""
+        yield
+
+
+@contextlib.contextmanager
+def line_to(url: str, demands: Demands, log: str | None = None) -> Generator[Line]:
+    """Make the way to a hub, from its address or a client's base URL. With a `log`, the hub has to attest."""
+    address = url.rstrip("/").removesuffix("/v1")
+    if log is None:
+        yield Line(address)
+        return
+    with LogClient(log) as client:
+        yield AttestedLine(address, demands, Follower(client, demands.policy), _say_attested)
+
+
+def _say_attested(proven: Proven, platform: Platform) -> None:
+    machine = platforms.listed(platform, proven.quote.chip)
+    place = f", {platforms.whereabouts(machine)}" if machine else ""
+    _LOG.info("attested, and its TLS key pinned: %s (%s)%s", proven.platform, platform.kind, place)
+    for weakness in platforms.weaknesses(platform):
+        _LOG.warning("WEAKER: %s", weakness)
+
+
+async def connect(
+    line: Line,
+    demands: Demands,
+    folder: Path,
+    port: int,
+    ready: Callable[[str], None],
+    verified: Callable[[VerifiedAnswer], None],
+    stop: asyncio.Event | None = None,
+) -> None:
+    """Relay on the loopback until `stop` is set or a signal comes, then wait for the receipts that are due.
+
+    Raises:
+        EvidenceError: a check has failed, in this run or an earlier one.
+    """
+    proofs = Proofs(folder)
+    if proofs.alarm.exists():
+        raise EvidenceError(
+            f"a check of this hub has failed: {proofs.alarm.read_text(errors='replace').strip()}",
+            advice=f"When that is settled, delete {proofs.alarm}.",
+            code="verification_failed",
+        )
+    with contextlib.ExitStack() as stack:
+        stack.callback(os.close, _lock(proofs.folder))
+        sock = stack.enter_context(listen("127.0.0.1", port))
+        proxy, stop = Proxy(line, demands, proofs, verified, _LOG), stop or _signalled()
+        if proxy.left_over:
+            _LOG.warning(
+                "%d earlier answers are NOT CHECKED until their key is used again", len(proxy.left_over)
+            )
+        await line.peer()
+        config = uvicorn.Config(
+            proxy, log_config=None, log_level="critical", access_log=False, ws="none", lifespan="off",
+            interface="asgi3", timeout_graceful_shutdown=5, server_header=False,
+        )  # fmt: skip
+        server = _Server(config)
+        serving = asyncio.create_task(server.serve([sock]))
+        serving.add_done_callback(lambda _: stop.set())
+        ready(f"http://127.0.0.1:{sock.getsockname()[1]}")
+        await stop.wait()
+        server.should_exit = True
+        await serving
+        await proxy.finish()
+    if proxy.failure is not None:
+        raise proxy.failure
+
+
+def _lock(folder: Path) -> int:
+    try:
+        return lock(folder / "lock")
+    except BlockingIOError as error:
+        raise HomeError(
+            f"another proxy keeps its proofs in {folder}", advice="Add --proofs FOLDER."
+        ) from error
+
+
+def _signalled() -> asyncio.Event:
+    """Return an event that the first signal sets. A second one ends the process without waiting."""
+    stop, loop = asyncio.Event(), asyncio.get_running_loop()
+
+    def first() -> None:
+        stop.set()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            loop.remove_signal_handler(number)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(number, first)
+    return stop

@@ -1,0 +1,93 @@
+"""A tenant checks before it speaks: a real front with its key in memory, on a simulated processor."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import httpx
+import pytest
+from tests.custody.makers import Guest
+from tests.custody.test_approver import estate
+from tests.custody.test_hardware import made
+from tests.custody.test_platforms import listing
+from tests.hub.relayed import relayed
+from tests.waiting import EVER
+
+from mythos._base import http_async
+from mythos.client import attested
+from mythos.client.attested import AttestedLine
+from mythos.client.proxy import Demands
+from mythos.errors import MythosError
+from mythos.hub.http import attestation
+from mythos.hub.http.attestation import Attesting, new_context
+from mythos.units import Digest
+
+ASKED = {"model": "m", "messages": [{"role": "user", "content": "a secret"}]}
+
+
+@pytest.fixture
+def front(log, tmp_path, monkeypatch):
+    guest = Guest(made("genoa"))
+    built = estate(tmp_path, platform=listing(guest))
+    follower = built.approvers["approver-a"].follower
+    for module in (attested, attestation):
+        monkeypatch.setattr(module, "Instant", SimpleNamespace(now=lambda: built.now))
+    context, certificate = new_context()
+    attesting = Attesting(certificate, guest, follower)
+    (tmp_path / "hub").mkdir()
+    with relayed(
+        tmp_path / "hub", settings={"log": log.log, "tls": context, "routes": attesting.routes}
+    ) as hub:
+        hub.parts.keeper.state = replace(hub.parts.keeper.state, lease={"grant": str(built.grant)})
+        keys = []
+
+        def line(makers=guest.makers, **demands):
+            url, wanted = hub.url.replace("http:", "https:"), Demands(policy=log.policy, **demands)
+            return AttestedLine(url, wanted, follower, lambda proven, _: keys.append(proven), makers)
+
+        def ask(proxy):
+            headers = {"authorization": f"Bearer {hub.key}"}
+            url = f"{proxy.url}/v1/chat/completions"
+            return httpx.post(url, json=ASKED, headers=headers, timeout=EVER, trust_env=False)
+
+        yield SimpleNamespace(**locals())
+
+
+def test_the_key_is_pinned_and_a_new_one_is_attested_before_the_next_prompt(front, proxied) -> None:
+    front.monkeypatch.setattr(http_async, "_IDLE", 0)  # a restart ends the connections too
+    with proxied(front.line(countries=("JP",))) as proxy:
+        assert (len(front.keys), front.hub.server.got) == (1, [])
+        assert front.ask(proxy).status_code == 200
+        other, certificate = new_context()  # as after a restart, or with somebody in the middle
+        front.context.sni_callback = lambda connection, *_: setattr(connection, "context", other)
+        refused = front.ask(proxy)
+        assert (refused.status_code, len(front.hub.server.got)) == (502, 1)
+        assert "report_data" in refused.text
+        front.attesting._certificate = certificate
+        assert front.ask(proxy).status_code == 200
+    assert (proxy.error, len(proxy.verified), len(front.keys)) == (None, 2, 2)
+
+
+@pytest.mark.attack("host", "ends a tenant's TLS outside the confidential machine", "report_data")
+def test_a_hub_that_proves_something_else_hears_no_prompt(front, proxied) -> None:
+    def refusal(**changes):
+        with pytest.raises(MythosError) as caught, proxied(front.line(**changes)):
+            pass
+        return caught.value.code
+
+    assert refusal(makers=None) == "unknown_root", "outside tests, the simulated processor is nobody's"
+    assert refusal(countries=("DE",)) == "other_country"
+    assert refusal(weights=(Digest.of(b"other"),)) == "other_model"
+    front.guest.says = {"measurement": b"\1" * 48}
+    assert refusal() == "other_measurement"
+    front.guest.says, prove = {}, front.guest.prove
+    front.guest.prove = lambda about, _nonces, **more: prove(about, ["00" * 32], **more)
+    assert refusal() == "stale_nonce"
+    front.guest.prove = prove
+    certificate, front.attesting._certificate = front.certificate, new_context()[1]
+    assert refusal() == "report_data"
+    front.attesting._certificate = certificate
+    front.built.now = front.built.now.plus(7 * 3600)
+    assert refusal() == "stale_head"
+    front.built.world.revoke(front.built.grant)
+    assert refusal() in {"revoked", "evidence_missing"}
+    assert front.hub.server.got == []
