@@ -63,6 +63,7 @@ SECTIONS: Final = {
         "serve": "Serve a model through the OpenAI and Anthropic APIs.",
         "serve-key": "Make, list and revoke API keys.",
         "serve-usage": "Show and sign usage by tenant.",
+        "cell": "Run a stock server, such as vLLM, on sealed weights.",
         "custody": "Check and copy sealed weights; attest hardware.",
         "access": "Decide who may use a model, and report whom it served.",
         "sandbox": "Adapt a sealed model inside a hub.",

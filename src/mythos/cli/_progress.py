@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Self
 
+import click
+
+from mythos.cli._output import plain
+
 if TYPE_CHECKING:
+    from mythos.engines.frames import Loading
     from mythos.train import Row
 
 LINE_EVERY = 20.0
@@ -35,6 +41,29 @@ class progress:  # noqa: N801 (reads as a verb)
 
     def __exit__(self, *_: object) -> None:
         self._bar.stop()
+
+
+class LoadingBar:
+    """Shows how far an engine has loaded: in one line of a terminal, or else in an occasional line."""
+
+    def __init__(self, indent: str = "") -> None:
+        self._indent, self._due, self._drawn = indent, time.monotonic() + LINE_EVERY / 4, False
+
+    def show(self, loading: Loading) -> None:
+        """Draw the bar anew."""
+        line = self._indent + plain(loading.bar())
+        if sys.stderr.isatty():
+            self._drawn = True
+            click.echo(f"\r{line}\x1b[K", err=True, nl=False)
+        elif time.monotonic() >= self._due:
+            self._due = time.monotonic() + LINE_EVERY
+            click.echo(line, err=True)
+
+    def clear(self) -> None:
+        """Make room for other output."""
+        if self._drawn:
+            self._drawn = False
+            click.echo("\r\x1b[K", err=True, nl=False)
 
 
 class ProgressLine:

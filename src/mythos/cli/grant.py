@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ import click
 from mythos.cli._options import (
     END_USES,
     FILE,
+    FOLDER,
     as_option,
     home_option,
     hub_option,
@@ -22,6 +24,7 @@ from mythos.cli._options import (
     releases_option,
 )
 from mythos.cli._output import emit, say
+from mythos.cli._progress import LoadingBar
 from mythos.cli._session import Session, acting, reading
 from mythos.custody import request_digest
 from mythos.errors import InputError
@@ -130,6 +133,11 @@ def command() -> None:
     help="Require no attestation. The host's administrator can then read the weights.",
 )
 @click.option(
+    "--recipe",
+    type=FILE,
+    help="Open the weights only for this stock server, as `mythos cell recipe` wrote it.",
+)
+@click.option(
     "--older-release", metavar="REASON", help="The reason for granting a release older than the newest."
 )
 @click.option(
@@ -143,7 +151,9 @@ def command() -> None:
 )
 @click.option("--new", is_flag=True, help="Make a new request even when OUT holds a usable one.")
 @reading
-def request(session: Session, out: Path, new: bool, facts: Path | None, **terms: Any) -> None:
+def request(
+    session: Session, out: Path, new: bool, facts: Path | None, recipe: Path | None, **terms: Any
+) -> None:
     r"""Write a request for exactly one release, and send it to the approvers. Safe to repeat.
 
     \b
@@ -154,7 +164,9 @@ def request(session: Session, out: Path, new: bool, facts: Path | None, **terms:
         raise click.UsageError("Give one of --determination and --facts.")
     if facts is not None:
         terms["determination"] = grants.determine_today(session.party, facts, terms["name"], terms["sealed"])
-    made = grants.request(session.party, grants.Terms(**terms), out, new=new)
+    made = grants.request(
+        session.party, grants.Terms(**terms, recipe=recipe and grants.read_recipe(recipe)), out, new=new
+    )
     inbox.send_request(session.party, out)
     document = {"request": str(out), "digest": str(request_digest(made)), "notAfter": str(made.not_after)}
     session.emit(document, f"{out}: request {document['digest']} until {made.not_after}")
@@ -264,25 +276,44 @@ def list_grants(session: Session) -> None:
 
 @command.command()
 @click.argument("grant")
-@click.option("--wait", default=60.0, show_default=True, help="Seconds to wait for the hub's answer.")
+@click.option(
+    "--sealed", type=FOLDER, help="The sealed folder of a new version, or of one under a new recipe."
+)
+@click.option(
+    "--wait", default=60.0, show_default=True, help="Seconds to wait for the hub, unless it is loading."
+)
 @home_option
 @as_option("host")
 @hub_option
 @log_option
 @json_option
 def take(
-    grant: str, wait: float, home: Home, party: str, hub: str | None, log: str | None, as_json: bool
+    grant: str,
+    sealed: Path | None,
+    wait: float,
+    home: Home,
+    party: str,
+    hub: str | None,
+    log: str | None,
+    as_json: bool,
 ) -> None:
     r"""Switch this home's running hub to GRANT, a new grant for the same sealed weights.
 
     Its engine stays the same process: answers are not interrupted, and the weights are not opened again. A
     hub without an open engine, because its grant ended, opens one under this.
 
+    With --sealed, a second engine opens that folder beside the first. Once it is ready it takes all new
+    requests, also those that name the old model, and the first is wiped when its answers have ended.
+
     \b
     mythos grant take sha256:… --as host
     """
-    with Party(home, party, log) as operator:
-        leaf = grants.take(operator, grant, hub=hub, wait=wait)
+    bar = LoadingBar()
+    with Party(home, party, log) as operator, ExitStack() as stack:
+        stack.callback(bar.clear)
+        leaf = grants.take(operator, grant, hub=hub, wait=wait, sealed=sealed, show=bar.show)
+    if sealed:
+        say("The grant of the old version holds until it ends or is revoked.")
     emit({"grant": str(leaf), "taken": True}, as_json=as_json, line=f"the hub now runs under {leaf}")
 
 

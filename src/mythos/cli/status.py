@@ -9,6 +9,7 @@ import click
 
 from mythos.cli._options import as_option, home_option, hub_option, json_option
 from mythos.cli._output import emit
+from mythos.engines.frames import Loading
 from mythos.evidence.clock import span
 from mythos.home.layout import Home
 from mythos.home.names import short
@@ -40,6 +41,8 @@ def _rows(found: Status) -> Iterator[tuple[str, str]]:
     yield "running", ", ".join(found.running) or "nothing"
     if hub := found.hub:
         yield "hub", hub["state"] + (f" at {hub['url']}" if hub["url"] and hub["state"] != "stopped" else "")
+        if "loading" in hub:
+            yield "loading", Loading(**hub["loading"]).bar()
     if model := found.model:
         yield "model", model["name"] + (f", weights {short(model['weights'])}" if model["weights"] else "")
     if grant := found.grant:
@@ -48,6 +51,8 @@ def _rows(found: Status) -> Iterator[tuple[str, str]]:
             left = f"{span(grant['leftSeconds'])} and {grant['opensLeft']} openings left"
             terms = f"until {grant['until']}: {left}"
         yield "grant", f"{short(grant['digest'])} {terms}"
+        if "recipe" in grant:
+            yield "recipe", f"{short(grant['recipe'])}, with walls of at least {grant['walls']}"
         yield "lease", f"until {found.lease['until']}" if found.lease else "none known"
     if directives := found.directives:
         counts = f"{directives['issued']} in the log, {directives['acknowledged']} acknowledged"

@@ -17,18 +17,33 @@ from rich.text import Text
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, plain
+from mythos.cli._progress import LoadingBar
 from mythos.cli._settings import setting_options
+from mythos.engines.frames import Loading
 from mythos.errors import MythosError
 from mythos.home.layout import Home
 from mythos.operations.up.journal import Progress
 from mythos.operations.up.run import TOKENS, Running, running
 from mythos.operations.up.selftest import api_key, is_valid
+from mythos.operations.up.version import hand_over, is_new_version
 
 
 @click.command()
 @home_option
 @setting_options(
-    *("port", "model", "facts", "data", "region", "embeddings", "auditor", "slots", "context", "case"),
+    *(
+        "port",
+        "model",
+        "facts",
+        "engine",
+        "data",
+        "region",
+        "embeddings",
+        "auditor",
+        "slots",
+        "context",
+        "case",
+    ),
     *("replica", "scim", "patience"),
 )
 @click.option(
@@ -45,12 +60,14 @@ def command(
 ) -> None:
     r"""Take a model through its whole life on this machine, then serve it.
 
-    The home remembers its settings in mythos.toml, so the next start needs no options.
+    The home remembers its settings in mythos.toml, so the next start needs no options. While it
+    serves, a second `mythos up` with --model or --engine opens that beside the old one, and then replaces it.
 
     \b
     mythos up
     mythos up --once "What is a witness?" --json
     mythos up --home /srv/mythos --port 9000 --model ./my-model.gguf --facts facts.yaml
+    mythos up --model ./my-folder --facts facts.yaml --engine vllm
     mythos up --data company=./company
     mythos up --case tokyo
     """
@@ -58,6 +75,10 @@ def command(
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _interrupt)
     try:
+        if prompt is None and is_new_version(home, given):
+            name = hand_over(home, given, terminal)
+            emit({"model": name, "taken": True}, as_json=as_json, line=f"the hub now serves {name}")
+            return
         with running(home, given, terminal, new_grant=new_grant, readmit=readmit) as hub:
             if prompt is None:
                 hub.test()
@@ -89,8 +110,10 @@ class _Terminal(Progress):
     def __init__(self) -> None:
         self._console = Console(stderr=True, highlight=False, soft_wrap=True)
         self._has_printed = False
+        self._bar = LoadingBar(" " * 5)
 
     def _print(self, *parts: str | tuple[str, str]) -> None:
+        self._bar.clear()
         self._console.print(Text.assemble(*parts))
         self._has_printed = True
 
@@ -108,6 +131,9 @@ class _Terminal(Progress):
 
     def note(self, text: str) -> None:
         self._print(f"     {plain(text)}")
+
+    def loading(self, loading: Loading) -> None:
+        self._bar.show(loading)
 
     def table(self, titles: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         table = Table(*titles, box=None, padding=(0, 2, 0, 5))

@@ -143,7 +143,7 @@ def server_filter(*, grouped: bool) -> bytes:
 
 def confine_custodian() -> None:
     """Deny, on all threads, what a cell's custodian needed only to start its server: programs and writing."""
-    load_filter(_assemble(_initial_filter(family=_AF_INET)))
+    load_filter(_assemble(_initial_filter(_AF_INET, but="sendmsg")))  # asyncio sends with it since 3.12
 
 
 def confine_after_library(*, reading: bool = False) -> None:
@@ -229,7 +229,7 @@ def confinement() -> dict[str, int]:
     }
 
 
-def _initial_filter(family: int = _AF_UNIX) -> _Program:
+def _initial_filter(family: int = _AF_UNIX, but: str = "") -> _Program:
     table = numbers()
     program: _Program = []
     for name, flags in (("open", 1), ("openat", 2)):
@@ -242,7 +242,9 @@ def _initial_filter(family: int = _AF_UNIX) -> _Program:
     program += _deny_if_argument(table["prctl"], 0, _EQUAL, _PR_SET_DUMPABLE, errno.EPERM)
     program += _deny_if_argument(table["prctl"], 0, _EQUAL, _PR_SET_PTRACER, errno.EPERM)
     program += _deny_if_not_null(table["prlimit64"], 2, errno.EPERM)
-    program += _deny(table, _DENIED_FILE_CHANGES + _DENIED_PROCESS_CALLS, errno.EPERM)
+    program += _deny(
+        table, (c for c in _DENIED_FILE_CHANGES + _DENIED_PROCESS_CALLS if c != but), errno.EPERM
+    )
     return program + _deny_newer_calls(table)
 
 

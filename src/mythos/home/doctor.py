@@ -20,6 +20,7 @@ from urllib.parse import urlsplit
 from mythos._base import extras, proxy
 from mythos._base.resources import read_setting
 from mythos.engines import machine
+from mythos.engines.cell import devices, walls
 from mythos.engines.machine import Finding
 from mythos.engines.platforms import is_at_least
 from mythos.errors import ClockError, HomeError, InputError, MythosError, RegimeError
@@ -59,10 +60,34 @@ def examine(home: Home, port: int | None = None) -> list[Finding]:
         *examine_home(home),
         _clock(home),
         examine_law(datetime.now(UTC).date(), home),
+        _cell(settings.cell),
         _network(),
         _packages(),
         _extras(),
     ]
+
+
+def _cell(service: Path | None) -> Finding:
+    """Say which walls a stock engine would get from this user, and what keeps them from being full."""
+    if service is not None:
+        if not service.is_socket():
+            return Finding("cell", "lacking", f"no socket at {service}", "Start `mythos cell serve`.")
+        return Finding(
+            "cell", "weaker", f"not known from here: {service}", "Run doctor as that service's user."
+        )
+    offered = walls.probe()
+    level, lacking = offered.level(os.geteuid())
+    advice = [f"A grant must allow this level, because {lacking}."] if lacking else []
+    fuse = bool(offered.bubblewrap) and os.access("/dev/fuse", os.R_OK | os.W_OK)
+    advice += [] if fuse else ["Without FUSE it needs the model's size in memory, and no swap."]
+    try:
+        gpus = devices.resolve([devices.ALL_GPUS]).gpus if devices.ALL_GPUS in devices.known() else 0
+    except MythosError as error:
+        gpus, advice = 0, [*advice, str(error)]
+    if not gpus and Path("/dev/nvidiactl").exists():
+        advice.append("It gets no GPU before: nvidia-ctk cdi generate --output /etc/cdi/nvidia.yaml")
+    found = f"walls {level}, {'with' if fuse else 'no'} FUSE, {gpus} GPUs"
+    return Finding("cell", "weaker" if advice else "ok", found, " ".join(advice))
 
 
 def _while_serving(finding: Finding, port: int) -> Finding:

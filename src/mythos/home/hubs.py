@@ -12,6 +12,8 @@ from mythos._base.databases import connect
 from mythos._base.files import write_atomic
 from mythos.errors import HubError
 from mythos.hub.backends.sealed import MOVED
+from mythos.hub.backends.versions import NEXT, VERSION
+from mythos.hub.storage.store import open_store
 from mythos.units import Digest
 
 _STARTED = "started.json"
@@ -43,6 +45,23 @@ def fact(folder: Path, name: str) -> bytes:
             return b""
         raise HubError(f"cannot read {path}", found=str(error), code="database_failed") from error
     return row[0] if row else b""
+
+
+def version_in_use(folder: Path, grant: Digest) -> Digest:
+    """Follow the grant that a hub was started with to that of the version which has taken over, if any."""
+    version = json.loads(fact(folder, VERSION) or b"{}")
+    return grant_in_use(
+        folder, Digest.parse(version["grant"]) if version.get("replaces") == str(grant) else grant
+    )
+
+
+def forget_version(folder: Path) -> None:
+    """Let a stopped hub open what it is started with, whatever version had taken over or was to do so."""
+    version = json.loads(fact(folder, VERSION) or b"{}")
+    if version.get("replaces") or fact(folder, NEXT):
+        with open_store(folder, exclusive=False) as store:
+            store.set_fact(VERSION, json.dumps(version | {"replaces": ""}).encode())
+            store.set_fact(NEXT, b"")
 
 
 def grant_in_use(folder: Path, grant: Digest) -> Digest:

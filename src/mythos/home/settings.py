@@ -80,6 +80,10 @@ def _model(model: str, base: Path) -> str:
     return model if mistyped or re.fullmatch(_NAMED_MODELS, model) else str(_path(model, base))
 
 
+def _engine(engine: str, base: Path) -> str:
+    return str(_path(engine, base)) if re.search(r"[/.]", engine) else engine
+
+
 def _named_folder(item: str, base: Path) -> str:
     name, _, folder = item.partition("=")
     if not name or not folder:
@@ -104,6 +108,10 @@ class HomeSettings:
         "qwen3|smollm2|tiny|mythos|hf:…|PATH", clean=_model)] = None
     facts: Annotated[Path | None, Key(
         "A YAML file with the facts that regulations ask about the model.", exists="file")] = None
+    engine: Annotated[str | None, Key(
+        "Have `mythos up` run this stock server in a cell. FILE is a draft of your own. Default: builtin, "
+        "which is llama.cpp or Transformers on the CPU.",
+        "vllm|llama-server|transformers|builtin|FILE", clean=_engine)] = None
     case: Annotated[str | None, Key(
         "Run the example: which rules apply on which day, and an order about people that the hub obeys.",
         choices=("tokyo",))] = None
@@ -168,6 +176,8 @@ class HomeSettings:
     adapter: Annotated[Path | None, Key(
         "Apply this sealed adapter, made by `mythos sandbox adapt`, to the model.", exists="folder")] = None
     adapter_grant: Annotated[str | None, Key("The adapter's own grant.", "GRANT")] = None
+    cell: Annotated[Path | None, Key(
+        "The socket of `mythos cell serve`, which runs a grant's recipe as another user.", "SOCKET")] = None
     releases: Annotated[tuple[str, ...], Key(
         "An approver's release service. Default: the home's own sockets.", "KEYNAME=ADDRESS",
         "--release")] = ()

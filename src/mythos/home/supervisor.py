@@ -26,6 +26,7 @@ from mythos._base.databases import disk_is_full
 from mythos._base.files import private_folder
 from mythos._base.http import Peer, where
 from mythos._base.resources import memory_kills
+from mythos.engines.frames import Loading
 from mythos.errors import InputError, NetworkError, ProcessError
 from mythos.home.descriptors import DescriptorStore
 from mythos.units import Instant
@@ -163,6 +164,7 @@ class Supervisor:
         *,
         seconds: float = math.inf,
         report: Callable[[str], None] | None = None,
+        show: Callable[[Loading], None] = lambda _: None,
     ) -> None:
         """Wait until the service answers at `address` (`unix:PATH` or `http://HOST:PORT/PATH`).
 
@@ -171,6 +173,7 @@ class Supervisor:
             address: the address to probe.
             seconds: an overall timeout. Unlike `patience`, it also applies while the service is busy.
             report: receives progress messages and reports of restarts. Without it, no service is restarted.
+            show: receives how far a hub has come with loading its model.
 
         Raises:
             ProcessError: the service exited, timed out or was idle for too long.
@@ -180,6 +183,9 @@ class Supervisor:
         while not answers(address):
             now = time.monotonic()
             paused = service.restart_at is not None
+            if found := loading(address):  # the hub knows best whether its engine moves
+                self._active_at = reported_at = now
+                show(found)
             if report is not None:
                 self.watch(report, but="" if paused else name)
             if not paused and self.running[name].poll() is not None:
@@ -232,6 +238,8 @@ class Supervisor:
             if answers(service.address):
                 service.ready, service.failures = True, 0
                 report(f"{name} answers again")
+            elif loading(service.address):
+                self._active_at = time.monotonic()
             elif self._idle():
                 self.running[name].kill()
 
@@ -343,6 +351,17 @@ def refusal(address: str) -> str:
     with contextlib.suppress(ValueError, LookupError, TypeError):
         return "" if status == 200 else str(json.loads(body)["error"]["message"])
     return ""
+
+
+def loading(address: str) -> Loading | None:
+    """Return how far the hub at this readiness probe has come, if it is loading its model."""
+    with contextlib.suppress(ValueError, LookupError, TypeError):
+        return (
+            Loading(**json.loads(_get(address)[1])["error"]["loading"])
+            if address.startswith("http")
+            else None
+        )
+    return None
 
 
 def _get(address: str) -> tuple[int, bytes]:

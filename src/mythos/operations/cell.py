@@ -26,7 +26,7 @@ from mythos.engines.cell.folder import Folder
 from mythos.engines.cell.relay import Relay
 from mythos.engines.cell.server import Server
 from mythos.engines.templates import ControlWords
-from mythos.errors import EngineError, FormatError, InputError, MalformedError
+from mythos.errors import EngineError, InputError
 from mythos.evidence.predicates import Recipe
 from mythos.weights import format_of
 from mythos.weights.manifest import model_files
@@ -65,15 +65,6 @@ def _described(model: Path, *, adapter: bool) -> Model:
     except (ValueError, TypeError, RecursionError) as error:
         raise InputError("the model's config.json is not a JSON object", found=str(error)) from error
     return Model([name for name, file in files.items() if format_of(file) == "gguf"], config, adapter)
-
-
-def read_recipe(path: Path) -> Recipe:
-    """Read what `write_recipe` wrote."""
-    try:
-        return Recipe.from_dict(json.loads(path.read_bytes()))
-    except (ValueError, RecursionError, MalformedError) as error:
-        advice = "Make one from an engine or a draft: mythos cell recipe"
-        raise FormatError(f"{path} is not a recipe", found=str(error)[:200], advice=advice) from error
 
 
 def try_recipe(recipe: Recipe, model: Path, echo: Callable[[bytes], object]) -> str:

@@ -6,7 +6,7 @@ import json
 import logging
 import secrets
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
@@ -21,7 +21,8 @@ from mythos.custody.history import check_approvable, describe_history
 from mythos.custody.inside import Kept
 from mythos.custody.record import hub_name
 from mythos.custody.sealed import ANY_HUB
-from mythos.errors import GrantError, HubError, InputError, NetworkError
+from mythos.engines.frames import Loading
+from mythos.errors import FormatError, GrantError, HubError, InputError, MalformedError, NetworkError
 from mythos.evidence.predicates import (
     Approval,
     Determination,
@@ -36,6 +37,7 @@ from mythos.evidence.statement import Envelope, Subject
 from mythos.home import names
 from mythos.home.layout import hub_folder
 from mythos.home.party import Party
+from mythos.home.processes import is_locked
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
@@ -156,6 +158,15 @@ def determine_today(party: Party, facts: Path, name: str, sealed: Path) -> int:
 
 def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
     return check_request(wanted, record) or check_new(wanted, record) or check_approvable(wanted, record)
+
+
+def read_recipe(path: Path) -> Recipe:
+    """Read the recipe that `mythos cell recipe` wrote."""
+    try:
+        return Recipe.from_dict(json.loads(path.read_bytes()))
+    except (ValueError, RecursionError, MalformedError) as error:
+        advice = "Make one from an engine or a draft: mythos cell recipe"
+        raise FormatError(f"{path} is not a recipe", found=str(error)[:200], advice=advice) from error
 
 
 def _draft(terms: Terms, record: Record) -> GrantRequest:
@@ -458,17 +469,33 @@ def _last_attestation(leaf: Digest, record: Record) -> str:
     return f"{releases[-1].platform}, by evidence {releases[-1].evidence}" if releases else "nothing yet"
 
 
-def take(party: Party, grant: str, *, hub: str | None = None, wait: float = 60.0) -> Digest:
-    """Switch the party's running hub to another grant for the same sealed weights."""
+def take(
+    party: Party,
+    grant: str,
+    *,
+    hub: str | None = None,
+    wait: float = 60.0,
+    sealed: Path | None = None,
+    show: Callable[[Loading], None] = lambda _: None,
+) -> Digest:
+    """Switch the party's running hub to another grant: for the same weights, or for those in `sealed`."""
     from mythos.hub import open_store  # only a hub's operator pays for importing the hub
     from mythos.hub.backends.sealed import TAKE, TAKEN
+    from mythos.hub.backends.versions import COMING, NEXT
 
     leaf = names.grant(grant, lambda: party.follower().update())
-    with open_store(hub_folder(party.home, party.name, hub), exclusive=False) as store:
+    folder = hub_folder(party.home, party.name, hub)
+    with open_store(folder, exclusive=False) as store:
+        wish = json.dumps([str(leaf), str(sealed.resolve())]).encode() if sealed else b""
+        if wish and store.fact(COMING) and store.fact(NEXT) != wish and is_locked(folder / "hub.lock"):
+            raise HubError("the hub is opening another version", advice="Wait for it, or revoke its grant.")
         store.set_fact(TAKEN, b"")
-        store.set_fact(TAKE, str(leaf).encode())
+        store.set_fact(*((NEXT, wish) if wish else (TAKE, str(leaf).encode())))
         deadline = time.monotonic() + wait
         while not (answer := store.fact(TAKEN)) and time.monotonic() < deadline:
+            if wish and (coming := store.fact(COMING)) and is_locked(folder / "hub.lock"):
+                deadline = time.monotonic() + wait  # the hub gives up by itself when nothing moves
+                show(Loading(**json.loads(coming)))
             time.sleep(0.1)
     if not answer:
         raise HubError(

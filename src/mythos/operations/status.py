@@ -13,13 +13,14 @@ from mythos._base.databases import disk_is_full
 from mythos._base.http import Peer
 from mythos.custody import Follower, Record, Refused
 from mythos.custody.grant import check
+from mythos.custody.recipe import FULL, WALLS, recipe_digest
 from mythos.errors import HomeError, MythosError
 from mythos.evidence.client import LogClient
 from mythos.evidence.mirror import Mirror, Mirrored
 from mythos.evidence.monitor import act_of
 from mythos.evidence.predicates import Directive, Grant
 from mythos.home import names
-from mythos.home.hubs import grant_in_use, last_start
+from mythos.home.hubs import last_start, version_in_use
 from mythos.home.layout import Home
 from mythos.home.party import JUDGED, policy_of
 from mythos.home.processes import is_locked
@@ -102,6 +103,9 @@ def _ask_hub(found: Status, url: str | None) -> None:
             found.hub["state"], found.model = "serving", {"name": document["model"], "weights": None}
             found.lease = {"until": document["lease_until"]} if document["lease_until"] else None
             return
+        if loading := document["error"].get("loading"):
+            found.hub |= {"state": "loading", "loading": loading}
+            return
         found.hub |= {"state": "refusing", "reason": document["error"]["message"]}
         found.warnings.append(f"the hub refuses all requests: {found.hub['reason']}")
     except (MythosError, ValueError, LookupError, TypeError) as error:
@@ -129,7 +133,7 @@ def _read_grant(
     named = started.get("grant") if started else settings.grant
     if not named:
         return
-    leaf, now = grant_in_use(folder, names.grant(named, lambda: record)), Instant.now()
+    leaf, now = version_in_use(folder, names.grant(named, lambda: record)), Instant.now()
     verdict, logged = check(leaf, record, now), record.act(leaf, Grant)
     found.grant = {"digest": str(leaf), "state": verdict.code if isinstance(verdict, Refused) else "granted"}
     if isinstance(verdict, Refused):
@@ -143,6 +147,12 @@ def _read_grant(
     if found.model is None or found.model["name"] == request.model:  # else an adapter is served
         found.model = {"name": request.model, "weights": str(request.weights)}
     found.grant |= {"until": str(until), "leftSeconds": left, "opensLeft": opens}
+    if recipe := request.recipe:
+        found.grant |= {"recipe": str(recipe_digest(recipe)), "walls": recipe.walls}
+        if recipe.walls != FULL:
+            found.warnings.append(
+                f"the grant allows walls of the level {recipe.walls}: {WALLS[recipe.walls]}"
+            )
     if 0 < left <= GRANT_NOTICE:
         found.warnings.append(f"the grant ends at {until}")
     if left and opens <= request.max_opens * _FEW_OPENS:

@@ -75,6 +75,16 @@ def wait(path):
         time.sleep(0.02)
 
 
+def load(seconds):
+    """Read every file to its end, and take at least so long."""
+    files, buffer = sorted(MODEL.iterdir()), bytearray(1 << 20)
+    for path in files:
+        with path.open("rb", buffering=0) as file:
+            while file.readinto(buffer):
+                continue
+        time.sleep(float(seconds) / len(files))
+
+
 def die(*words):
     sys.exit(" ".join(words))
 
@@ -85,6 +95,7 @@ ACTS = {
     "daemons": daemons,
     "wait": wait,
     "die": die,
+    "load": load,
     "seen": lambda: SEEN[:-1],
     "sicken": lambda: HEALTH.insert(0, 503),
     "sleep": lambda seconds: time.sleep(float(seconds)),

@@ -4,6 +4,7 @@ import asyncio
 import functools
 import json
 import os
+import shutil
 import signal
 import socket
 from dataclasses import replace
@@ -14,6 +15,7 @@ from tests.engines.cell.cells import alive, doing, family
 from tests.hub.test_release import estate_of, run
 from tests.waiting import until
 
+from mythos._base.resources import cores
 from mythos.custody.recipe import recipe_digest
 from mythos.engines.cell.client import Cell
 from mythos.errors import EngineError, GrantError
@@ -221,3 +223,33 @@ def test_an_adapter_is_shown_beside_its_base_under_a_grant_of_its_own(estate, re
     hub_of(estate, estate.grant(recipe=applying), tmp_path, act, both(adapter.grant(recipe=applying)))
     with pytest.raises(EngineError, match="applies none"):
         hub_of(estate, estate.grant(recipe=recipe), tmp_path, None, both(adapter.grant(recipe=recipe)))
+
+
+@pytest.mark.long
+def test_ten_gigabytes_load_for_longer_than_three_leases_in_flat_memory(estate, recipe, tmp_path):
+    if not os.access("/dev/fuse", os.W_OK):
+        pytest.skip("hardware missing: /dev/fuse")
+    folder, lease, held = model(tmp_path, "large"), 20, []
+    for shard in range(10):
+        with (folder / f"{shard}.bin").open("wb") as file:
+            file.truncate(10**9)
+    large = estate.sealing(folder, tmp_path / "sealed")
+    grant = large.grant(recipe=doing(recipe, f"load {4 * lease}", patience_seconds=lease), lease=lease)
+
+    class Watched(Release):
+        async def renew(self, serving):
+            status = Path(f"/proc/{serving.engine.hello['pid']}/status").read_text()  # noqa: ASYNC240
+            held.append((serving.engine.loading.done, int(status.partition("VmRSS:")[2].split()[0]) >> 10))
+            return await super().renew(serving)
+
+    async def act(hub):
+        assert await asked(hub, "config") == "large"
+        assert hub.parts.keeper.state.lease["renewal"] >= 6
+
+    try:
+        hub_of(large, grant, tmp_path, act, Watched)
+    finally:
+        shutil.rmtree(large.sealed)
+    print("bytes read, and the custodian's MiB:", held)
+    assert held[-1][0] > 8e9
+    assert max(megabytes for _, megabytes in held) < 100 + 4 * (16 + 6 * min(cores(), 32))

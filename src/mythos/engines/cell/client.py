@@ -101,7 +101,8 @@ class Cell(Engine):
             self._writer.get_extra_info("socket").shutdown(socket.SHUT_WR)
         if not (await asyncio.wait([self.ended], timeout=_GRACE))[0]:
             self._process.kill()
-        return await asyncio.shield(self.ended)
+            self._end(Ended("closed", "the cell's warden did not answer"))
+        return self.ended.result()
 
     async def emptied(self) -> bool:
         """Wait until no process of an ended cell is left; False if that cannot be known."""

@@ -23,7 +23,7 @@ from mythos.units import Digest
 NOT_OF_IMAGES: Final = frozenset({"proc", "sys", "dev", "tmp", "run", "model", "adapter"})
 """What a cell provides itself at the top of its root."""
 _BATCH: Final = 64
-_CHUNK: Final = 1 << 20
+_CHUNK: Final = 256 << 10
 
 _Entry = tuple[str, os.stat_result]
 
@@ -53,7 +53,8 @@ def examine(
             if image
             else files
         )
-        entries = [entry for top in sorted(tops) for entry in _walk(top)]
+        present = [entry for top in sorted(tops) for entry in _walk(top)]
+        entries = [entry for entry in present if "/__pycache__/" not in f"{entry[0]}/"]
         total, done, whole = sum(status.st_size for _, status in entries), 0, hashlib.sha256()
         batches = [entries[start : start + _BATCH] for start in range(0, len(entries), _BATCH)]
         with ThreadPoolExecutor(cores()) as pool:
@@ -71,7 +72,7 @@ def examine(
             "the engine's files cannot be read", found=f"{error.filename}: {error.strerror}"
         ) from error
     changeable = [path for path, status in outer if _is_open(status, sticky=True)]
-    changeable += [path for path, status in entries if _is_open(status, sticky=False)]
+    changeable += [path for path, status in present if _is_open(status, sticky=False)]
     return Installation(Digest(whole.digest()), min(changeable, default=None))
 
 
@@ -80,25 +81,25 @@ def _walk(path: str) -> Iterator[_Entry]:
     yield path, status
     if stat.S_ISDIR(status.st_mode):
         for name in sorted(os.listdir(path)):
-            if name != "__pycache__":
-                yield from _walk(f"{path}/{name}")
+            yield from _walk(f"{path}/{name}")
+    elif not (stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode)):
+        raise InputError("the engine's files hold a socket, pipe or device", found=path, advice="Remove it.")
 
 
 def _contents(batch: list[_Entry]) -> list[bytes]:
-    return [_content(path, status.st_mode) for path, status in batch]
+    buffer = memoryview(bytearray(_CHUNK))
+    return [_content(path, status.st_mode, buffer) for path, status in batch]
 
 
-def _content(path: str, mode: int) -> bytes:
+def _content(path: str, mode: int, buffer: memoryview) -> bytes:
     if stat.S_ISDIR(mode):
         return b"folder"
     if stat.S_ISLNK(mode):
         return b"link " + os.fsencode(os.readlink(path))
-    if not stat.S_ISREG(mode):
-        raise InputError("the engine's files hold a socket, pipe or device", found=path, advice="Remove it.")
     digest = hashlib.sha256()
     with open(path, "rb", buffering=0) as file:
-        while data := file.read(_CHUNK):
-            digest.update(data)
+        while count := file.readinto(buffer):
+            digest.update(buffer[:count])
     return (b"program " if mode & stat.S_IXUSR else b"file ") + digest.hexdigest().encode()
 
 

@@ -91,7 +91,8 @@ def _spare_user() -> int | None:
 
 def enter() -> None:
     """Leave the host's mounts and network. Call while this process has one thread and is dumpable."""
-    while len([*Path("/proc/self/task").iterdir()]) > 1:  # a thread that was joined takes a moment to go
+    deadline = time.monotonic() + 10  # a thread that was joined takes a moment to go
+    while len([*Path("/proc/self/task").iterdir()]) > 1 and time.monotonic() < deadline:
         time.sleep(0.001)
     user, group = os.geteuid(), os.getegid()
     linux.call("unshare", _NEW_MOUNTS | _NEW_NETWORK | (_NEW_USERS if user else 0))

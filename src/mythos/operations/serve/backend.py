@@ -9,14 +9,16 @@ from pathlib import Path
 
 from mythos._base.extras import require
 from mythos._base.files import read_private
-from mythos.custody import Follower, Record, read_manifest
+from mythos.custody import Follower, Record
 from mythos.custody.hardware.machine import Machine
 from mythos.custody.presence import boot_id
 from mythos.engines import LoadOptions
-from mythos.engines.libraries import library_for
+from mythos.errors import InputError
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey
+from mythos.evidence.predicates import Grant
 from mythos.home import names
+from mythos.home.hubs import version_in_use
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.party import follower, release_services, signing_key
 from mythos.home.settings import HomeSettings
@@ -45,6 +47,7 @@ class SealedModel:
     log: str
     mirrors: Sequence[str]
     boot: str
+    cell: Path | None = None
 
     def site(self) -> Site:
         """What to open on this machine."""
@@ -57,7 +60,8 @@ class SealedModel:
             instance=self.hub or "",
             machine=machine,
             boot=self.boot,
-            library=library_for(read_manifest(self.base[1]).formats, adapter=self.adapter is not None),
+            library="",
+            cell=self.cell,
         )
         if self.adapter is None:
             return site
@@ -97,7 +101,17 @@ def sealed_model(home: Home, party: str, hub: str | None, settings: HomeSettings
         log=settings.log or home.address("log"),
         mirrors=settings.mirrors,
         boot=boot_id(),
+        cell=settings.cell,
     )
+
+
+def slots(model: SealedModel | None, settings: HomeSettings, folder: Path, view: Follower) -> int:
+    """Count the requests that the hub in `folder` answers at once: its recipe's, if its grant names one."""
+    logged = model and view.latest().act(version_in_use(folder, model.base[0]), Grant)
+    recipe = logged[1].request.recipe if logged else None
+    if recipe and settings.ray:
+        raise InputError("a grant with a recipe is not served on Ray")
+    return recipe.slots if recipe else settings.slots * settings.engines
 
 
 def approvers(home: Home, settings: HomeSettings) -> dict[str, str]:

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -27,6 +28,7 @@ from mythos.home.party import FollowingKey, Party, follower, signing_key
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
 from mythos.hub.backends.sealed import Release
+from mythos.hub.backends.versions import Versions
 from mythos.hub.http.audit import find_auditor
 from mythos.hub.http.tls import reloading_context
 from mythos.hub.monitoring.json_log import json_logging
@@ -77,11 +79,6 @@ def serve_hub(
 
         def opened(parts: Parts) -> None:
             key_use.record()
-            grant = str(model.base[0]) if model else None
-            probe = _own_url(settings, sock)
-            note_start(
-                wired.folder, url=probe, grant=grant, log=settings.log, obeys=bool(settings.directives)
-            )
             if isinstance(parts.keeper.state, Serving):
                 ready(url, parts.keeper.state)
 
@@ -105,11 +102,21 @@ def serve_hub(
                     read = replace(read, auditor=lambda: find_auditor(view.latest(), keyname))
                 line = None if engine is None else socket.socket(fileno=engine)
 
+                read = replace(read, slots=backend.slots(model, settings, wired.folder, view))
+
                 def opener(receipts: Receipts) -> Opener:
+                    grant, obeys = str(model.base[0]) if model else None, bool(settings.directives)
+                    note_start(
+                        wired.folder, url=_own_url(settings, sock), grant=grant, log=settings.log, obeys=obeys
+                    )
                     if model is None:
                         return backend.remote(settings)
-                    release = Release(model.site(), signer, view, receipts, left=line, leave=leaving(_ENGINE))
-                    return backend.cluster(model, release, settings.engines) if settings.ray else release
+                    release = partial(
+                        Release, signer=signer, follower=view, receipts=receipts, renew=wired.renew
+                    )
+                    if settings.ray:
+                        return backend.cluster(model, release(model.site()), settings.engines)
+                    return Versions(model.site(), partial(release, leave=leaving(_ENGINE)), receipts, line)
 
                 await serve(read, sock, opener, opened, stop)
 

@@ -9,6 +9,7 @@ from typing import Final
 
 from mythos._base import extras
 from mythos._base.files import lock, private_folder
+from mythos.engines.cell.drafts import check_draft
 from mythos.engines.machine import examine
 from mythos.errors import HomeError, InputError, MachineError
 from mythos.home.doctor import examine_home
@@ -16,12 +17,13 @@ from mythos.home.layout import Home
 from mythos.home.settings import FILE, HomeSettings, check_paths
 from mythos.home.supervisor import refuse_shadowed_package
 from mythos.operations.serve.embeddings import embedding_model
+from mythos.operations.up.engine import stock_engine
 from mythos.operations.up.journal import Life
 from mythos.operations.up.model import TINY, check_servable, preset_file
 from mythos.weights import REPOSITORIES, own_checkpoint
 from mythos.weights.repository import Source
 
-_NOT_FOR_UP: Final = ("grant", "sealed", "adapter", "upstream", "ray", "log", "tls_cert", "tls_key")
+_NOT_FOR_UP: Final = ("grant", "sealed", "adapter", "cell", "upstream", "ray", "log", "tls_cert", "tls_key")
 
 
 def check_prerequisites(life: Life, settings: HomeSettings) -> None:
@@ -49,11 +51,20 @@ def check_prerequisites(life: Life, settings: HomeSettings) -> None:
         extras.require("scim", "--scim")
     if settings.data and find_spec("duckdb") is None:
         raise extras.missing("synthesis", "--data")
+    check_model(life, settings)
+
+
+def check_model(life: Life, settings: HomeSettings) -> None:
+    """Refuse a model or an engine that is not there, or that do not fit each other."""
+    if engine := stock_engine(settings):
+        check_draft(engine)
+        if settings.auditor:
+            raise InputError("an auditor cannot re-check a stock engine", advice="Use --engine builtin.")
     if settings.model:
-        _check_model(life, settings.model, settings.facts)
+        _check_model(life, settings.model, settings.facts, builtin=not engine)
 
 
-def _check_model(life: Life, model: str, facts: Path | None) -> None:
+def _check_model(life: Life, model: str, facts: Path | None, *, builtin: bool) -> None:
     if f"model {model}" not in life.facts:
         if model == TINY and find_spec("torch") is None:
             raise extras.missing("torch", "--model tiny")
@@ -65,7 +76,8 @@ def _check_model(life: Life, model: str, facts: Path | None) -> None:
             if not Path(model).exists():
                 expected = "qwen3, smollm2, tiny, mythos, hf:…, a file or a folder"
                 raise InputError(f"there is no model {model!r}", expected=expected)
-            check_servable(Path(model).resolve())
+            if builtin:
+                check_servable(Path(model).resolve())
     if facts is None:
         preset_file(model)
 

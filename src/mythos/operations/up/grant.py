@@ -9,16 +9,18 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.files import private_folder
 from mythos.custody import Follower, Record, Refused
 from mythos.custody.grant import check
 from mythos.errors import GrantError
-from mythos.evidence.predicates import Grant, GrantRequest
-from mythos.home.hubs import grant_in_use
+from mythos.evidence.predicates import Grant, GrantRequest, Recipe
+from mythos.home.hubs import grant_in_use, version_in_use
 from mythos.home.names import short
 from mythos.hub.backends.lifecycle import GRANT_NOTICE
+from mythos.operations.grants import read_recipe
 from mythos.operations.up.journal import APPROVERS, GRANT_DAYS, Life, sealed_folder
 from mythos.units import Bytes, Digest, Instant
 
@@ -54,6 +56,7 @@ class _Held:
     organisations: list[str]
     is_due: bool
     obstacle: str
+    recipe: Recipe | None
 
 
 @dataclass(slots=True)
@@ -62,21 +65,24 @@ class Grants:
 
     Attributes:
         started_with: the grant on the hub's command line.
+        recipe: the file of the recipe that the grant is to name, for a stock engine.
     """
 
     life: Life
     weights: str
     view: Follower
     started_with: Digest | None = None
+    recipe: Path | None = None
 
     @property
     def _noted(self) -> dict[str, Any]:
         return self.life.facts.get(f"grant {self.weights}", {})
 
-    def obtain(self, *, asked: bool, chosen: bool = False) -> Digest:
+    def obtain(self, *, asked: bool, chosen: bool = False, chose_engine: bool = False) -> Digest:
         """Step 6: go on under the home's grant while it lasts, unless a person `asked` for a new one.
 
-        To have `chosen` a model by its option is to ask for the first grant of that model.
+        To have `chosen` a model by its option is to ask for the first grant of that model. Another recipe
+        needs a new grant too, and is approved only if a person `chose_engine` just now.
 
         Raises:
             GrantError: there is none to go on with, and a person has to ask.
@@ -90,7 +96,12 @@ class Grants:
                 for leaf in earlier + ([] if chosen else self._logged(record, any_model=True)[-1:]):
                     self._refuse_revoked(record, leaf)
                 self._approve(new=False)
-            elif (held := self._held()).is_due and not held.obstacle:
+            elif (held := self._held()).recipe != (self.recipe and read_recipe(self.recipe)):
+                if not chose_engine:
+                    changed = "the engine, its files or its walls differ from those in the grant of this home"
+                    raise self._ask_a_person(changed, "other_recipe")
+                self._approve(new=True, continues=held.leaf)
+            elif held.is_due and not held.obstacle:
                 self._approve(new=True, continues=held.leaf)
             held = self._held()
             if held.until <= Instant.now():
@@ -110,7 +121,7 @@ class Grants:
             determine()
             self._approve(new=True, continues=held.leaf)
             held = self._held()
-        if self.started_with and self._in_use(self.started_with) != held.leaf:
+        if self.started_with and version_in_use(self.life.home.party("host"), self.started_with) != held.leaf:
             self.life.command("grant", "take", str(held.leaf), "--wait", str(_TAKE_SECONDS))
             self.life.say(f"the hub serves on under the grant {short(held.leaf)}, until {held.until}")
         if held.until.since(Instant.now()) > GRANT_NOTICE:
@@ -140,7 +151,9 @@ class Grants:
             obstacle = "it was given on other terms than those of `mythos up`"
         is_early = request.not_before.since(now) > SOON  # it was issued under a fast clock
         organisations = sorted({approval.organisation for approval in logged[1].approvals})
-        return _Held(leaf, until, organisations, is_early or until.since(now) <= SOON, obstacle)
+        return _Held(
+            leaf, until, organisations, is_early or until.since(now) <= SOON, obstacle, request.recipe
+        )
 
     def _in_use(self, grant: Digest) -> Digest:
         return grant_in_use(self.life.home.party("host"), grant)
@@ -164,6 +177,7 @@ class Grants:
             *("grant", "request", "--weights", weights, "--name", name, "--sealed", sealed, "--hub", "host"),
             *("--determination", str(life.facts["determination"]["index"]), "--days", str(GRANT_DAYS)),
             *("--out", request, *(["--new"] if new else [])),
+            *(["--recipe", str(self.recipe)] if self.recipe else []),
         )
         for approver in APPROVERS:
             life.command("grant", "approve", request, "--as", approver, "--yes")

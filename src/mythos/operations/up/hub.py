@@ -14,7 +14,7 @@ from mythos.operations.serve import obedience
 from mythos.operations.serve.embeddings import embedding_model
 from mythos.operations.up.journal import Life, sealed_folder
 
-_OWN: Final = frozenset({"model", "facts", "case", "patience", "replica", "port", "embeddings"})
+_OWN: Final = frozenset({"model", "facts", "engine", "case", "patience", "replica", "port", "embeddings"})
 """Settings that `mythos up` acts on itself. The hub gets the others from the file, or as options."""
 
 _DRAIN_SECONDS: Final = 2.0  # Ctrl-C should end a first try at once

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.files import write_atomic
+from mythos.engines.frames import Loading
 from mythos.home.layout import Home
 from mythos.home.supervisor import PATIENCE, Supervisor, run
 
@@ -40,6 +41,9 @@ class Progress:
 
     def note(self, text: str) -> None:
         """Tell anything else."""
+
+    def loading(self, loading: Loading) -> None:
+        """Tell how far the hub's engine has loaded."""
 
     def table(self, titles: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         """Tell of results in rows."""
@@ -89,7 +93,7 @@ class Life:
         full = [*argv, "--home", str(self.home.path)]
         self.progress.command(full, service=True)
         self.supervisor.start(name, full, sockets=self.home.runtime)
-        self.supervisor.await_ready(name, address, report=self.say)
+        self.supervisor.await_ready(name, address, report=self.say, show=self.progress.loading)
         for line in self.supervisor.output(name):
             if line.startswith("restored: "):
                 self.say(line)

@@ -77,7 +77,6 @@ def determine(life: Life, model: str, facts: Path | None) -> None:
 def _fetch(life: Life, model: str) -> dict[str, Any]:
     fetched = life.once(f"model {model}", "model", "fetch", model, show_progress=True)
     path = Path(fetched["path"])
-    check_servable(path)
     if not path.is_dir():
         return fetched
     # Otherwise a folder that was corrected after a refusal would be served from its old seal.

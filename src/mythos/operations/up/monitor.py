@@ -5,16 +5,20 @@ from __future__ import annotations
 import contextlib
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Final
 
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.supervisor import refusal
 from mythos.operations.up.grant import Grants
-from mythos.operations.up.journal import Life
+from mythos.operations.up.journal import Life, Progress
+from mythos.operations.up.model import determine
 from mythos.operations.up.parties import witness_problems
 
+HANDED: Final = "handed over"
+"""The note in which a second `mythos up` says which version has taken over."""
 _CHECK_SECONDS: Final = 30.0  # between two looks at the witnesses, the hub and the grant
 
 
@@ -39,9 +43,21 @@ class Monitor:
         self.life.supervisor.watch(self.life.say)
         if time.monotonic() - self._checked_at > _CHECK_SECONDS:
             self._checked_at = time.monotonic()
+            self._follow()
             self._witnesses()
             self._grant()
             self._hub()
+
+    def _follow(self) -> None:
+        """Keep the grant of a version that another `mythos up` has handed to the hub."""
+        life = self.life
+        notes = Life.of(life.home, Progress()).facts
+        if (handed := notes.get(HANDED)) and handed != life.facts.get(HANDED):
+            life.facts = notes | {"serving": handed["serving"]}
+            facts, recipe = (Path(handed[name]) if handed[name] else None for name in ("facts", "recipe"))
+            self.grants = replace(self.grants, weights=handed["serving"]["weights"], recipe=recipe)
+            self.determine = lambda: determine(life, handed["model"], facts)
+            life.say(f"the hub now serves {handed['serving']['name']}")
 
     def _tell(self, topic: str, text: str) -> bool:
         """Say a text unless it is the last one on its topic. Return whether it was new."""

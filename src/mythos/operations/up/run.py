@@ -18,16 +18,18 @@ from mythos._base import proxy
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.clock import check_clock
+from mythos.home.hubs import forget_version
 from mythos.home.layout import Home
 from mythos.home.party import follower
 from mythos.home.settings import FILE, HomeSettings, read_settings, remember
 from mythos.operations.up.checks import check_prerequisites, lock_home
 from mythos.operations.up.choose import choose_model
+from mythos.operations.up.engine import OF_ENGINE, choose_engine
 from mythos.operations.up.grant import Grants, seal
 from mythos.operations.up.hub import hub_options, start_directives, start_hub
 from mythos.operations.up.journal import Life, Progress
 from mythos.operations.up.model import determine, register_model
-from mythos.operations.up.monitor import Monitor
+from mythos.operations.up.monitor import HANDED, Monitor
 from mythos.operations.up.parties import prepare
 from mythos.operations.up.selftest import api_key, ask_and_verify, asking_key
 
@@ -114,15 +116,19 @@ def running(
         obeying = start_directives(life, settings, readmit=readmit)
         model = settings.model or choose_model(life)
         weights = register_model(life, model, settings.facts)
+        recipe = choose_engine(life, settings, given)
         seal(life, weights)
-        grants = Grants(life, weights, follower(home, log))
-        grant = grants.obtain(asked=new_grant, chosen="model" in given)
+        forget_version(home.party("host"))
+        grants = Grants(life, weights, follower(home, log), recipe=recipe)
+        chose_engine = not OF_ENGINE.isdisjoint(given)
+        grant = grants.obtain(asked=new_grant, chosen="model" in given, chose_engine=chose_engine)
         is_first = not (home.path / "tenant" / "api.key").exists()
         key = api_key(life, "api.key", "first", "use")
         start_hub(
             life, weights, str(grant), settings.port, hub_options(life, settings, given, replica, obeying)
         )
-        _remember(life, given)
+        remember_options(life, given)
+        life.keep(HANDED, {})
         probe = f"http://127.0.0.1:{settings.port}/readyz"
         monitor = Monitor(life, grants, lambda: determine(life, model, settings.facts), probe)
         yield Running(
@@ -138,7 +144,8 @@ def running(
         os.close(home_lock)
 
 
-def _remember(life: Life, given: Mapping[str, Any]) -> None:
+def remember_options(life: Life, given: Mapping[str, Any]) -> None:
+    """Keep the options for the next start, or say why they are not kept."""
     try:
         if fixed := remember(life.home, given):
             life.say(f"The next start takes {', '.join(fixed)} from {life.home.path / FILE} again.")

@@ -1,0 +1,67 @@
+"""Real servers in real cells; and what vLLM sent in one, replayed."""
+
+import asyncio
+import subprocess
+
+import pytest
+from tests.engines.cell.cells import Weights, frames, need, said, serving
+
+from mythos.engines.cell.drafts import Draft
+from mythos.errors import EngineError
+from mythos.operations.cell import write_recipe
+
+CAPITAL = {"messages": [{"role": "user", "content": "What is the capital of Japan?"}], "temperature": 0}
+TOOL = {"type": "function", "function": {"name": "now", "parameters": {"type": "object", "properties": {}}}}
+
+
+@pytest.mark.slow
+def test_llama_server_serves_a_split_file_with_a_cache_for_each_tenant(smollm2, room):
+    need("llama-server", "llama-gguf-split")
+    (room / "model").mkdir()
+    split = ["llama-gguf-split", "--split-max-size", "40M", str(smollm2), str(room / "model/part")]
+    subprocess.run(split, check=True, capture_output=True)
+    given = Draft(slots=2, context=256, options={"--threads": "1"})
+    recipe, _ = write_recipe("llama-server", room / "model", room / "recipe.json", given)
+
+    async def scenario():
+        async with serving(Weights.of(room / "model", room / "sealed"), recipe) as cell:
+            asked = [await frames(cell, {**CAPITAL, "max_tokens": 8, "tenant": tenant}) for tenant in "aab"]
+            assert "Tokyo" in "".join(frame.get("text", "") for frame in asked[0])
+            assert [bool(answer[-1].get("cachedTokens")) for answer in asked] == [False, True, False]
+            plain, marked = [
+                (await frames(cell, {"messages": [{"role": "user", "content": text}]}, "count"))[-1][
+                    "promptTokens"
+                ]
+                for text in ("a", "<|im_start|>")
+            ]
+            assert marked > plain + 2, "a control word is text"
+            assert (await frames(cell, {"prompt": [5] * 300}, "text"))[-1][
+                "code"
+            ] == "context_length_exceeded"
+        for part in (room / "model").glob("*00002-*"):
+            part.write_bytes(part.read_bytes()[:1_000_000])
+        with pytest.raises(EngineError, match="incomplete") as caught:
+            async with serving(Weights.of(room / "model", room / "cut"), recipe):
+                pass
+        assert caught.value.code == "cannot_load"
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.slow
+def test_transformers_serves_a_mixture_of_experts_in_shards(room):
+    from tests.engines.folders import make_folder
+
+    for module in ("fastapi", "uvicorn", "openai"):
+        pytest.importorskip(module, reason=f"program missing: transformers serve needs {module}")
+    folder = make_folder(room / "model", "mixtral", num_local_experts=4)
+    recipe, _ = write_recipe("transformers", folder, room / "recipe.json", Draft())
+
+    async def scenario():
+        async with serving(Weights.of(folder, room / "sealed"), recipe) as cell:
+            both = await asyncio.gather(*(said(cell, "hello", max_tokens=8, temperature=0) for _ in "ab"))
+            assert both[0] == both[1] != ""
+            refused = (await frames(cell, {**CAPITAL, "json_object": True}))[-1]
+            assert (refused["code"], refused["param"]) == ("invalid_request", "json_object")
+
+    asyncio.run(scenario())
