@@ -131,6 +131,8 @@ class HomeSettings:
     tls_cert: Annotated[Path | None, Key(
         "Serve HTTPS with this PEM chain; reloaded when it changes.", exists="file")] = None
     tls_key: Annotated[Path | None, Key("The certificate's private key.", exists="file")] = None
+    attested_tls: Annotated[bool, Key(
+        "Serve HTTPS with a key made in memory, and attest it to `mythos connect --attest`.")] = False
 
     context: Annotated[int, Key("Tokens of one request, prompt and answer.", least=0)] = 4096
     slots: Annotated[int, Key("Concurrent requests for each engine.", least=1)] = 2

@@ -26,6 +26,8 @@ _EXCLUDES: Final = {
     "upstream": {"grant", "sealed", "adapter", "ray", "context", "threads", "data"},
     "auditor": {"adapter", "ray", "upstream"},
     "ray": {"no_renew"},
+    # Evidence about this machine would say nothing of where prompts go, or of who else has the key.
+    "attested_tls": {"upstream", "ray", "tls_cert"},
 }
 
 

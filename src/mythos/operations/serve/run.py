@@ -18,17 +18,19 @@ from mythos._base.extras import require
 from mythos.console import console
 from mythos.console.live import Live
 from mythos.console.orders import Orders
+from mythos.custody.hardware.machine import Machine
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import leaving, left
 from mythos.home.hubs import note_start
 from mythos.home.law import law_of
-from mythos.home.layout import Home, hub_folder
+from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.party import FollowingKey, Party, follower, signing_key
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
 from mythos.hub.backends.sealed import Release
 from mythos.hub.backends.versions import Versions
+from mythos.hub.http.attestation import Attesting, new_context
 from mythos.hub.http.audit import find_auditor
 from mythos.hub.http.tls import reloading_context
 from mythos.hub.monitoring.json_log import json_logging
@@ -75,7 +77,7 @@ def serve_hub(
             home.party(party), wired.signer.name, audited=bool(settings.auditor), relays=model is None
         )
         sock = stack.enter_context(listen(settings.host, settings.port))
-        url = f"{'https' if wired.tls else 'http'}://{settings.host}:{sock.getsockname()[1]}"
+        url = f"{'https' if wired.tls or settings.attested_tls else 'http'}://{settings.host}:{sock.getsockname()[1]}"
 
         def opened(parts: Parts) -> None:
             key_use.record()
@@ -100,6 +102,10 @@ def serve_hub(
                 if keyname := settings.auditor:
                     find_auditor(view.latest(), keyname)  # refuse a mistyped name before weights are opened
                     read = replace(read, auditor=lambda: find_auditor(view.latest(), keyname))
+                if settings.attested_tls:
+                    context, certificate = new_context()
+                    attesting = Attesting(certificate, Machine(hardware_folder(home, party)), view)
+                    read = replace(read, tls=context, routes=attesting.routes)
                 line = None if engine is None else socket.socket(fileno=engine)
 
                 read = replace(read, slots=backend.slots(model, settings, wired.folder, view))

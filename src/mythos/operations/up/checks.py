@@ -23,7 +23,18 @@ from mythos.operations.up.model import TINY, check_servable, preset_file
 from mythos.weights import REPOSITORIES, own_checkpoint
 from mythos.weights.repository import Source
 
-_NOT_FOR_UP: Final = ("grant", "sealed", "adapter", "cell", "upstream", "ray", "log", "tls_cert", "tls_key")
+_NOT_FOR_UP: Final = (
+    "grant",
+    "sealed",
+    "adapter",
+    "cell",
+    "upstream",
+    "ray",
+    "log",
+    "tls_cert",
+    "tls_key",
+    "attested_tls",
+)
 
 
 def check_prerequisites(life: Life, settings: HomeSettings) -> None:
