@@ -7,6 +7,7 @@ the witnesses' databases, and the hub's front, which only signs and relays.
 import contextlib
 import functools
 import hashlib
+import importlib
 import json
 import logging
 import os
@@ -28,7 +29,7 @@ from mythos.evidence import policy as policies
 from mythos.evidence import statement
 from mythos.evidence.client import refusal
 from mythos.evidence.note import Note, SigningKey, VerifyKey, cosign
-from mythos.evidence.predicates import Determination, Leg, Predicate
+from mythos.evidence.predicates import Determination, GrantRequest, Leg, Predicate, TrustRoot
 from mythos.evidence.statement import Envelope, Statement, Subject
 from mythos.home.layout import Home
 from mythos.home.party import Party, own_keys, policy_of
@@ -93,6 +94,9 @@ class Network:
 
     def status(self):
         return {"acknowledged": self.reach().size}
+
+    def inbox(self, *_):
+        return []
 
     def joint(self, indices, size):
         return self.reach().tree.joint(indices, size)
@@ -407,6 +411,19 @@ def _remember(patch):
         patch.setattr(kind, name, remember(getattr(kind, name)))
     patch.setattr("mythos.evidence.statement.act_name", remember(statement.act_name))
     patch.setattr(hashlib, "pbkdf2_hmac", remember(hashlib.pbkdf2_hmac))
+    for module, name in (
+        ("evidence.monitor", "payload_of"),
+        ("evidence.monitor", "traffic_of"),
+        ("evidence.index", "keys_of"),
+        ("custody.record", "act_of"),
+        ("custody.approver", "act_of"),
+        ("evidence.policy", "leaf_hash"),
+        ("evidence.monitor", "leaf_hash"),
+    ):
+        module = importlib.import_module(f"mythos.{module}")
+        patch.setattr(module, name, remember(getattr(module, name)))
+    for kind in (GrantRequest, TrustRoot):
+        patch.setattr(kind, "to_dict", _by_identity(kind.to_dict))
     patch.setattr(Predicate, "of", classmethod(_by_identity(Predicate.of.__func__)))
     for module in ("approval", "grant", "history"):
         patch.setattr(f"mythos.custody.{module}.request_digest", _by_identity(request_digest))

@@ -210,6 +210,16 @@ def test_signing_shows_what_changes(estate):
     assert not [line for line in trust.differences(before, after) if "host" not in line]
 
 
+def test_a_trust_root_is_signed_without_the_log(estate):
+    draft, signed = estate.folder / "next.json", estate.folder / "next.dsse"
+    trust_changes.Draft(trust_changes.begin(estate.party("owner"))).write(draft)
+    estate.network.away = True
+    for name in ("owner", "approver-b"):
+        trust.sign(estate.party(name), draft, out=signed)
+    estate.network.away = False
+    assert trust.publish(estate.party("owner"), signed).root.version == 2
+
+
 def test_a_running_hub_signs_with_the_key_that_the_trust_root_lists(estate):
     host = estate.party("host")
     old, view = host.key, host.follower()

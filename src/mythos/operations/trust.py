@@ -15,7 +15,15 @@ from shamir_mnemonic.wordlist import WORDLIST
 
 from mythos._base.files import private_folder, read_private, write_atomic
 from mythos.custody.hardware import platforms
-from mythos.errors import EvidenceError, InputError, MythosError, NetworkError, NoTrustError, NotTrustedError
+from mythos.errors import (
+    EvidenceError,
+    InputError,
+    LogError,
+    MythosError,
+    NetworkError,
+    NoTrustError,
+    NotTrustedError,
+)
 from mythos.evidence import verifier
 from mythos.evidence.client import LogClient
 from mythos.evidence.estate import (
@@ -199,7 +207,8 @@ def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None 
     if out.exists() and out != file:
         existing = Envelope.parse(out.read_bytes())
     root = TrustRoot.of(Statement.parse(payload))
-    current = in_force(party)[0] if root.version > 1 else None
+    name = name or ("root" if party.name == "owner" else party.name)
+    current = _predecessor(party, name) if root.version > 1 else None
     changes = ["", *(f"CHANGE {line}" for line in differences(current, root))] if current else []
     _LOG.info("%s", "\n".join([*lines(root), *changes, words_to_compare(payload)]))
     _examine(root)
@@ -208,13 +217,24 @@ def sign(party: Party, file: Path, *, name: str | None = None, out: Path | None 
             f"{out} contains signatures for a different trust root", advice="Choose another --out."
         )
     signed = existing or Envelope(payload, ())
-    for key in _signers(party, name or ("root" if party.name == "owner" else party.name), root, current):
+    for key in _signers(party, name, root, current):
         signed = signed.add_signature(key)
     write_atomic(out, signed.to_bytes())
     if root.version == 1 and not party.home.policy.exists():
         write_atomic(party.home.policy, policy_text(root).encode())
         _LOG.info("%s now trusts this trust root", party.home.policy)
     return SignedRoot(out, signed)
+
+
+def _predecessor(party: Party, name: str) -> TrustRoot | None:
+    """Return the trust root in force, or None where a key signs offline."""
+    try:
+        return in_force(party)[0]
+    except (LogError, NetworkError):
+        if len(own_keys(party.home, party.name, name)) > 1:
+            raise  # only the log says whether a replaced key must sign too
+        _LOG.warning("the log does not answer, so what changes cannot be shown: read all of it")
+        return None
 
 
 def _signers(party: Party, name: str, root: TrustRoot, current: TrustRoot | None) -> list[SigningKey]:
