@@ -261,3 +261,9 @@ def test_three_hubs_in_three_countries_lose_a_grant_an_approver_and_the_log(
                 lambda before=before: all(new > old for new, old in zip(leases(), before, strict=True))
             )
         assert completed(estate, keys["DE"], ports["DE"]).status_code == 503
+
+
+def test_twenty_commands_lead_to_the_first_answer_and_no_value_is_copied() -> None:
+    typed = [line for number in "12345" for _, line in steps(f"## {number}.")]
+    assert len(typed) <= 20
+    assert not [word for line in typed for word in line.split() if word.isupper() and len(word) > 2]
