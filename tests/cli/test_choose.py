@@ -8,13 +8,17 @@ import pytest
 from tests.estate import Notes
 from tests.weights.hub import Hub, running
 
-from mythos.errors import ProcessError
+from mythos.engines import machine
+from mythos.errors import DigestError, ProcessError
 from mythos.home.layout import Home
+from mythos.home.settings import HomeSettings
 from mythos.operations.up import choose
 from mythos.operations.up.journal import Life
-from mythos.weights import SMOLLM2
+from mythos.units import Bytes, Digest
+from mythos.weights import SMOLLM2, fetch, resolve
 
 QWEN3 = {"Qwen3-1.7B-Q8_0.gguf": b"GGUF" * 1000}
+SETTINGS = HomeSettings()
 
 
 class Fetching(Life):
@@ -34,6 +38,7 @@ def hub(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hub]:
     with running() as found:
         monkeypatch.setenv("HF_ENDPOINT", found.address)
         monkeypatch.setattr(choose, "free_memory", lambda: 8 << 30)
+        monkeypatch.setattr(choose, "QWEN3_SIZE", Bytes(4000))
         found.repositories["Qwen/Qwen3-1.7B-GGUF"] = QWEN3
         yield found
 
@@ -48,15 +53,15 @@ def life(tmp_path: Path) -> Fetching:
 
 
 def test_a_new_home_takes_the_larger_model_and_names_its_size(life: Fetching, hub: Hub) -> None:
-    assert choose.choose_model(life) == "qwen3"
+    assert choose.choose_model(life, SETTINGS) == "qwen3"
     assert "Qwen3-1.7B-Q8_0.gguf, 4.0 kB" in life.progress.read()
     asked = len(hub.asked)
     life.keep("serving", {"path": "/cache/qwen3.gguf"})
-    assert choose.choose_model(life) == "qwen3"
+    assert choose.choose_model(life, SETTINGS) == "qwen3"
     assert len(hub.asked) == asked, "a home that has a model asks nobody"
 
 
-@pytest.mark.parametrize("why", ["away", "broken", "refused", "memory", "disk"])
+@pytest.mark.parametrize("why", ["away", "broken", "refused", "another file", "memory", "disk"])
 def test_where_it_cannot_be_had_the_small_one_serves(
     life: Fetching, hub: Hub, monkeypatch: pytest.MonkeyPatch, why: str
 ) -> None:
@@ -67,12 +72,39 @@ def test_where_it_cannot_be_had_the_small_one_serves(
             life.fails = True
         case "refused":
             hub.gated = True
+        case "another file":
+            hub.repositories["Qwen/Qwen3-1.7B-GGUF"] = dict.fromkeys(QWEN3, b"GGUF")
         case "memory":
             monkeypatch.setattr(choose, "free_memory", lambda: 10)
         case _:
             monkeypatch.setattr(choose.shutil, "disk_usage", lambda _: type("Usage", (), {"free": 10}))
-    assert choose.choose_model(life) == "smollm2"
+    assert choose.choose_model(life, SETTINGS) == "smollm2"
     assert "SmolLM2" in life.progress.read()
+
+
+@pytest.mark.parametrize(
+    ("limit", "settings", "model"),
+    [
+        (4e9, {}, "qwen3"),
+        (3.7e9, {}, "smollm2"),
+        (4e9, {"case": "tokyo"}, "smollm2"),
+        (8e9, {"context": 32_768}, "smollm2"),
+    ],
+)
+def test_memory_is_reckoned_with_the_cache_and_a_containers_limit(life, monkeypatch, limit, settings, model):
+    monkeypatch.setattr(machine, "_meminfo", lambda: {"MemAvailable": 64 << 30})
+    monkeypatch.setattr(machine, "memory_limits", lambda: [int(limit)])
+    monkeypatch.setattr(choose.shutil, "disk_usage", lambda _: type("Usage", (), {"free": 1 << 40}))
+    monkeypatch.setattr(choose, "offered", lambda _: ("q.gguf", fetch.QWEN3_SIZE))
+    assert choose.choose_model(life, HomeSettings(**settings)) == model
+
+
+def test_only_the_pinned_file_is_taken_under_the_short_name(hub, tmp_path, monkeypatch):
+    with pytest.raises(DigestError, match="not the file that Mythos knows"):
+        resolve("qwen3", tmp_path / "cache")
+    hub.repositories["Qwen/Qwen3-1.7B-GGUF"] = dict.fromkeys(QWEN3, b"GGUF, the right one")
+    monkeypatch.setattr(fetch, "QWEN3_FILE", Digest.of(b"GGUF, the right one"))
+    assert resolve("qwen3", tmp_path / "cache").read_bytes() == b"GGUF, the right one"
 
 
 def test_a_home_goes_on_with_the_model_it_serves(life: Fetching, hub: Hub) -> None:
@@ -80,12 +112,12 @@ def test_a_home_goes_on_with_the_model_it_serves(life: Fetching, hub: Hub) -> No
     life.keep("model qwen3", {"path": "q.gguf"})
     for path, name in (("s.gguf", "smollm2"), ("q.gguf", "qwen3"), ("tiny.gguf", "qwen3")):
         life.keep("serving", {"path": path})
-        assert choose.choose_model(life) == name
+        assert choose.choose_model(life, SETTINGS) == name
         assert ("last served" in life.progress.read()) is (path == "tiny.gguf")
     assert not hub.asked
 
 
 def test_a_home_that_lost_its_notes_keeps_its_small_model(life: Fetching, hub: Hub) -> None:
     (life.home.cache / SMOLLM2.file.hex).mkdir()
-    assert choose.choose_model(life) == "smollm2"
+    assert choose.choose_model(life, SETTINGS) == "smollm2"
     assert not hub.asked

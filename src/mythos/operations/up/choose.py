@@ -7,16 +7,21 @@ from typing import Final
 
 from mythos.engines.machine import free_memory
 from mythos.errors import InputError, NetworkError, ProcessError
+from mythos.home.settings import HomeSettings
+from mythos.operations.up.hub import CASE_SLOTS
 from mythos.operations.up.journal import Life
 from mythos.units import Bytes
 from mythos.weights import QWEN3, REPOSITORIES, SMOLLM2, offered
+from mythos.weights.fetch import QWEN3_SIZE
 
 LARGE: Final = QWEN3
 SMALL: Final = "smollm2"
 _DISK_FACTOR: Final = 2.5  # times the model's size: the file, its ciphertext and the rest of the home
+_CACHE_A_TOKEN: Final = 28 * 8 * 128 * 2 * 2  # layers, KV heads, their width, key and value, bytes
+_OTHER_MEMORY: Final = 1 << 30  # llama.cpp's buffers, and the services beside the engine
 
 
-def choose_model(life: Life) -> str:
+def choose_model(life: Life, settings: HomeSettings) -> str:
     """Return the default model that this home already has, else the larger one if available, else the small.
 
     In a new home this prints the larger model's size and downloads it.
@@ -29,12 +34,18 @@ def choose_model(life: Life) -> str:
         if path and not served:
             life.say(f"This home last served {path}. Without --model it now serves {model}.")
         return model
+    if lacking := _lacking(life, settings):
+        life.say(f"Qwen3 needs {lacking}: using the small model, SmolLM2.")
+        return SMALL
     try:
         name, size = offered(REPOSITORIES[LARGE].removeprefix("hf:"))
-        if lacking := _lacking(life, size):
-            life.say(f"{name} needs {lacking}: using the small model, SmolLM2.")
-            return SMALL
-        life.say(f"Fetching {name}, {size.human}, once. With --model smollm2 it is {SMOLLM2.size.human}.")
+        if size not in {QWEN3_SIZE, 0}:  # some mirrors state no size
+            raise InputError(
+                f"{name} is not the file that Mythos knows", expected=QWEN3_SIZE.human, found=size.human
+            )
+        life.say(
+            f"Fetching {name}, {QWEN3_SIZE.human}, once. With --model smollm2 it is {SMOLLM2.size.human}."
+        )
         life.once(f"model {LARGE}", "model", "fetch", LARGE, show_progress=True)
     except (InputError, NetworkError, ProcessError) as error:
         life.say(f"{error}")
@@ -43,9 +54,11 @@ def choose_model(life: Life) -> str:
     return LARGE
 
 
-def _lacking(life: Life, size: Bytes) -> str:
-    """Describe the disk space or memory that a model of this size needs, if the machine lacks it."""
-    disk, memory = Bytes(int(size * _DISK_FACTOR)), Bytes(size * 2)
+def _lacking(life: Life, settings: HomeSettings) -> str:
+    """Describe the disk space or memory that the larger model needs, if the machine lacks it."""
+    tokens = settings.context * (max(CASE_SLOTS, settings.slots) if settings.case else settings.slots)
+    disk = Bytes(int(QWEN3_SIZE * _DISK_FACTOR))
+    memory = Bytes(QWEN3_SIZE + tokens * _CACHE_A_TOKEN + _OTHER_MEMORY)
     if shutil.disk_usage(life.home.path).free < disk:
         return f"{disk.human} of disk"
     return f"{memory.human} of memory" if free_memory() < memory else ""

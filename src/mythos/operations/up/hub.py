@@ -18,7 +18,7 @@ _OWN: Final = frozenset({"model", "facts", "engine", "case", "patience", "replic
 """Settings that `mythos up` acts on itself. The hub gets the others from the file, or as options."""
 
 _DRAIN_SECONDS: Final = 2.0  # Ctrl-C should end a first try at once
-_CASE_SLOTS: Final = 4  # the console streams several people's answers side by side
+CASE_SLOTS: Final = 4  # the console streams several people's answers side by side
 
 
 def start_directives(life: Life, settings: HomeSettings, *, readmit: bool) -> dict[str, Any]:
@@ -70,7 +70,7 @@ def hub_options(
 ) -> list[str]:
     """Return the options of `mythos serve`: `values`, unless the file or `given` sets them, and `given`."""
     options = ["--case", str(life.home.path / "case")] if settings.case else []
-    values = {"drain": _DRAIN_SECONDS, **values} | ({"slots": _CASE_SLOTS} if settings.case else {})
+    values = {"drain": _DRAIN_SECONDS, **values} | ({"slots": CASE_SLOTS} if settings.case else {})
     in_file = read_values(life.home)
     values = {name: value for name, value in values.items() if name not in in_file}
     values |= {name: value for name, value in given.items() if name not in _OWN}

@@ -114,7 +114,7 @@ def running(
             life.say(gap)
         replica = prepare(life, settings.replica)
         obeying = start_directives(life, settings, readmit=readmit)
-        model = settings.model or choose_model(life)
+        model = settings.model or choose_model(life, settings)
         weights = register_model(life, model, settings.facts)
         recipe = choose_engine(life, settings, given)
         seal(life, weights)

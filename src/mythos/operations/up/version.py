@@ -52,7 +52,7 @@ def hand_over(home: Home, given: Mapping[str, Any], progress: Progress) -> str:
     before = life.facts["serving"]
     try:
         check_model(life, settings)
-        model = settings.model or choose_model(life)
+        model = settings.model or choose_model(life, settings)
         weights = register_model(life, model, settings.facts)
         recipe = choose_engine(life, settings, given)
         seal(life, weights)
