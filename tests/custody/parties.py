@@ -182,7 +182,7 @@ class Estate:
 
     def start(self):
         self.network.start()
-        for name in set(self.members) & set(APPROVERS):
+        for name in sorted(set(self.members) & set(APPROVERS)):
             self.restart(name)
 
     def restart(self, name):

@@ -114,6 +114,14 @@ def test_a_revocation_needs_no_log(staged):
     )
 
 
+def test_a_revocation_without_the_log_binds_although_a_colleague_logged_one_before(estate):
+    old = estate.grant()
+    estate.revoke("owner", old)
+    engine, estate.network.away = estate.open(estate.grant())[1], True
+    assert estate.revoke("approver-a", old).ended == (engine.grant,)
+    assert estate.renew(engine) == {"approver-b"}
+
+
 def test_an_owner_who_reaches_nobody_is_not_told_that_it_revoked(estate):
     grant, estate.network.away, estate.services = estate.grant(), True, {}
     with pytest.raises(NetworkError, match="Nobody obeys it yet"):

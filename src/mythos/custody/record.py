@@ -230,10 +230,14 @@ class Record:
         return listed
 
     def unlogged(self) -> list[Entry]:
-        """List the early revocations, but for those that their organisation has since logged anew."""
+        """List the early revocations. One by a replaced key gives way to its repetition in the log."""
         logged = {(act.grant, act.binds_hub, self.organisation_at(e)) for e, act in self.all(Revocation)}
-        early = ((entry, self._read(entry, Revocation)) for entry in self.early)
-        return [e for e, act in early if (act.grant, act.binds_hub, self.organisation_at(e)) not in logged]
+        return [
+            entry
+            for entry, act in ((entry, self._read(entry, Revocation)) for entry in self.early)
+            if entry.signers[0] in self.keys
+            or (act.grant, act.binds_hub, self.organisation_at(entry)) not in logged
+        ]
 
     def unanswered(
         self, request: GrantRequest, approvals: Collection[Approval]
