@@ -1,4 +1,4 @@
-"""An OpenAI-compatible server that answers at once, streamed or not. It prints its port."""
+"""An OpenAI-compatible server that answers at once, or "paced" with 100 tokens in 2 s. It prints its port."""
 
 from __future__ import annotations
 
@@ -26,10 +26,25 @@ WHOLE = _response("application/json", _completion("message"))
 STREAM = _response("text/event-stream", f"data: {_completion('delta')}\n\ndata: [DONE]\n\n")
 
 
+async def _paced(writer: asyncio.StreamWriter) -> None:
+    token = ABOUT | {"choices": [{"index": 0, "delta": {"content": "Hello"}, "finish_reason": None}]}
+    events = [f"data: {json.dumps(token)}\n\n"] * 99 + [
+        f"data: {_completion('delta')}\n\ndata: [DONE]\n\n",
+        "",
+    ]
+    writer.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+    for event in events:
+        writer.write(f"{len(event):x}\r\n{event}\r\n".encode())
+        await asyncio.sleep(0.02)
+
+
 async def _answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     try:
         while True:
             body = await message(reader)
+            if b'"paced"' in body[:200]:
+                await _paced(writer)
+                continue
             writer.write((STREAM if json.loads(body).get("stream") else WHOLE) if body else MODELS)
     except asyncio.IncompleteReadError:
         writer.close()

@@ -2,20 +2,22 @@
 
 import asyncio
 import json
+import random
 import time
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 from cryptography.exceptions import InvalidTag
 
+from mythos._base.bucket import TokenBucket
 from mythos.errors import HubError, NetworkError
 from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import Wiped
-from mythos.evidence.statement import Envelope, Subject
+from mythos.evidence.statement import Envelope, Subject, commit
 from mythos.evidence.verify import verify
 from mythos.hub.storage.receipts import EVERY, Commitment, Erased, Pending, Receipts, Vault, clocks
+from mythos.hub.storage.replica import Replica
 from mythos.hub.storage.store import Store
 from mythos.units import Digest, Instant
 
@@ -118,7 +120,7 @@ def test_a_busy_hub_gathers_answers_and_says_everything_else_at_once(tmp_path: P
     async def scenario() -> None:
         store, now = Store(tmp_path / "hub.db"), [0.0]
         receipts = Receipts(store, Vault(bytes(32)), world.host, world.log, clock=lambda: now[0])
-        receipts._pace = replace(receipts._pace, saved=2)
+        receipts._pace = TokenBucket(2, EVERY)
         for i in range(2):
             await answer(receipts, f"r-{i}", b"one")
             assert await receipts.publish_due() == 0.0
@@ -187,7 +189,7 @@ def test_an_answer_that_ends_on_a_full_disk_gets_its_receipt_once_there_is_room(
         store._db.execute("PRAGMA max_page_count=1")  # as many as it has
         for failing in (
             receipts.finish("r", text, {"finish": "stop"}, clocks("ended")),
-            receipts.begin("never", "acme", promise(text)),
+            receipts.begin("never", "acme", promise(text[:16_000])),
             receipts.publish_due(),
         ):
             with pytest.raises(HubError, match="is full"):
@@ -201,6 +203,39 @@ def test_an_answer_that_ends_on_a_full_disk_gets_its_receipt_once_there_is_room(
             await receipts.fetch("r", "acme"), world.policy, now=int(time.time()), answer=text
         ).verified
         assert await receipts.fetch("never", "acme") is None
+        receipts.close()
+        store.close()
+
+    asyncio.run(scenario())
+
+
+def test_a_large_request_is_written_once_and_outlives_a_kill_and_a_lost_disk_until_it_is_erased(
+    tmp_path, world
+):
+    text, home, outside = random.Random(1).randbytes(100_000), tmp_path / "home", tmp_path / "outside"
+    home.mkdir()
+
+    async def scenario():
+        killed = Store(home / "hub.db")
+        await Receipts(killed, Vault(bytes(32)), world.host, world.log).begin("r", "acme", promise(text))
+        killed.close()
+        [file] = (home / "requests").iterdir()
+        assert (file.stat().st_size, text[:16] in file.read_bytes()) == (len(text) + 16, False)
+        with Replica(home / "hub.db", outside) as replica:
+            replica.copy()
+            file.unlink()
+            store = Store(home / "hub.db")
+            receipts = Receipts(store, Vault(bytes(32)), world.host, world.log)
+            await receipts.recover()
+            await receipts.publish()
+            assert await receipts.transcript(1, 0) is None
+            replica.bring_back()
+            leaf, _, salts, data = await receipts.transcript(1, 0)
+            assert data["request"] == text
+            assert commit(salts["request"], "request", text).hex().encode() in leaf
+            store.erase(later := Instant.now().plus(7200))
+            replica.erase(later.micros)
+        assert not [*tmp_path.glob("*/requests/*")]
         receipts.close()
         store.close()
 

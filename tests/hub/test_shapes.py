@@ -10,7 +10,7 @@ from mythos.engines.frames import encode
 from mythos.hub.protocol.dialects import reread
 from mythos.hub.protocol.fields import Problem
 from mythos.hub.protocol.openai_replies import Choice, Completions, Usage
-from mythos.hub.protocol.openai_requests import Request, read_request
+from mythos.hub.protocol.openai_requests import Request, read_json, read_request
 
 KNOWN = [
     "model", "messages", "prompt", "stream", "stream_options", "stop", "seed", "max_tokens", "n", "best_of",
@@ -202,3 +202,14 @@ def test_an_answered_request_is_read_again_by_the_rules_of_its_release(receipt, 
     ).encode()
     body = reread(receipt, raw, fitted).body
     assert body == {"max_tokens": 1, "messages": [{"role": "user", "content": text} for text in contents]}
+
+
+@given(
+    st.lists(
+        st.tuples(*[st.sampled_from(['"a"', '"\\u0061"', '":"', '"\\u003a"', '"\\u003A:"'])] * 2), max_size=3
+    )
+)
+def test_a_field_that_stands_twice_is_found_however_it_is_spelt(pairs):
+    raw = '{"x": [{' + ", ".join(f"{name}: {value}" for name, value in pairs) + "}]}"
+    twice = len({json.loads(name) for name, _ in pairs}) < len(pairs)
+    assert isinstance(read_json(raw.encode()), Problem) == twice

@@ -11,7 +11,7 @@ addresses, its key or another tenant's prompt.
 
 from __future__ import annotations
 
-import hmac
+import hashlib
 import json
 import math
 import re
@@ -22,6 +22,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from typing import Any, Final, Literal, cast
+
+import msgspec
 
 from mythos.engines.frames import Body, DeltaFrame, DoneFrame, FailedFrame, Piece, Sampling
 from mythos.errors import NetworkError
@@ -94,7 +96,7 @@ def request_body(api: str, body: Body, model: str, vendor: str) -> Json:
     # A prompt cache shared by tenants would reveal by timing what another one asked.
     if vendor in _SALTED:
         tenant = body.get("tenant") or secrets.token_hex()
-        request["cache_salt"] = hmac.digest(_SALT_KEY, tenant.encode(), "sha256").hex()
+        request["cache_salt"] = hashlib.blake2s(tenant.encode(), key=_SALT_KEY).hexdigest()
     elif vendor == "llamacpp":
         request["cache_prompt"] = False
     return request
@@ -219,7 +221,7 @@ class StreamDecoder:
                     and (payload := bytes(line[5:]).strip())
                     and payload != b"[DONE]"
                 ):
-                    self._read(json.loads(payload), scores)
+                    self._read(_parsed(payload), scores)
             frame = self._release()
         except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
             raise NetworkError("it sent a malformed event") from None
@@ -342,6 +344,13 @@ class StreamDecoder:
         if calls:
             frame["calls"] = calls
         return frame
+
+
+def _parsed(event: bytes) -> Any:
+    try:
+        return msgspec.json.decode(event)
+    except ValueError:
+        return json.loads(event)  # slower, but takes the -Infinity that servers write for a log probability
 
 
 def _content(content: Any, kind: Literal["text", "reasoning"]) -> Iterator[Piece]:

@@ -13,6 +13,8 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, cast
 
+import msgspec
+
 from mythos._base.http import where
 from mythos._base.http_async import AsyncPeer, Response
 from mythos.engines import Ended
@@ -146,7 +148,7 @@ class _RemoteEngine:
         """Stream one answer. Leaving early closes the connection, which stops the server's work."""
         request = request_body(api, body, self._model, self._vendor)
         try:
-            async with self._client.stream("POST", path_of(api), json.dumps(request).encode()) as response:
+            async with self._client.stream("POST", path_of(api), msgspec.json.encode(request)) as response:
                 if response.status == 200:
                     yield {"kind": "started"}
                     decoder = StreamDecoder(tools="tools" in request)

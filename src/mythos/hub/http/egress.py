@@ -23,6 +23,9 @@ TENANT: Final = "mythos.tenant"
 _LAST_WORD: Final = 4096
 """Bytes that may still say why there are no more."""
 
+_GATHERED: Final = 8192
+"""Bytes of a stream that are counted together where no limit applies: each token alone would be costly."""
+
 _ALWAYS: Final = frozenset({"/healthz", "/readyz", "/metrics"})
 
 
@@ -38,11 +41,16 @@ class Counted:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        started = refused = False
+        started = refused = unlimited = False
+        uncounted = 0
 
         async def counted(message: Message) -> None:
-            nonlocal started, refused
+            nonlocal started, refused, unlimited, uncounted
             size, announced = _size(message)
+            if unlimited and uncounted + size < _GATHERED and message.get("more_body"):
+                uncounted += size
+                await send(message)
+                return
             tenant = scope.get(TENANT, "")
             left = None if scope["path"] in _ALWAYS else self.usage.allowance(keyed=bool(tenant))
             if (
@@ -52,7 +60,8 @@ class Counted:
             ):
                 refused = True
                 raise ApiError(self.usage.refusal(keyed=bool(tenant)))
-            self.usage.add(tenant, sent=size)
+            self.usage.add(tenant, sent=size + uncounted)
+            unlimited, uncounted = left is None, 0
             if not started:
                 started, scope[STATUS] = True, message["status"]
             await send(message)
@@ -62,6 +71,9 @@ class Counted:
         except ApiError as error:
             if not started:
                 await send_problem(error.problem, counted)
+        finally:
+            if uncounted:
+                self.usage.add(scope.get(TENANT, ""), sent=uncounted)
 
 
 def _size(message: Message) -> tuple[int, int]:

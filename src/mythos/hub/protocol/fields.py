@@ -12,6 +12,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, cast
 
+import msgspec
+
 from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
 
 Json = dict[str, Any]
@@ -26,6 +28,7 @@ _EXACT: Final = 1 << 53
 _NAMED: Final = 32  # fields in the header, which must stay small
 _INDEX: Final = re.compile(r"\[\d+\]")
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9_.$-]")
+_ESCAPED_COLON: Final = re.compile(rb"\\u003[aA]")
 _EMPTY: Final[tuple[object, ...]] = (None, "", [], {})
 _NONE: Final[Mapping[str, object]] = {}
 _WRITE: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False).encode
@@ -55,8 +58,8 @@ class Intake:
 
         `refused` are those that would change the answer, each with the value at which it does not.
         """
-        for name, value in document.items():
-            if name in read or value in _EMPTY:
+        for name in document:
+            if name in read or (value := document[name]) in _EMPTY:
                 continue
             path = f"{where}.{name}" if where else name
             if name not in refused:
@@ -77,7 +80,7 @@ def parse_json(raw: bytes) -> Json:
     if len(raw) > 2 * _VALUES and _too_many_values(raw):
         raise ApiError(Problem(413, f"The body holds over {_VALUES} JSON values.", "body_too_large"))
     try:
-        value: Any = _READ(raw.decode())
+        value: Any = _quickly(raw) or _READ(raw.decode())
     except RecursionError:
         raise invalid(None, f"The body is nested over {DEPTH} levels deep.", "invalid_json") from None
     except ValueError:
@@ -85,6 +88,20 @@ def parse_json(raw: bytes) -> Json:
     if not isinstance(value, dict):
         raise invalid(None, "The body is not a JSON object.", "invalid_json")
     return cast("Json", value)
+
+
+def _quickly(raw: bytes) -> Any:
+    """Parse in a third of the time; None where only the careful parser can tell what is wrong.
+
+    msgspec keeps the last of two fields with one name. The first one's colon is then missing when the value
+    is written again, and only an escaped colon could make up for it.
+    """
+    try:
+        value = _DECODE(raw)
+    except ValueError:
+        return None
+    same = msgspec.json.encode(value).count(b":") == raw.count(b":")
+    return value if same and not _ESCAPED_COLON.search(raw) else None
 
 
 def _too_many_values(raw: bytes) -> bool:
@@ -113,6 +130,7 @@ def _once(pairs: list[tuple[str, Any]]) -> Json:
 
 
 _READ: Final = json.JSONDecoder(object_pairs_hook=_once, parse_float=_float).decode
+_DECODE: Final = msgspec.json.Decoder(float_hook=_float).decode
 
 
 def number(document: Json, name: str, least: float, most: float) -> float | None:
@@ -209,7 +227,12 @@ def written(value: Any, param: str, depth: int = DEPTH) -> str:
 def schema(value: Any, param: str) -> Json:
     """Read a JSON schema."""
     document = object_of(value, param)
-    written(document, param)
+    try:
+        data = msgspec.json.encode(document)  # writes null for a number that JSON does not have
+    except (ValueError, RecursionError):
+        data = b"null"
+    if b"null" in data or data.count(b"{") + data.count(b"[") >= DEPTH:
+        written(document, param)
     return document
 
 

@@ -170,6 +170,8 @@ class _Fitter:
 
     def _content(self, parts: Sequence[Content]) -> str | list[Json]:
         """Join texts by line ends, so that "12" and "34" stay two numbers."""
+        if len(parts) == 1 and isinstance(parts[0], str):
+            return parts[0]
         listed: list[Json] = []
         for is_text, run in groupby(filter(None, parts), lambda part: isinstance(part, str)):
             if is_text:

@@ -7,6 +7,7 @@ import json
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
+import msgspec
 from starlette.types import Send
 
 from mythos.hub.protocol.errors import ApiError, Problem
@@ -21,7 +22,6 @@ TOO_LONG: Final = Problem(504, "The answer took too long.", "time_limit", kind="
 
 Header = tuple[bytes, bytes]
 
-_WRITE: Final = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 _JSON: Final = (b"content-type", b"application/json")
 _EVENTS: Final = (b"content-type", b"text/event-stream; charset=utf-8")
 _NO_STORE: Final = (b"cache-control", b"no-store")
@@ -111,7 +111,7 @@ class Outlet:
 
     async def whole(self, status: int, body: bytes | dict[str, Any], *more: Header) -> None:
         """Send a document."""
-        data = body if isinstance(body, bytes) else _WRITE(body).encode()
+        data = body if isinstance(body, bytes) else msgspec.json.encode(body)
         await self._start(status, _JSON, (b"content-length", b"%d" % len(data)), *more)
         await self._end(data)
 
@@ -149,7 +149,7 @@ def encode(events: Sequence[Event]) -> bytes:
 
 
 def _event(name: str, payload: Any) -> str:
-    data = payload if isinstance(payload, str) else _WRITE(payload)
+    data = payload if isinstance(payload, str) else msgspec.json.encode(payload).decode()
     if not name:
         return f"data: {data}\n\n"
     return f": {data}\n\n" if name == ":" else f"event: {name}\ndata: {data}\n\n"

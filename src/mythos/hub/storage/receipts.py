@@ -20,10 +20,12 @@ import json
 import math
 import secrets
 import time
+from binascii import a2b_base64
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+import msgspec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from mythos._base.bucket import TokenBucket
@@ -49,8 +51,10 @@ SAVED: Final = 60
 _GATHER: Final = 0.25
 _MOST: Final = 16_384
 _RETRY: Final = 5.0
-_BROUGHT: Final = ("request", "answer")  # openings whose data the reader has already
-_encode: Final = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
+_LARGE: Final = 16 << 10  # bytes of a request from which on a write of its own is cheaper than the database
+
+_Transcript = dict[str, Any]
+"""model, weights, facts, salts, answer; and the request, or where it is `stored` and its commitment."""
 
 
 class Vault:
@@ -62,8 +66,7 @@ class Vault:
     def lock(self, name: str, value: Any) -> bytes:
         """Encrypt a JSON value."""
         nonce = secrets.token_bytes(12)
-        data = _encode(value).encode()
-        return nonce + self._cipher.encrypt(nonce, data, name.encode())
+        return nonce + self._cipher.encrypt(nonce, msgspec.json.encode(value), name.encode())
 
     def unlock(self, name: str, locked: bytes) -> Any:
         """Decrypt what `lock` made for the same id."""
@@ -121,7 +124,7 @@ class Receipts:
         self._vault = vault
         self._signer = signer
         self._log = LogClient(log)
-        self._open: dict[str, tuple[Commitment, dict[str, bytes], dict[str, Any]]] = {}
+        self._open: dict[str, _Transcript] = {}
         self._unwritten: dict[str, tuple[bytes, bytes]] = {}
         self._news = asyncio.Event()
         self._held = False
@@ -143,10 +146,21 @@ class Receipts:
         """Write the journal line; after the return a receipt will come, whatever happens."""
         drawn = secrets.token_bytes(SALT * len(LABELS))
         salts = {label: drawn[SALT * i : SALT * (i + 1)] for i, label in enumerate(LABELS)}
-        transcript = _transcript(promise, salts)
-        self._open[name] = (promise, salts, transcript)
-        locked = self._vault.lock(name, transcript)
         weights = str(promise.weights)
+        transcript: _Transcript = {
+            "model": promise.model,
+            "weights": weights,
+            "facts": dict(promise.facts),
+            "salts": {label: encode64(salt) for label, salt in salts.items()},
+            "answer": None,
+        }
+        if len(promise.request) < _LARGE:
+            transcript["request"] = encode64(promise.request)
+        else:
+            transcript["requestCommitment"] = encode64(commit(salts["request"], "request", promise.request))
+            transcript["stored"] = await self._store.keep(promise.request)
+        self._open[name] = transcript
+        locked = self._vault.lock(name, transcript)
         try:
             await self._store.write(
                 self._store.begin, name, tenant, promise.model, weights, locked, Instant.now()
@@ -165,13 +179,12 @@ class Receipts:
         """
         if name not in self._open:
             return
-        promise, salts, transcript = self._open.pop(name)
-        facts = dict(promise.facts)
+        transcript = self._open.pop(name)
+        facts = transcript["facts"]
         facts["engine"] = {**facts["engine"], **generation}
         facts["clocks"] = {**facts["clocks"], **clocks}
-        complete = Commitment(promise.model, promise.weights, promise.request, facts)
-        locked = self._vault.lock(name, transcript | {"facts": facts, "answer": encode64(answer)})
-        leaf = _leaf(name, complete, salts, answer)
+        locked = self._vault.lock(name, transcript | {"answer": encode64(answer)})
+        leaf = _leaf(name, transcript, answer)
         try:
             await self._store.write(self._store.finish, name, locked, leaf)
         except HubError:
@@ -199,8 +212,7 @@ class Receipts:
         """Commit to `lost` for every line that a killed hub left open; how many."""
         rows = await self._store.run(self._store.unfinished)
         for row in rows:
-            promise, salts, _ = _read_transcript(self._vault.unlock(row.id, row.transcript or b""))
-            self._open[row.id] = (promise, salts, _transcript(promise, salts))
+            self._open[row.id] = self._vault.unlock(row.id, row.transcript or b"")
             await self.finish(row.id, b"", {"finish": "lost"}, {"ended": None, "endedMonotonicMicros": None})
         self._news.set()
         return len(rows)
@@ -291,8 +303,10 @@ class Receipts:
         if row.transcript is None:
             return Erased()
         leaves = await self._store.run(self._store.leaves, row.batch)
-        promise, salts, _ = _read_transcript(self._vault.unlock(name, row.transcript))
-        return _file(row.place, batch_row, leaves, _openings(promise, salts))
+        transcript = self._vault.unlock(name, row.transcript)
+        salts, opened = _salts(transcript), _opened(transcript)
+        openings = {label: Opening(salts[label], opened.get(label)) for label in LABELS}
+        return _file(row.place, batch_row, leaves, openings)
 
     async def transcript(
         self, batch: int, place: int
@@ -302,8 +316,13 @@ class Receipts:
         if row is None or row.transcript is None:
             return None
         leaves = await self._store.run(self._store.leaves, batch)
-        promise, salts, answer = _read_transcript(self._vault.unlock(row.id, row.transcript))
-        return leaves[place], path_of(leaves, place), salts, _committed(promise) | {"answer": answer or b""}
+        transcript = self._vault.unlock(row.id, row.transcript)
+        if "stored" not in transcript:
+            request = decode64(transcript["request"])
+        elif (request := await asyncio.to_thread(self._store.requests.read, transcript["stored"])) is None:
+            return None
+        data = _opened(transcript) | {"request": request, "answer": decode64(transcript["answer"] or "")}
+        return leaves[place], path_of(leaves, place), _salts(transcript), data
 
     def _statement(self, number: int, rows: list[ReceiptRow]) -> bytes:
         now = Instant.now()
@@ -343,38 +362,25 @@ class Receipts:
         return [(index, entry) for index, entry in acts if index < size and act_of(entry) == TrustRoot.NAME]
 
 
-def _leaf(name: str, promise: Commitment, salts: Mapping[str, bytes], answer: bytes) -> bytes:
-    data = _committed(promise) | {"answer": answer}
-    return leaf_bytes(name, {label: commit(salts[label], label, data[label]) for label in LABELS})
+def _leaf(name: str, transcript: _Transcript, answer: bytes) -> bytes:
+    salts = _salts(transcript)
+    commitments = {label: commit(salts[label], label, data) for label, data in _opened(transcript).items()}
+    commitments["answer"] = commit(salts["answer"], "answer", answer)
+    if "stored" in transcript:
+        commitments["request"] = decode64(transcript["requestCommitment"])
+    else:
+        commitments["request"] = commit(salts["request"], "request", decode64(transcript["request"]))
+    return leaf_bytes(name, commitments)
 
 
-def _committed(promise: Commitment) -> dict[str, bytes]:
-    """What is committed to under each label, but for the answer."""
-    documents = {label: canonical(fact) for label, fact in promise.facts.items()}
-    return documents | {"request": promise.request, "weights": str(promise.weights).encode()}
+def _salts(transcript: _Transcript) -> dict[str, bytes]:
+    return {label: a2b_base64(salt) for label, salt in transcript["salts"].items()}
 
 
-def _openings(promise: Commitment, salts: Mapping[str, bytes]) -> dict[str, Opening]:
-    data = _committed(promise)
-    return {label: Opening(salts[label], None if label in _BROUGHT else data[label]) for label in LABELS}
-
-
-def _transcript(promise: Commitment, salts: Mapping[str, bytes]) -> dict[str, Any]:
-    return {
-        "model": promise.model,
-        "weights": str(promise.weights),
-        "request": encode64(promise.request),
-        "facts": dict(promise.facts),
-        "salts": {label: encode64(salt) for label, salt in salts.items()},
-        "answer": None,
-    }
-
-
-def _read_transcript(value: dict[str, Any]) -> tuple[Commitment, dict[str, bytes], bytes | None]:
-    request, answer = decode64(value["request"]), value["answer"]
-    promise = Commitment(value["model"], Digest.parse(value["weights"]), request, value["facts"])
-    salts = {label: decode64(salt) for label, salt in value["salts"].items()}
-    return promise, salts, None if answer is None else decode64(answer)
+def _opened(transcript: _Transcript) -> dict[str, bytes]:
+    """Return what is committed to under each label, but for request and answer, which the reader has."""
+    documents = {label: canonical(fact) for label, fact in transcript["facts"].items()}
+    return documents | {"weights": transcript["weights"].encode()}
 
 
 def _file(place: int, batch_row: BatchRow, leaves: list[bytes], openings: Mapping[str, Opening]) -> bytes:

@@ -14,12 +14,14 @@ from __future__ import annotations
 import contextlib
 import os
 import sqlite3
+from collections.abc import Generator
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Self
 
 from mythos._base.databases import connect
 from mythos._base.files import private_folder
+from mythos.hub.storage import segments
 from mythos.hub.storage.store import Store
 
 _USAGE: Final = """
@@ -97,6 +99,15 @@ def forget_replica(database: Path, *, unless_in: Path | None) -> None:
             db.execute("DELETE FROM facts WHERE name IN (?, ?)", (_FOLDER, _WRITER))
 
 
+@contextlib.contextmanager
+def _as_database_error() -> Generator[None]:
+    """Let the files of large requests fail as the database does, whose part they are."""
+    try:
+        yield
+    except OSError as error:
+        raise sqlite3.OperationalError(str(error)) from error
+
+
 class Replica:
     """The copy of `database` in `folder`; a context, or close it.
 
@@ -107,12 +118,15 @@ class Replica:
     def __init__(self, database: Path, folder: Path) -> None:
         path = private_folder(folder) / "hub.db"
         Store(path).close()  # made, or brought to the format of this release
+        self._own, self._copied = database.with_name(segments.FOLDER), folder / segments.FOLDER
         self._db = connect(database, timeout=10)
         self._db.execute("ATTACH ? AS copy", (str(path),))
         self._db.execute("PRAGMA copy.secure_delete=ON")
 
     def bring_back(self) -> dict[str, int]:
         """Give the hub what its copy has and it lacks; by kind, how many."""
+        with _as_database_error():
+            segments.copy_new(self._copied, self._own)
         return {what: count for what, count in self._all(_BACK).items() if count}
 
     def copy(self) -> None:
@@ -122,11 +136,15 @@ class Replica:
             sqlite3.Error: the copy could not be written; the hub is as it was.
         """
         self._all(_OUT)
+        with _as_database_error():
+            segments.copy_new(self._own, self._copied)
 
     def erase(self, before: int) -> None:
         """Erase transcripts of answers older than this microsecond, as the hub does with its own."""
         sql = "UPDATE copy.receipts SET transcript = NULL WHERE transcript IS NOT NULL AND opened < ?"
         self._db.execute(sql, (before,))
+        with _as_database_error():
+            segments.erase(self._copied, before)
 
     def forget_usage(self, since: int) -> None:
         """Drop the usage from this hour on, which the next `copy` writes anew."""

@@ -26,6 +26,7 @@ from mythos._base.databases import connect, disk_is_full, migrate
 from mythos._base.files import lock
 from mythos.errors import HubError
 from mythos.evidence.note import Note
+from mythos.hub.storage import segments
 from mythos.hub.storage.quotas import NO_QUOTA, Quota
 from mythos.units import Instant
 
@@ -140,6 +141,7 @@ class Store:
                 self._db.close()
                 raise
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-db")
+        self.requests = segments.Segments(path.with_name(segments.FOLDER))
         self._waiting: list[_Write] = []
         self._writing = self._was_full = False
         self._tenants: tuple[int, list[str]] = 0, []
@@ -203,21 +205,31 @@ class Store:
         try:
             yield
         except sqlite3.Error as error:
-            folder = self._path.parent
-            if disk_is_full(error, self._path):
-                self._was_full = True
-                raise HubError(
-                    f"the disk of {folder} is full",
-                    found=str(error),
-                    advice=f"Free space (df -h {folder}); nothing that was acknowledged is lost.",
-                    code="disk_full",
-                ) from error
-            raise HubError(
-                f"cannot use {self._path}",
+            raise self._failure(error) from error
+
+    async def keep(self, request: bytes) -> segments.Stored:
+        """Write a large request beside the database; raises `HubError` as `run` does."""
+        try:
+            return await self.requests.append(request)
+        except OSError as error:
+            raise self._failure(error) from error
+
+    def _failure(self, error: Exception) -> HubError:
+        folder = self._path.parent
+        if disk_is_full(error, self._path):
+            self._was_full = True
+            return HubError(
+                f"the disk of {folder} is full",
                 found=str(error),
-                advice=f"Check that {folder} can be written; restore a damaged file from a backup.",
-                code="database_failed",
-            ) from error
+                advice=f"Free space (df -h {folder}); nothing that was acknowledged is lost.",
+                code="disk_full",
+            )
+        return HubError(
+            f"cannot use {self._path}",
+            found=str(error),
+            advice=f"Check that {folder} can be written; restore a damaged file from a backup.",
+            code="database_failed",
+        )
 
     async def is_full(self) -> bool:
         """Whether the disk is full. After a failed write it tries one: free space does not show a quota."""
@@ -232,6 +244,7 @@ class Store:
 
     def close(self) -> None:
         """Finish pending operations and close the file."""
+        self.requests.close()
         self._thread.shutdown(wait=True)
         if self._waiting:
             self._committed(self._waiting)
@@ -438,6 +451,8 @@ class Store:
 
     def erase(self, before: Instant) -> int:
         """Erase the transcripts of answers older than `before`, salts included; how many."""
+        with contextlib.suppress(OSError):  # without their transcripts nobody can read these files
+            segments.erase(self._path.with_name(segments.FOLDER), before.micros)
         old = "transcript IS NOT NULL AND leaf IS NOT NULL AND opened<?"
         return self._db.execute(f"UPDATE receipts SET transcript=NULL WHERE {old}", (before.micros,)).rowcount  # noqa: S608 (ours)
 
