@@ -148,7 +148,7 @@ def test_what_changes_an_answer_reaches_the_engine(fields: dict[str, Any], kept:
     [
         {"guided_choice": ["a"]}, {"min_tokens": 5}, {"web_search_options": {"a": 1}}, {"modalities": ["text", "audio"]},
         {"functions": [{}]}, {"n": 17}, {"best_of": 3}, {"logit_bias": {"a": 1}}, {"logit_bias": {"1": 101}},
-        {"n_predict": 5}, {"length_penalty": 2}, {"top_logprobs": 3}, {"echo": True},
+        {"web_search_options": {}}, {"n_predict": 5}, {"length_penalty": 2}, {"top_logprobs": 3}, {"echo": True},
     ],
 )  # fmt: skip
 def test_what_cannot_be_honoured_is_refused_by_name(fields: dict[str, Any]) -> None:
@@ -213,3 +213,13 @@ def test_a_field_that_stands_twice_is_found_however_it_is_spelt(pairs):
     raw = '{"x": [{' + ", ".join(f"{name}: {value}" for name, value in pairs) + "}]}"
     twice = len({json.loads(name) for name, _ in pairs}) < len(pairs)
     assert isinstance(read_json(raw.encode()), Problem) == twice
+
+
+def test_what_a_plain_engine_cannot_do_is_named():
+    properties = {"a": {"type": "array", "uniqueItems": True}, "b": {"type": "string", "pattern": r"\bx"}}
+    tools = [{"type": "function", "name": "f", "parameters": {"properties": properties}}]
+    named = {"reasoning_effort", "tools.parameters.uniqueItems", "tools.parameters.pattern"}
+    assert read(tools=tools, reasoning_effort="low").left_out == named
+    image = {"type": "image_url", "image_url": {"url": "data:image/png;base64,AAAA"}}
+    raw = json.dumps({"messages": [{"role": "user", "content": [image]}]}).encode()
+    assert read_request("chat", raw).param == "messages[0].content.image_url"

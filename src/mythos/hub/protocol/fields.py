@@ -66,6 +66,8 @@ class Intake:
                 self.leave_out(path)
             elif value and value != refused[name] and self.strict:
                 raise unsupported(path)
+            elif refused[name] not in (None, value):  # a zero that is not the neutral value
+                self.leave_out(path)
 
     def leave_out(self, path: str) -> None:
         """Note that a field does not reach the model."""

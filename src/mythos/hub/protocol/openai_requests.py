@@ -79,6 +79,8 @@ def read_chat(document: Json, intake: Intake) -> Request:
     """Check the body of `/v1/chat/completions`."""
     intake.rest(document, "", _CHAT, _CHAT_REFUSED)
     body = _completion(document)
+    if document.get("web_search_options") == {} and intake.strict:  # asks for a search with the defaults
+        raise unsupported("web_search_options")
     if document.get("store"):
         intake.leave_out("store")
     demand = thinking(document, body, intake)

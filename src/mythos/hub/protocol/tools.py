@@ -23,6 +23,10 @@ from mythos.hub.protocol.fields import Json
 OPEN: Final = "<tool_call>"
 CLOSE: Final = "</tool_call>"
 _STRING: Final = r'"(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u00[0-9A-Fa-f]{2})*"'
+_OVERLOOKED: Final = re.compile(
+    r'"(uniqueItems|contains|not|if|propertyNames|dependentRequired|dependentSchemas|unevaluated\w+)": '
+)
+"""Keywords that llguidance does not have, and passes over when it is lenient."""
 _BEGUN: Final = re.compile(rf'\s*\{{\s*"name"\s*:\s*({_STRING})\s*,\s*"arguments"\s*:\s*(?=\{{)')
 
 
@@ -92,6 +96,7 @@ class Tools:
                 continue
             parameters, keywords = enforceable(_closed(function["parameters"]))
             if left_out is not None:
+                keywords += _OVERLOOKED.findall(json.dumps(parameters))
                 left_out.update(f"tools.parameters.{keyword}" for keyword in keywords)
             arguments = _moved(parameters, f"#/anyOf/{len(calls)}/properties/arguments")
             properties = {"name": {"const": function["name"]}, "arguments": arguments}
