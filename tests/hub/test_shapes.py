@@ -219,7 +219,7 @@ def test_what_a_plain_engine_cannot_do_is_named():
     properties = {"a": {"type": "array", "uniqueItems": True}, "b": {"type": "string", "pattern": r"\bx"}}
     tools = [{"type": "function", "name": "f", "parameters": {"properties": properties}}]
     named = {"reasoning_effort", "tools.parameters.uniqueItems", "tools.parameters.pattern"}
-    assert read(tools=tools, reasoning_effort="low").left_out == named
+    assert read(tools=tools, reasoning_effort="low", prompt=None).left_out == named
     image = {"type": "image_url", "image_url": {"url": "data:image/png;base64,AAAA"}}
     raw = json.dumps({"messages": [{"role": "user", "content": [image]}]}).encode()
     assert read_request("chat", raw).param == "messages[0].content.image_url"

@@ -170,7 +170,7 @@ def files_of(
         paths = [path for path in folder.iterdir() if not left_out(path) and path.name != LOST_AND_FOUND]
     except FileNotFoundError:
         return  # removed meanwhile
-    for path in paths:
+    for path in sorted(paths):  # hub.db before `requests`, into which its rows point
         try:
             status = path.stat()
         except FileNotFoundError as error:

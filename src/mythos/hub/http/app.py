@@ -197,6 +197,7 @@ class _Front:
     async def _intake(self, http: HttpRequest, caller: Caller) -> Intake:
         """Read the body. Bytes are counted as they arrive, because `Content-Length` may be absent."""
         limits, arriving, chunks, size = self._parts.limits, self._arriving, list[bytes](), 0
+        _check_size(int(http.headers.get("content-length", 0)), 0, limits.body)
         try:
             async with asyncio.timeout(limits.body_seconds):
                 while True:
