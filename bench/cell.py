@@ -38,8 +38,8 @@ from mythos.operations.grants import read_recipe
 from mythos.units import Instant
 from mythos.weights import identify
 
-SHARDS, SHARD_BYTES, ROUNDS = 4, 128 << 20, 5
-TOKENS = 24
+SHARDS, SHARD_BYTES, ROUNDS = 4, 128 << 20, 3
+TOKENS = 16
 
 
 def sealed(model: Path, out: Path) -> dict[str, SealedReader]:
@@ -86,9 +86,11 @@ def loading() -> None:
         return time.process_time() - began["cpu"], reader, time.monotonic() - began["wall"]
 
     def into_memory() -> float:
-        began = time.process_time()
+        """Open them into new memory, as the built-in engine opens tensors."""
+        began, opened = time.process_time(), []
         for reader in readers.values():
-            reader.read_into(0, memory)
+            opened.append(allocate(SHARD_BYTES))
+            reader.read_into(0, opened[-1])
         return time.process_time() - began
 
     read = """import glob, os, time
@@ -101,7 +103,7 @@ print(time.process_time() - began)"""
         (model := Path(name, "model")).mkdir()
         for shard in range(SHARDS):
             (model / f"{shard}.bin").write_bytes(os.urandom(1 << 20) * (SHARD_BYTES >> 20))
-        readers, memory = sealed(model, Path(name, "sealed")), allocate(SHARD_BYTES)
+        readers = sealed(model, Path(name, "sealed"))
         python = os.path.realpath("/usr/bin/python3")
         Path(name, "draft.yaml").write_text(json.dumps({"command": [python, "-IS", "-c", f"exec({read!r})"]}))
         recipe = make_recipe(f"{name}/draft.yaml", Model(), Draft(files=(python,)))[0]

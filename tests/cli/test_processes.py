@@ -209,3 +209,17 @@ def test_a_shadowing_distribution_is_refused(monkeypatch: pytest.MonkeyPatch) ->
         processes.refuse_shadowed_package()
     monkeypatch.setattr(importlib.metadata, "packages_distributions", lambda: {"mythos": ["mythos-hub"]})
     processes.refuse_shadowed_package()
+
+
+def test_a_hub_that_says_it_is_loading_is_waited_for_however_idle_it_looks(tmp_path, monkeypatch):
+    loading = b'{"error": {"loading": {"stage": "decrypting", "done": 1000, "total": 2000}}}'
+    supervisor, shown = Supervisor(tmp_path, patience=0.3), []
+    monkeypatch.setattr(processes, "command_line", lambda _: ["sleep", "86400"])
+    monkeypatch.setattr(processes, "_total_activity", lambda _: 0)
+    monkeypatch.setattr(processes, "_get", lambda _: (200, b"") if len(shown) > 10 else (503, loading))
+    supervisor.start("hub", [])
+    try:
+        supervisor.await_ready("hub", "http://hub.invalid/readyz", show=shown.append)
+    finally:
+        supervisor.stop()
+    assert shown[0].bar() == "[##########          ] decrypting, 1.0 kB of 2.0 kB"

@@ -63,3 +63,12 @@ def test_the_end_of_the_grant_is_announced_a_week_ahead():
     for days in (6, 8):
         state = Serving(None, "m", Digest(bytes(32)), "b", {}, NOW, grant_until=NOW.plus(days * 86_400))
         assert ("The grant ends at" in page(state=state)) is (days == 6)
+
+
+def test_a_model_that_loads_has_a_bar():
+    loading = {"stage": "decrypting", "done": 3, "total": 7}
+    told = page(
+        state=Problem(503, "The model is loading: decrypting.", "starting", more=(("loading", loading),))
+    )
+    assert re.search('<progress [^>]*value="3" max="7"', told)
+    assert "Nothing is served." not in told

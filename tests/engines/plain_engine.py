@@ -6,6 +6,7 @@ come by a renewal of a moment. The engine is not behind others in the queue for 
 
 import os
 import sys
+import threading
 import time
 
 from mythos._base.linux import freeze, memory_file
@@ -19,13 +20,16 @@ process._NICE = 0
 
 class PlainCustodian:
     def __init__(self) -> None:
-        self.until = 0.0
+        self.until, self.renewed = 0.0, threading.Event()
 
     def hello(self) -> Frame:
         return {}
 
     def open(self, frame: Frame) -> Opened:
         process._GATHER = frame.get("gather", process._GATHER)
+        if frame.get("loads until renewed"):
+            start = process._start_llama
+            process._start_llama = lambda *given: self.renewed.wait() and start(*given)
         descriptor = memory_file("weights")
         with open(frame["plain"], "rb", buffering=0) as file:
             while data := file.read(4 << 20):
@@ -41,6 +45,7 @@ class PlainCustodian:
         if frame["seconds"] <= 0:
             raise LeaseError("a renewal that does not verify")
         self.until = time.monotonic() + frame["seconds"]
+        self.renewed.set()
         return {"until": "later"}
 
     def remaining(self) -> float:

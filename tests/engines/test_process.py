@@ -359,3 +359,22 @@ def test_an_engine_that_hears_no_front_ends(
             return (await engine.ended).code
 
     assert runner.run(scenario()) == "closed"
+
+
+def test_patience_ends_where_nothing_moves_and_renewals_are_taken_while_it_loads(
+    runner, plain_command, smollm2, tmp_path
+):
+    async def scenario():
+        engine = await Engine.launch(command=plain_command)
+        load = {"context": 256, "slots": 1, "threads": 1}
+        message = {"plain": str(smollm2), "alias": "a", "listen": str(tmp_path / "e.sock"), "load": load}
+        try:
+            await engine.release({**message, "seconds": EVER, "loads until renewed": True}, EVER)
+            with pytest.raises(EngineError, match="nothing moved"):
+                await engine.until_ready(0.2)
+            await engine.renew({"seconds": EVER})
+            await engine.until_ready(EVER)
+        finally:
+            await engine.close()
+
+    runner.run(scenario())

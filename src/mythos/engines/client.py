@@ -112,7 +112,7 @@ class Engine:
         self._names = (f"{secrets.token_hex(4)}.{number}" for number in itertools.count(1))
         self._waiting: dict[str, asyncio.Queue[Frame | None]] = {"": asyncio.Queue()}
         self._reported_end: Ended | None = None
-        self._reports = 0
+        self._reports, self._kept = 0, False
         self.hello: Frame = {}
         self.loading: Loading | None = None
         self.abilities = Abilities()
@@ -214,14 +214,15 @@ class Engine:
             EngineError: the release was refused, or a file did not open; the code is the engine's own.
         """
         await self._send({**message, "kind": "open"})
-        opened = await self._next("opened", patience)
-        if "alone" in message:
-            self._showing = asyncio.create_task(self._send_heartbeats())
-        return opened
+        self._kept = "alone" in message
+        return await self._next("opened", patience)
 
     async def until_ready(self, patience: float) -> None:
         """Wait until the model serves; raises `EngineError` if it does not load."""
         await self._next("ready", patience)
+        if self._kept:
+            self._write({"kind": "here"})  # before anybody else keeps the socket open
+            self._showing = asyncio.create_task(self._send_heartbeats())
 
     async def _send_heartbeats(self) -> None:
         """Send periodic heartbeats, so that the engine knows that the front is alive."""

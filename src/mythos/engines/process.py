@@ -236,8 +236,6 @@ def _start_llama(opened: Opened, frame: Frame) -> Generator:
 def _serve(channel: Channel, custodian: Custodian, loaded: Future[Generator], opening: Frame) -> None:
     slots = threading.BoundedSemaphore(LoadOptions(**opening["load"]).slots)
     running: dict[str, threading.Event] = {}
-    if alone := opening.get("alone"):
-        channel.expect(alone)
     while (frame := channel.receive()) is not None:
         match frame["kind"]:
             case "generate":
@@ -248,8 +246,8 @@ def _serve(channel: Channel, custodian: Custodian, loaded: Future[Generator], op
             case "cancel":
                 if (known := running.get(frame["id"])) is not None:
                     known.set()
-            case "here":
-                pass
+            case "here":  # the first comes once the model is loaded
+                channel.expect(opening.get("alone") or 0)
             case "take_up":
                 for stop in list(running.values()):  # whoever waited for these answers is gone
                     stop.set()

@@ -1,12 +1,18 @@
 """Real servers in real cells; and what vLLM sent in one, replayed."""
 
 import asyncio
+import json
 import subprocess
+from pathlib import Path
 
 import pytest
+from tests.custody.test_recipe import RECIPE
 from tests.engines.cell.cells import Weights, frames, need, said, serving
 
 from mythos.engines.cell.drafts import Draft
+from mythos.engines.cell.relay import Relay
+from mythos.engines.frames import pieces_of
+from mythos.engines.templates import ControlWords
 from mythos.errors import EngineError
 from mythos.operations.cell import write_recipe
 
@@ -65,3 +71,38 @@ def test_transformers_serves_a_mixture_of_experts_in_shards(room):
             assert (refused["code"], refused["param"]) == ("invalid_request", "json_object")
 
     asyncio.run(scenario())
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "last"),
+    [
+        (
+            "chat",
+            "The capital of Japan is Tokyo.",
+            {"finish": "stop", "promptTokens": 37, "completionTokens": 8},
+        ),
+        ("cached", "The", {"finish": "length", "cachedTokens": 128}),
+        ("text", " Tokyo.", {"completionTokens": 2}),
+        ("tool", 'capital{"country":"Japan"}', {"finish": "stop"}),
+        ("schema", '{"country":"Japan"}', {"finish": "stop"}),
+        ("too long", "", {"code": "context_length_exceeded"}),
+    ],
+)
+def test_what_vllm_really_sent_becomes_frames(name, text, last):
+    """Recorded from a CPU build with SmolLM2-135M-Instruct, under the shipped recipe."""
+    recorded, sent = json.loads(Path(__file__).with_name("vllm-0.32.0.json").read_text())[name], []
+
+    async def replay(reader, writer):
+        head = await reader.readuntil(b"\r\n\r\n")
+        await reader.readexactly(int(head.rpartition(b"content-length:")[2]))
+        writer.write(f"HTTP/1.0 {recorded['status']} \r\n\r\n{recorded['sent']}".encode())
+        writer.close()
+
+    async def scenario():
+        async with await asyncio.start_server(replay, "127.0.0.1") as server:
+            relay = Relay(RECIPE, server.sockets[0].getsockname()[1], "/model", ControlWords(()))
+            return await relay.answer(recorded, sent.append)
+
+    assert asyncio.run(scenario()).items() >= last.items()
+    written = "".join(piece for frame in sent[1:] for _, piece in pieces_of(frame))
+    assert "".join(written.split()) == "".join(text.split())

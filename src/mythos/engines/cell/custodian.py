@@ -261,12 +261,13 @@ def keep(
     channel.send({"kind": "opened", **facts})
     cell = _Cell(channel, prepared, stage, trace)
     threading.Thread(target=cell.run, args=(readers, end), daemon=True).start()
-    if alone := frame.get("alone"):
-        channel.expect(alone)
+    alone = frame.get("alone") or 0
     while (frame := channel.receive()) is not None:
         if frame["kind"] in {"generate", "cancel", "take_up"}:
             cell.take(frame)
-        elif frame["kind"] != "here":
+        elif frame["kind"] == "here":
+            channel.expect(alone)
+        else:
             attend(channel, custodian, frame)
         if frame["kind"] == "take_up":
             channel.send({**hello(), **custodian.held(), **cell.facts}, fresh=True)
