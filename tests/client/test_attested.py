@@ -17,8 +17,10 @@ from mythos.client import attested
 from mythos.client.attested import AttestedLine
 from mythos.client.proxy import Demands
 from mythos.errors import MythosError
+from mythos.home.settings import HomeSettings
 from mythos.hub.http import attestation
 from mythos.hub.http.attestation import Attesting, new_context
+from mythos.operations.serve.config import check_backend
 from mythos.units import Digest
 
 ASKED = {"model": "m", "messages": [{"role": "user", "content": "a secret"}]}
@@ -91,3 +93,11 @@ def test_a_hub_that_proves_something_else_hears_no_prompt(front, proxied) -> Non
     front.built.world.revoke(front.built.grant)
     assert refusal() in {"revoked", "evidence_missing"}
     assert front.hub.server.got == []
+
+
+@pytest.mark.parametrize(
+    "other", [{"upstream": "http://127.0.0.1:1"}, {"ray": "auto"}, {"tls_cert": "a", "tls_key": "b"}]
+)
+def test_no_key_is_attested_that_others_have_or_behind_which_prompts_leave(other) -> None:
+    with pytest.raises(MythosError, match=r"attested_tls in mythos\.toml cannot be used with"):
+        check_backend(HomeSettings(attested_tls=True, **other), ())

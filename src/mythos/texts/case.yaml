@@ -44,7 +44,7 @@ sign-clear: {en: "Approvers of at least two organisations read the exact request
 sign-barred: {en: "No grant can be issued under this determination, unless somebody names themselves and the licence as the reason.", ja: "この判定のままでは許諾を発行できません。責任者の名と許可を理由として記した場合に限り可能です。"}
 granted: {en: "On this hub: {organisations} approved {model}, until {until}.", ja: "このハブでは、{organisations}が{model}を{until}まで承認しています。"}
 order: {en: "An order about people", ja: "人に関する命令"}
-order-says: {en: "An authority may name people. The order then holds at every hub within two seconds, for exactly those it names.", ja: "当局は人を指定できます。命令は2秒以内に全ハブで、指定された人だけに効きます。"}
+order-says: {en: "An authority may name people. The order then holds at every hub in about a second, for exactly those it names.", ja: "当局は人を指定できます。命令は約1秒で全ハブに届き、指定された人だけに効きます。"}
 refuse: {en: "Refuse {model} to", ja: "{model}の利用を拒否する相手"}
 this-model: {en: "this model", ja: "このモデル"}
 person: {en: "Person", ja: "人"}
