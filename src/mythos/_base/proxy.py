@@ -9,6 +9,7 @@ import base64
 import contextlib
 import http.client
 import ipaddress
+import logging
 import os
 import socket
 from dataclasses import dataclass, field
@@ -96,6 +97,12 @@ def notice() -> str:
         return str(error)
     exceptions = f", except to {hosts}" if (hosts := _variable("no")) else ""
     return f"using the proxy {' and '.join(used)}{exceptions}" if used else ""
+
+
+def announce(log: logging.Logger) -> None:
+    """Say at a service's start which proxies it uses, if any."""
+    if proxies := notice():
+        log.warning("%s", proxies)
 
 
 def _variable(name: str) -> str:

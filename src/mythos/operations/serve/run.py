@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from mythos._base import proxy
 from mythos._base.extras import require
 from mythos.console import console
 from mythos.console.live import Live
@@ -73,6 +74,7 @@ def serve_hub(
     with ExitStack() as stack:
         wired = _wire(home, party, settings, hub, example)
         wired = replace(wired, observers=_observers(settings, stack))
+        proxy.announce(log)
         key_use = KeyUse(
             home.party(party), wired.signer.name, audited=bool(settings.auditor), relays=model is None
         )
