@@ -6,21 +6,20 @@ import sys
 from dataclasses import asdict
 
 import click
+from click.core import ParameterSource
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.home.doctor import examine, make_private
-from mythos.home.layout import Home
+from mythos.home.layout import DEFAULT_PORT, Home
 
 
 @click.command()
 @home_option
-@click.option(
-    "--port", type=click.IntRange(0, 65535), help="The hub's port. Default: the one in the home's settings."
-)
+@click.option("--port", default=DEFAULT_PORT, help="The hub's port, if not the one in the home's settings.")
 @click.option("--fix", is_flag=True, help="Make the home's folders and keys private to you.")
 @json_option
-def command(home: Home, port: int | None, fix: bool, as_json: bool) -> None:
+def command(home: Home, port: int, fix: bool, as_json: bool) -> None:
     r"""Check this machine, and the home if there is one. Exits with status 1 if a requirement is not met.
 
     \b
@@ -30,7 +29,8 @@ def command(home: Home, port: int | None, fix: bool, as_json: bool) -> None:
     """
     if fix:
         say(f"made private: {make_private(home.path)} folders and keys")
-    findings = examine(home, port)
+    given = click.get_current_context().get_parameter_source("port") != ParameterSource.DEFAULT
+    findings = examine(home, port if given else None)
     lacking = [finding for finding in findings if finding.verdict == "lacking"]
     if as_json:
         emit({"ready": not lacking, "findings": [asdict(finding) for finding in findings]}, as_json=True)

@@ -70,6 +70,5 @@ def serve(app: Starlette, address: str) -> None:
         loop="asyncio",
         timeout_graceful_shutdown=5,
     )
-    if proxies := proxy.notice():
-        logging.getLogger(__name__).warning("%s", proxies)
+    proxy.announce(logging.getLogger(__name__))
     Server(config).run()
