@@ -263,6 +263,8 @@ def test_one_command_and_a_browser_are_enough(estate, tmp_path):
         page = ask(estate, "--days 60")
         browser.until(f"!!document.querySelector('a[href*=\"{page}\"]')")  # without a reload
         sees("Waiting for signatures", "overview")
+        browser.visit(url + page)
+        sees("Japan", "request")
         browser.visit(f"{url}{page}?language=ja")
         sees("日本", "request-ja")
         assert browser.evaluate(
@@ -271,7 +273,7 @@ def test_one_command_and_a_browser_are_enough(estate, tmp_path):
         with_reason("decline")
         sees("却下済みです", "declined")
         browser.visit(f"{url}{page}?language=en")
-        sees("Japan", "request")
+        sees("Your organisation has declined", "declined-en")
         browser.evaluate("document.getElementById('approve').click()")
         sees("Your organisation has approved", "approved")
         leaf = grant(estate, page)

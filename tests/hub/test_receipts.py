@@ -233,6 +233,7 @@ def test_a_large_request_is_written_once_and_outlives_a_kill_and_a_lost_disk_unt
             leaf, _, salts, data = await receipts.transcript(1, 0)
             assert data["request"] == text
             assert commit(salts["request"], "request", text).hex().encode() in leaf
+            replica.copy()
             store.erase(later := Instant.now().plus(7200))
             replica.erase(later.micros)
         assert not [*tmp_path.glob("*/requests/*")]

@@ -38,6 +38,7 @@ def command() -> None:
 @click.option("--requests", type=click.IntRange(min=1), help="Limit on requests per minute.")
 @click.option("--tokens", type=click.IntRange(min=1), help="Limit on input and output tokens per minute.")
 @click.option("--at-once", type=click.IntRange(min=1), help="Limit on concurrent requests.")
+@click.option("--country", metavar="CC[,CC]", help="Refuse its requests unless the hub is in this country.")
 @home_option
 @as_option("host")
 @hub_option
@@ -49,6 +50,7 @@ def new(
     requests: int | None,
     tokens: int | None,
     at_once: int | None,
+    country: str | None,
     home: Home,
     party: str,
     hub: str | None,
@@ -61,6 +63,7 @@ def new(
     mythos serve-key new --name acme --days 90 --requests 60 --tokens 100000 --at-once 4
     """
     from mythos.hub import open_store
+    from mythos.hub.serving.residency import country_codes
     from mythos.hub.storage.quotas import Quota
     from mythos.units import Instant
 
@@ -69,10 +72,14 @@ def new(
     if days is not None and not days <= _MOST_DAYS:
         advice = "Leave it out for a key that does not expire."
         raise InputError(f"--days must be at most {_MOST_DAYS}", found=str(days), advice=advice)
-    now = Instant.now()
+    if country is not None and not country_codes(country):
+        raise InputError("--country takes ISO 3166-1 codes", expected="JP, or JP,KR", found=country)
+    countries, now = country and ",".join(country_codes(country)), Instant.now()
     ends = None if days is None else now.plus(days * 86_400)
     with open_store(hub_folder(home, party, hub), exclusive=False) as store:
-        key = store.add_key(name, scope, now, ends=ends, quota=Quota(requests, tokens, at_once))
+        key = store.add_key(
+            name, scope, now, ends=ends, quota=Quota(requests, tokens, at_once), countries=countries
+        )
         _replicate(store, hub_folder(home, party, hub))
     document = {"key": key, "id": key.split("-")[1], "tenant": name, "scope": scope}
     emit(document | ({"ends": str(ends)} if ends else {}), as_json=as_json, line=key)
@@ -97,13 +104,14 @@ def list_keys(home: Home, party: str, hub: str | None, as_json: bool) -> None:
         state = "revoked" if row.revoked else "ended" if over else "open"
         about = {"id": row.caller.key, "tenant": row.caller.tenant, "scope": row.caller.scope, "state": state}
         times = {"created": str(row.created), "ends": str(row.ends) if row.ends else None}
-        listed.append(about | times | asdict(row.caller.quota))
+        listed.append(about | times | asdict(row.caller.quota) | {"countries": row.caller.countries})
     emit({"keys": listed}, as_json=as_json, line="\n".join(map(_format_key, listed)) or "no keys yet")
 
 
 def _format_key(key: dict[str, Any]) -> str:
     units = {"requests": "requests/min", "tokens": "tokens/min", "at_once": "at once"}
     limits = [f"{key[name]} {unit}" for name, unit in units.items() if key[name] is not None]
+    limits += [f"only in {key['countries']}"] if key["countries"] else []
     ends = [f"until {key['ends'][:16]}Z"] if key["ends"] else []
     return "  ".join([key["id"], f"{key['state']:8}{key['scope']:9}{key['tenant']}", *ends, *limits])
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import base64
-import json
 import sys
 import time
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -14,6 +13,9 @@ from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.errors import InputError
 from mythos.home.layout import Home
+
+if TYPE_CHECKING:
+    from mythos.evidence.verify import Report
 
 
 @click.command()
@@ -35,6 +37,11 @@ from mythos.home.layout import Home
     help="The exact body that was sent, to check against the receipt.",
 )
 @click.option(
+    "--erasure",
+    type=click.Path(path_type=Path, exists=True, dir_okay=False),
+    help="The hub's statement that it erased the receipt's transcript.",
+)
+@click.option(
     "--archive",
     type=click.Path(path_type=Path, dir_okay=False),
     help="Write mythos-verify.pyz, the verifier as one reproducible file, and print its digest.",
@@ -46,6 +53,7 @@ def command(
     home: Home,
     answer: Path | None,
     request: Path | None,
+    erasure: Path | None,
     archive: Path | None,
     as_json: bool,
 ) -> None:
@@ -77,9 +85,10 @@ def command(
         unchecked = [name for name, file in (("--request", request), ("--answer", answer)) if file is None]
         say(f"not checked: {' and '.join(unchecked)}")
     document = report.to_dict()
-    if report.verified and report.kind == "receipt" and _is_unsealed(path):
-        lines.append("no sealed weights were used for this answer")
-        document["sealed"] = False
+    if report.verified and report.kind == "receipt":
+        _describe_receipt(path, report, erasure, lines, document)
+    elif report.verified and erasure:
+        raise InputError("--erasure goes with a receipt", found=report.kind)
     emit(document, as_json=as_json, line="\n".join(lines))
     if not report.verified:
         sys.exit(1)
@@ -97,13 +106,25 @@ def _refuse_page(path: Path) -> None:
         )
 
 
-def _is_unsealed(receipt: Path) -> bool:
-    """Whether a verified receipt says that a public model or a remote server answered."""
-    try:
-        lease = json.loads(receipt.read_bytes())["openings"]["lease"]["data"]
-        return json.loads(base64.b64decode(lease))["sealed"] is False
-    except (ValueError, LookupError, TypeError):
-        return False
+def _describe_receipt(
+    path: Path, report: Report, erasure: Path | None, lines: list[str], document: dict[str, Any]
+) -> None:
+    """Add what a verified receipt says of weights, place and transcript."""
+    from mythos.client.receipts import hub_country, json_object, opened, verify_erasure
+
+    receipt = json_object(path.read_bytes())
+    if opened(receipt, "lease").get("sealed") is False:
+        lines.append("no sealed weights were used for this answer")
+        document["sealed"] = False
+    country, due = hub_country(report, receipt), opened(receipt, "hub").get("eraseBy")
+    document |= {"country": country, "eraseBy": due}
+    place = f"the trust root puts the hub in {country}" if country else "nothing states where it was answered"
+    lines.append(place + (f"; the hub promises to erase the transcript by {due!s:.10}" if due else ""))
+    if erasure:
+        erased = verify_erasure(erasure.read_bytes(), report, receipt)
+        late = bool(due) and str(erased.erased_at)[:10] > str(due)
+        document["erasure"] = erased.to_dict() | {"late": late}
+        lines.append(f"the hub signed that it was erased at {erased.erased_at}" + ", which is LATE" * late)
 
 
 def _write_archive(path: Path, *, as_json: bool) -> None:

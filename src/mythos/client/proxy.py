@@ -45,6 +45,7 @@ _RETURNED: Final = ("content-type", "retry-after", "www-authenticate", "x-should
 _UNPROVEN: Final = {
     "GET": ("/v1/models", "/v1/receipts/", "/v1/ask", "/healthz", "/readyz"),
     "POST": ("/v1/messages/count_tokens",),
+    "DELETE": ("/v1/receipts/",),
 }
 """Routes that give no answer of a model, and so have no receipt."""
 _ANSWERING: Final = {dialect.path: dialect for dialect in DIALECTS.values()}

@@ -12,6 +12,8 @@ from mythos.client import answers
 from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.note import decode64
 from mythos.evidence.policy import Policy
+from mythos.evidence.predicates.hub import Erasure
+from mythos.evidence.statement import Envelope, Subject, canonical
 from mythos.evidence.verify import Report, respelled, verify
 from mythos.hub.asking.requests import ASK
 from mythos.hub.protocol.dialects import DIALECTS, Dialect
@@ -26,7 +28,9 @@ class VerifiedAnswer:
     Attributes:
         id: of the receipt.
         answer: the bytes that it commits to, for `mythos verify --answer`.
-        country: of the hub, as the trust root states it; None if it states none.
+        country: of the hub, as the trust root states it; None if it states none, or if a server on
+            another machine answered.
+        erase_by: the day by which the hub promises to erase the transcript; None for a hub of 0.2.0.
         sealed: whether the hub says that sealed weights answered, not a public model or a remote server.
     """
 
@@ -35,6 +39,7 @@ class VerifiedAnswer:
     model: str
     weights: Digest
     country: str | None
+    erase_by: str | None
     sealed: bool
     witnesses: tuple[str, ...]
 
@@ -89,28 +94,61 @@ def verify_answer(
             found=f"{subject.name[:100]!r}, {subject.digest}",
             code="other_model",
         )
-    country = hub_country(report)
+    country = hub_country(report, document)
     if countries and country not in {wanted.upper() for wanted in _several(countries)}:
         raise EvidenceError(
             "the trust root does not put this hub in the country that was demanded",
             expected=" or ".join(_several(countries)),
-            found=country or "it states no country",
+            found=country or "it states no country, or the hub relays to another machine",
             code="other_country",
         )
-    lease = json_object(decode64(document["openings"].get("lease", {}).get("data") or ""))
+    lease = opened(document, "lease")
     return VerifiedAnswer(
         id=name,
         answer=said.answer if said else b"",
         model=subject.name,
         weights=subject.digest,
         country=country,
+        erase_by=opened(document, "hub").get("eraseBy"),
         sealed=bool(lease.get("grant")) and lease.get("sealed") is not False,
         witnesses=tuple(report.witnesses),
     )
 
 
-def hub_country(report: Report) -> str | None:
-    """Return where the hub of a verified receipt was, by the trust root in force when it was logged."""
+def opened(receipt: Json, label: str) -> Json:
+    """Return a fact of a verified receipt; an empty one if it is not opened."""
+    return json_object(decode64(receipt["openings"].get(label, {}).get("data") or ""))
+
+
+def verify_erasure(statement: bytes, report: Report, receipt: Json) -> Erasure:
+    """Check that the hub of a verified receipt signed that it erased the transcript.
+
+    `statement` is the body that `DELETE /v1/receipts/ID` returns, or that of a 410.
+
+    Raises:
+        EvidenceError: it is signed by another key, or is about another receipt.
+    """
+    document = json_object(statement)
+    error = document.get("error")
+    envelope = Envelope.parse(
+        canonical(cast("Json", error).get("erasure") if isinstance(error, dict) else document)
+    )
+    [batch] = [entry for entry in report.entries if entry.act == "receipt-batch"]
+    keys = report.trust.keys if report.trust else {}
+    if not envelope.verify(keys[signer] for signer in batch.signers if signer in keys):
+        raise EvidenceError(
+            "the erasure is not signed by the key that signed the receipt", code="bad_signature"
+        )
+    signed = envelope.statement()
+    if tuple(signed.subjects) != (Subject(receipt["id"], Digest.of(canonical(receipt["leaf"]))),):
+        raise EvidenceError("the erasure is of another receipt", code="other_answer")
+    return Erasure.of(signed)
+
+
+def hub_country(report: Report, receipt: Json) -> str | None:
+    """Return where a verified receipt's answer was made, by the trust root in force when it was logged."""
+    if opened(receipt, "hub").get("relayed"):
+        return None
     keys: Json = {}
     for entry in report.entries:
         if entry.act == "receipt-batch":

@@ -91,6 +91,18 @@ def _named_folder(item: str, base: Path) -> str:
     return f"{name}={_path(folder, base)}"
 
 
+def _tenant_days(item: str, _base: Path) -> str:
+    if not re.fullmatch(r".+=([0-9]{1,5}\.\.)?[0-9]{1,5}", item):
+        raise ValueError("TENANT=DAYS or TENANT=LEAST..MOST, like bank=365..400")
+    return item
+
+
+def _country(code: str, _base: Path) -> str:
+    if not re.fullmatch("[A-Za-z]{2}", code):
+        raise ValueError("two letters of ISO 3166-1, like JP")
+    return code.upper()
+
+
 def _path(text: str, base: Path) -> Path:
     with contextlib.suppress(RuntimeError):  # a file may be called ~draft
         text = str(Path(text).expanduser())
@@ -139,8 +151,23 @@ class HomeSettings:
     threads: Annotated[int, Key("Computing threads; 0 is one for each core.", least=0)] = 0
     queue: Annotated[int, Key("Requests of one tenant that may wait for a slot.", least=0)] = 32
     wait: Annotated[float, Key("Seconds that a request may wait for a slot.", least=0)] = 60.0
+    tenant_share: Annotated[float, Key(
+        "The share of the slots that one tenant may hold while others have keys; 1 keeps no room for them.",
+        least=0, most=1)] = 0.75
+    max_body: Annotated[int, Key("Bytes of a request.", least=1)] = 32 << 20
+    max_messages: Annotated[int, Key("Messages of a conversation.", least=1)] = 10_000
+    max_tools: Annotated[int, Key("Functions that a request may offer.", least=0)] = 1024
+    max_image_pixels: Annotated[int, Key("Pixels of an image.", least=0, most=170_000_000)] = 50_000_000
+    body_seconds: Annotated[float, Key("Seconds in which a request must arrive.", least=1)] = 120.0
+    answer_seconds: Annotated[float, Key("Seconds that an answer may take.", least=1)] = 3600.0
     drain: Annotated[float, Key("Seconds that running answers have after SIGTERM.", least=0)] = 20.0
-    retention: Annotated[int, Key("Days that transcripts are kept.", least=0)] = 7
+    retention: Annotated[int, Key(
+        "Days that transcripts are kept; with 0 and no auditor, only digests.", least=0, most=36_500)] = 7
+    retention_least: Annotated[int, Key(
+        "Days for which nobody may erase a transcript.", least=0, most=36_500)] = 0
+    tenant_retention: Annotated[tuple[str, ...], Key(
+        "A tenant's own days, as acme=0, or with a minimum as bank=365..400.", "TENANT=DAYS",
+        clean=_tenant_days)] = ()
 
     directives: Annotated[str | None, Key(
         "Enforce this service's directives; refuse all requests if they cannot be checked.",
@@ -159,7 +186,8 @@ class HomeSettings:
         "A folder with a catalog.yaml, asked at /v1/ask by the people it lists; the key of `mythos up` is "
         "the person `first`.", "NAME=FOLDER", clean=_named_folder)] = ()
     region: Annotated[str | None, Key(
-        "The country where this hub is; needed where data has records.yaml.", "CC")] = None
+        "The country where this hub is; needed where data has records.yaml. Grant and trust root must agree.",
+        "CC", clean=_country)] = None
     embeddings: Annotated[str | None, Key(
         "Answer /v1/embeddings with this GGUF file, or with `multilingual` (470 MB are downloaded once).",
         "MODEL", clean=_model)] = None

@@ -48,9 +48,11 @@ from mythos.hub.protocol.fields import Problem
 from mythos.hub.serving.admission import Admission, Decider, allow
 from mythos.hub.serving.answer import Limits, Parts
 from mythos.hub.serving.embeddings import Embedder, PublicModel
+from mythos.hub.serving.residency import Residency
 from mythos.hub.storage.publishing import background, publishing
 from mythos.hub.storage.receipts import Receipts, Vault
 from mythos.hub.storage.replica import Replica, note_replica
+from mythos.hub.storage.retention import SWEEP_SECONDS, Retention
 from mythos.hub.storage.store import Store, open_store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Instant
@@ -63,7 +65,7 @@ __all__ = ["Settings", "listen", "new_loop", "publishing", "serve"]
 _LOG: Final = logging.getLogger("mythos.hub")
 _ASK: Final = "ask"
 _DAY: Final = 86_400.0
-_SWEEP: Final = 3_600.0
+_SWEEP: Final = float(SWEEP_SECONDS)
 _COPY: Final = 1.0
 _CONNECTIONS: Final = 4096
 _FILES: Final = 2 * _CONNECTIONS
@@ -79,7 +81,7 @@ _LOOPBACK: Final = frozenset({"127.0.0.1", "localhost", "[::1]"})
 _STOPPING: Final = Problem(503, "The hub is stopping.", "stopping", kind="service_unavailable")
 
 
-_METHODS: Final = ("GET", "POST")
+_METHODS: Final = ("GET", "POST", "DELETE")
 _SHOWN: Final = ("x-mythos-receipt", "x-mythos-left-out", "retry-after")
 
 
@@ -110,6 +112,7 @@ class Settings:
         observers: called with the measurements of every finished request.
         auditor: looks up who may deliver seed keys and open transcripts; None for a hub without audits.
         routes: makes further routes that need no key, but the hub's state.
+        residency: where it answers, and the terms of retention. Default: `retention_days` for everybody.
     """
 
     folder: Path
@@ -136,6 +139,7 @@ class Settings:
     observers: Sequence[Observer] = ()
     auditor: Callable[[], Auditor] | None = None
     routes: Callable[[Parts], Sequence[Route]] = field(default=lambda _parts: (), kw_only=True)
+    residency: Residency | None = field(default=None, kw_only=True)
 
 
 def listen(host: str, port: int) -> socket.socket:
@@ -224,8 +228,19 @@ async def serve(
         usage = UsageRecord(store, lambda: _served(keeper))
         embedder = _embedder(settings)
         seeds, audit = _audited(settings, receipts)
+        usual = Residency(retention=Retention(settings.retention_days, audited=seeds is not None))
+        residency = settings.residency or usual
         parts = Parts(
-            admission, keeper, receipts, Metrics(usage), limits, hub, desk, embedder=embedder, seeds=seeds
+            admission,
+            keeper,
+            receipts,
+            Metrics(usage),
+            limits,
+            hub,
+            desk,
+            embedder=embedder,
+            seeds=seeds,
+            residency=residency,
         )
         embedding = embedder.run() if embedder else asyncio.sleep(0)
         enforcement = settings.enforce(admission, receipts) if settings.enforce else None
@@ -263,7 +278,7 @@ async def serve(
                 await asyncio.wait({opening})
                 return
             stopping.cancel()
-            keeping, sweeping = keeper.run(opening.result()), _sweep(settings, store, keeper, replica)
+            keeping, sweeping = keeper.run(opening.result()), _sweep(settings, store, parts, replica)
             copying = _copy(replica) if replica else asyncio.sleep(0)
             async with (
                 background(keeping, stop),
@@ -411,13 +426,14 @@ async def _announce_end(keeper: Keeper) -> None:
         await asyncio.sleep(_SWEEP)
 
 
-async def _sweep(settings: Settings, store: Store, keeper: Keeper, replica: Replica | None) -> None:
+async def _sweep(settings: Settings, store: Store, parts: Parts, replica: Replica | None) -> None:
     """Erase what is past its retention, every hour: the host's, or the grant's when that is shorter."""
-    days = settings.retention_days
+    granted = 36_600
     while True:
-        if isinstance(keeper.state, Serving):
-            days = min(settings.retention_days, keeper.state.retention_days)
-        before = Instant.now().plus(-days * _DAY)
+        if isinstance(state := parts.keeper.state, Serving):
+            granted = state.retention_days
+        days = min(settings.retention_days, granted)
+        before = Instant.now().plus(-parts.residency.retention.longest(granted) * _DAY)
         try:
             await store.run(store.erase, before)
         except HubError as error:  # a full disk must not stop a hub that recovers by itself

@@ -24,6 +24,19 @@ class ReceiptBatch(Predicate):
 
 
 @dataclass(frozen=True, slots=True)
+class Erasure(Predicate):
+    """A hub's word that a transcript was gone at `erased_at`. It goes to the tenant, not into the log.
+
+    Its subject is the receipt's id and leaf. `cause` is `tenant` or `retention`.
+    """
+
+    NAME: ClassVar[str] = "erasure"
+
+    cause: str
+    erased_at: Instant
+
+
+@dataclass(frozen=True, slots=True)
 class Usage(Predicate):
     """Counters of a window; energy is decimal text, `null` when nothing measured it.
 

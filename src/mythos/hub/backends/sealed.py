@@ -37,6 +37,7 @@ from mythos.custody import (
     read_manifest,
     sign_message,
 )
+from mythos.custody.approval import hub_places
 from mythos.custody.grant import check
 from mythos.custody.hardware import Prover, release_about, renewal_about
 from mythos.custody.presence import Present, boot_id
@@ -92,6 +93,7 @@ class Site:
         machine: proves what runs here, where the grant asks for hardware that does.
         boot: identifies the machine of the front; a grant serves on one machine at a time.
         cell: the socket of `mythos cell serve`. Without it, a grant's recipe runs in a child of the front.
+        region: the country that the operator names; the grant must allow it.
     """
 
     grant: Digest
@@ -108,6 +110,7 @@ class Site:
     machine: Prover | None = None
     boot: str = field(default_factory=boot_id)
     cell: Path | None = field(default=None, kw_only=True)
+    region: str | None = field(default=None, kw_only=True)
 
     @property
     def parts(self) -> tuple[Site, ...]:
@@ -435,6 +438,11 @@ class Release:
                 code="other_purpose",
                 advice=f"Ask for one: mythos grant request --purpose {site.purpose}",
             )
+        places = {granted.request.hub.country} if granted.request.hub.country else hub_places(granted.request)
+        if site.region and site.region not in places:
+            allowed = " or ".join(sorted(places))
+            message = "--region contradicts the grant"
+            raise GrantError(message, expected=allowed, found=site.region, code="other_country")
         manifest = read_manifest(site.folder)
         if manifest.digest != granted.request.manifest:
             raise InputError(

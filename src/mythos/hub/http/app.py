@@ -7,6 +7,7 @@ person visits could speak to a hub on their own machine (DNS rebinding). Nothing
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 import time
 from collections import Counter
@@ -41,7 +42,8 @@ from mythos.hub.serving.answer import (
     send_problem,
 )
 from mythos.hub.serving.outlet import left_out_header
-from mythos.hub.storage.receipts import Erased, Pending
+from mythos.hub.serving.residency import COUNTRY
+from mythos.hub.storage.receipts import Erased, Held, Pending
 from mythos.hub.storage.store import Caller, Store
 from mythos.units import Instant
 
@@ -57,6 +59,7 @@ _NO_EMBEDDINGS: Final = Problem(
     "embeddings_not_available",
     kind="not_implemented",
 )
+_NO_RECEIPT: Final = Problem(404, "You have no such receipt.", "receipt_not_found")
 _NO_DATA: Final = Problem(
     501,
     "This hub has no data to answer from (mythos serve --data).",
@@ -92,6 +95,7 @@ def create_app(
         Route("/v1/models", front.models),
         Route("/v1/models/{name:path}", front.model),
         Route("/v1/receipts/{name}", front.receipt),
+        Route("/v1/receipts/{name}", front.erase, methods=["DELETE"]),
         Route("/openapi.json", _openapi),
         Route("/healthz", front.health),
         Route("/readyz", front.ready),
@@ -196,6 +200,7 @@ class _Front:
 
     async def _intake(self, http: HttpRequest, caller: Caller) -> Intake:
         """Read the body. Bytes are counted as they arrive, because `Content-Length` may be absent."""
+        self._parts.residency.require(caller.countries, http.headers.getlist(COUNTRY))
         limits, arriving, chunks, size = self._parts.limits, self._arriving, list[bytes](), 0
         _check_size(int(http.headers.get("content-length", 0)), 0, limits.body)
         try:
@@ -281,6 +286,7 @@ class _Front:
             "weights": str(serving.weights),
             "lease_until": _lease_end(serving),
             "sealed": serving.sealed,
+            "country": self._parts.residency.country,
         }
         about = {"object": "model", "created": self._since, "owned_by": "mythos"}
         context = {"context_length": serving.abilities.context} if serving.abilities.context else {}
@@ -301,17 +307,36 @@ class _Front:
 
     async def receipt(self, http: HttpRequest) -> Response:
         caller, name = await self._callers.require(http, "use"), http.path_params["name"]
-        receipt = await self._parts.receipts.fetch(name, caller.tenant)
-        match receipt:
+        match await self._parts.receipts.fetch(name, caller.tenant):
             case None:
-                raise ApiError(Problem(404, "You have no such receipt.", "receipt_not_found"))
+                raise ApiError(_NO_RECEIPT)
             case Pending(seconds):
                 return JSONResponse({"id": name, "state": "pending"}, 202, {"retry-after": str(seconds)})
-            case Erased():
+            case Erased(statement):
                 message = "The openings of this receipt are erased; its leaf still stands in the log."
-                raise ApiError(Problem(410, message, "receipt_erased"))
-            case _:
+                more = (("erasure", json.loads(statement)),)
+                raise ApiError(Problem(410, message, "receipt_erased", more=more))
+            case receipt:
                 return Response(receipt, media_type="application/json")
+
+    async def erase(self, http: HttpRequest) -> Response:
+        """Erase a transcript, and answer with the signed statement of that."""
+        caller, name = await self._callers.require(http, "use"), http.path_params["name"]
+        if self._parts.residency.retention.audited:
+            message = "An auditor may draw any transcript of this hub, so none is erased before its time."
+            raise ApiError(Problem(409, message, "retention_minimum"))
+        match await self._parts.receipts.erase(name, caller.tenant):
+            case None:
+                raise ApiError(_NO_RECEIPT)
+            case Pending(seconds):
+                message = "The receipt is not witnessed yet. Fetch it first: erasing takes its openings."
+                raise ApiError(Problem(409, message, "receipt_pending", retry=seconds))
+            case Held(until):
+                raise ApiError(
+                    Problem(409, f"This transcript must be kept until {until}.", "retention_minimum")
+                )
+            case Erased(statement):
+                return Response(statement, media_type="application/json")
 
     async def health(self, _http: HttpRequest) -> Response:
         return JSONResponse({"status": "ok"})

@@ -37,6 +37,7 @@ from mythos.hub.serving.admission import Admission, Asking, Cut, Decision, Live
 from mythos.hub.serving.embeddings import Embedder
 from mythos.hub.serving.images import Images
 from mythos.hub.serving.outlet import Outlet, left_out_header
+from mythos.hub.serving.residency import Residency
 from mythos.hub.storage.quotas import Quotas
 from mythos.hub.storage.receipts import Commitment, Receipts, clocks
 from mythos.hub.storage.store import Caller
@@ -132,6 +133,7 @@ class Parts:
     seeds: SeedKeys | None = None
     _: KW_ONLY
     images: Images = field(default_factory=Images)
+    residency: Residency = field(default_factory=Residency)
 
 
 class Source(Protocol):
@@ -364,14 +366,15 @@ class Answer:
             "principals": [self._caller.key, self._caller.tenant],
         }
         fitted = fitted_to(self._request.fitted) if self._request.fitted else []
+        kept = self._parts.residency.kept(self._caller.tenant, serving)
         facts = {
-            "hub": {"key": self._parts.hub},
+            "hub": {"key": self._parts.hub, **self._parts.residency.facts(kept)},
             "lease": dict(serving.lease),
             "decision": decided,
             "engine": {"build": serving.build, "model": serving.model, "fitted": fitted, **_NOT_RECHECKABLE},
             "clocks": clocks("began"),
         }
-        return Commitment(serving.model, serving.weights, self._request.raw, facts)
+        return Commitment(serving.model, serving.weights, self._request.raw, facts, kept)
 
     async def _generate(self, serving: Serving) -> DoneFrame:
         """Relay the engine's frames; return the last one."""

@@ -35,12 +35,14 @@ from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.monitor import Monitor, act_of
 from mythos.evidence.note import Checkpoint, Note, SigningKey, decode64, encode64
 from mythos.evidence.predicates import ReceiptBatch, TrustRoot
+from mythos.evidence.predicates.hub import Erasure
 from mythos.evidence.receipt import LABELS, SALT, Logged, Opening, assemble, commit, leaf_bytes, path_of
 from mythos.evidence.statement import Envelope, Statement, Subject, canonical
+from mythos.hub.storage.retention import Kept
 from mythos.hub.storage.store import BatchRow, ReceiptRow, Store
 from mythos.units import Digest, Instant
 
-__all__ = ["Commitment", "Erased", "Pending", "Receipts", "Vault", "clocks"]
+__all__ = ["Commitment", "Erased", "Held", "Pending", "Receipts", "Vault", "clocks"]
 
 EVERY: Final = 45.0
 """Seconds in which a batch of a busy hub comes due: a receipt is proven within a minute."""
@@ -54,7 +56,7 @@ _RETRY: Final = 5.0
 _LARGE: Final = 16 << 10  # bytes of a request from which on a write of its own is cheaper than the database
 
 _Transcript = dict[str, Any]
-"""model, weights, facts, salts, answer; and the request, or where it is `stored` and its commitment."""
+"""model, weights, facts, salts, answer; the request, or its commitment and perhaps where it is `stored`."""
 
 
 class Vault:
@@ -82,12 +84,14 @@ class Commitment:
         weights: their digest.
         request: the exact bytes the client sent.
         facts: documents for the labels hub, lease and decision, and for engine and clocks what is known.
+        kept: what stays at the hub, and how long. Default: all, for the hub's retention.
     """
 
     model: str
     weights: Digest
     request: bytes
     facts: Mapping[str, Any]
+    kept: Kept | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +103,16 @@ class Pending:
 
 @dataclass(frozen=True, slots=True)
 class Erased:
-    """The openings are erased; the leaf still stands in the log."""
+    """The openings are erased; the leaf still stands in the log. `statement` is the signed `Erasure`."""
+
+    statement: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Held:
+    """A transcript may not be erased before this time."""
+
+    until: Instant
 
 
 def clocks(name: str) -> dict[str, int | str]:
@@ -154,16 +167,18 @@ class Receipts:
             "salts": {label: encode64(salt) for label, salt in salts.items()},
             "answer": None,
         }
-        if len(promise.request) < _LARGE:
+        whole = promise.kept is None or promise.kept.transcript
+        if whole and len(promise.request) < _LARGE:
             transcript["request"] = encode64(promise.request)
         else:
             transcript["requestCommitment"] = encode64(commit(salts["request"], "request", promise.request))
-            transcript["stored"] = await self._store.keep(promise.request)
+            if whole:
+                transcript["stored"] = await self._store.keep(promise.request)
         self._open[name] = transcript
         locked = self._vault.lock(name, transcript)
         try:
             await self._store.write(
-                self._store.begin, name, tenant, promise.model, weights, locked, Instant.now()
+                self._store.begin, name, tenant, promise.model, weights, locked, Instant.now(), promise.kept
             )
         except HubError:
             del self._open[name]  # nothing was promised
@@ -183,7 +198,9 @@ class Receipts:
         facts = transcript["facts"]
         facts["engine"] = {**facts["engine"], **generation}
         facts["clocks"] = {**facts["clocks"], **clocks}
-        locked = self._vault.lock(name, transcript | {"answer": encode64(answer)})
+        locked = self._vault.lock(
+            name, transcript | {"answer": encode64(answer) if _is_whole(transcript) else None}
+        )
         leaf = _leaf(name, transcript, answer)
         try:
             await self._store.write(self._store.finish, name, locked, leaf)
@@ -301,12 +318,29 @@ class Receipts:
         if batch_row.proof is None:
             return Pending()
         if row.transcript is None:
-            return Erased()
+            return await self._erased(row)
         leaves = await self._store.run(self._store.leaves, row.batch)
         transcript = self._vault.unlock(name, row.transcript)
         salts, opened = _salts(transcript), _opened(transcript)
         openings = {label: Opening(salts[label], opened.get(label)) for label in LABELS}
         return _file(row.place, batch_row, leaves, openings)
+
+    async def erase(self, name: str, tenant: str) -> Erased | Pending | Held | None:
+        """Erase a tenant's transcript once its receipt is proven; None when it has no such receipt."""
+        if not isinstance(fetched := await self.fetch(name, tenant), bytes):
+            return fetched
+        row, now = await self._store.run(self._store.receipt, name), Instant.now()
+        if row and row.keep_until and row.keep_until > now.micros:
+            return Held(Instant(row.keep_until))
+        await self._store.run(self._store.erase_one, name, now)
+        return await self.erase(name, tenant)
+
+    async def _erased(self, row: ReceiptRow) -> Erased:
+        asked = await self._store.run(self._store.was_asked_to_erase, row.id)
+        when = Instant(row.erased) if row.erased else Instant.now()  # an earlier release noted no time
+        erasure = Erasure("tenant" if asked else "retention", when)
+        statement = erasure.statement(Subject(row.id, Digest.of(row.leaf or b"")))
+        return Erased(Envelope.sign(statement, self._signer).to_bytes())
 
     async def transcript(
         self, batch: int, place: int
@@ -317,6 +351,8 @@ class Receipts:
             return None
         leaves = await self._store.run(self._store.leaves, batch)
         transcript = self._vault.unlock(row.id, row.transcript)
+        if not _is_whole(transcript):
+            return None
         if "stored" not in transcript:
             request = decode64(transcript["request"])
         elif (request := await asyncio.to_thread(self._store.requests.read, transcript["stored"])) is None:
@@ -366,11 +402,15 @@ def _leaf(name: str, transcript: _Transcript, answer: bytes) -> bytes:
     salts = _salts(transcript)
     commitments = {label: commit(salts[label], label, data) for label, data in _opened(transcript).items()}
     commitments["answer"] = commit(salts["answer"], "answer", answer)
-    if "stored" in transcript:
+    if "requestCommitment" in transcript:
         commitments["request"] = decode64(transcript["requestCommitment"])
     else:
         commitments["request"] = commit(salts["request"], "request", decode64(transcript["request"]))
     return leaf_bytes(name, commitments)
+
+
+def _is_whole(transcript: _Transcript) -> bool:
+    return "request" in transcript or "stored" in transcript
 
 
 def _salts(transcript: _Transcript) -> dict[str, bytes]:

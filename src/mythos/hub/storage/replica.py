@@ -22,6 +22,7 @@ from typing import Final, Self
 from mythos._base.databases import connect
 from mythos._base.files import private_folder
 from mythos.hub.storage import segments
+from mythos.hub.storage.retention import empty_journal, erase_due
 from mythos.hub.storage.store import Store
 
 _USAGE: Final = """
@@ -32,6 +33,14 @@ _USAGE: Final = """
         completion = max(completion, excluded.completion), compute = max(compute, excluded.compute)
     WHERE excluded.bytes > bytes OR excluded.completion > completion OR excluded.prompt > prompt"""
 """What a grant lets out of a hub is counted by the hour, and only grows."""
+
+_ERASE: Final = """
+    UPDATE {to}.receipts SET transcript = NULL, erased = asked.at FROM {of}.erasures AS asked
+    WHERE asked.number > (SELECT coalesce(max(number), 0) FROM {to}.erasures) AND asked.id = receipts.id"""
+_ERASURES: Final = """
+    INSERT OR REPLACE INTO {to}.erasures SELECT * FROM {of}.erasures
+    WHERE number > (SELECT coalesce(max(number), 0) FROM {to}.erasures)"""
+"""What a tenant erased stays erased, whichever of the two says so."""
 
 _BACK: Final = {
     "keys made later": "INSERT OR IGNORE INTO main.keys SELECT * FROM copy.keys",
@@ -49,6 +58,8 @@ _BACK: Final = {
     "batches of answers": """
         INSERT INTO main.batches SELECT * FROM copy.batches
         WHERE number > (SELECT coalesce(max(number), 0) FROM main.batches)""",
+    "transcripts erased later": _ERASE.format(to="main", of="copy"),
+    "erasures": _ERASURES.format(to="main", of="copy"),
     "hours of use": _USAGE.format(to="main", of="copy"),
 }
 """What comes back, in this order, and by which statement."""
@@ -68,6 +79,8 @@ _OUT: Final = {
     "batches": """
         INSERT INTO copy.batches SELECT * FROM main.batches
         WHERE number > (SELECT coalesce(max(number), 0) FROM copy.batches)""",
+    "erased": _ERASE.format(to="copy", of="main"),
+    "erasures": _ERASURES.format(to="copy", of="main"),
     "usage": _USAGE.format(to="copy", of="main"),
 }
 
@@ -135,16 +148,14 @@ class Replica:
         Raises:
             sqlite3.Error: the copy could not be written; the hub is as it was.
         """
-        self._all(_OUT)
+        if self._all(_OUT)["erased"]:
+            empty_journal(self._db, "copy")
         with _as_database_error():
             segments.copy_new(self._own, self._copied)
 
     def erase(self, before: int) -> None:
         """Erase transcripts of answers older than this microsecond, as the hub does with its own."""
-        sql = "UPDATE copy.receipts SET transcript = NULL WHERE transcript IS NOT NULL AND opened < ?"
-        self._db.execute(sql, (before,))
-        with _as_database_error():
-            segments.erase(self._copied, before)
+        erase_due(self._db, "copy", self._copied, before)
 
     def forget_usage(self, since: int) -> None:
         """Drop the usage from this hour on, which the next `copy` writes anew."""

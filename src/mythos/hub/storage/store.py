@@ -18,7 +18,7 @@ import secrets
 import sqlite3
 from collections.abc import Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Literal, ParamSpec, TypeVar
 
@@ -28,6 +28,7 @@ from mythos.errors import HubError
 from mythos.evidence.note import Note
 from mythos.hub.storage import segments
 from mythos.hub.storage.quotas import NO_QUOTA, Quota
+from mythos.hub.storage.retention import Kept, empty_journal, erase_due
 from mythos.units import Instant
 
 __all__ = ["BatchRow", "Caller", "KeyRow", "ReceiptRow", "Store", "open_store"]
@@ -62,6 +63,14 @@ ALTER TABLE keys ADD COLUMN tokens INTEGER;
 ALTER TABLE keys ADD COLUMN at_once INTEGER;
 """,
     "CREATE INDEX usage_by_day ON usage(hour / 24, tenant, prompt, completion, compute)",
+    """
+ALTER TABLE keys ADD COLUMN countries TEXT;
+ALTER TABLE receipts ADD COLUMN keep_until INTEGER;
+ALTER TABLE receipts ADD COLUMN erase_at INTEGER;
+ALTER TABLE receipts ADD COLUMN erased INTEGER;
+CREATE INDEX due ON receipts(erase_at) WHERE transcript IS NOT NULL;
+CREATE TABLE erasures(number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, at INTEGER NOT NULL);
+""",
 )
 """What leads from each format of the file to the next."""
 
@@ -90,6 +99,8 @@ class Caller:
     tenant: str
     scope: str
     quota: Quota = NO_QUOTA
+    countries: str | None = field(default=None, kw_only=True)
+    """Where alone its requests may be answered: codes, with commas between them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +126,8 @@ class ReceiptRow:
     leaf: bytes | None
     batch: int | None
     place: int | None
+    keep_until: int | None = None
+    erased: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -319,24 +332,31 @@ class Store:
     # --- keys of callers
 
     def add_key(
-        self, tenant: str, scope: Scope, now: Instant, *, ends: Instant | None = None, quota: Quota = NO_QUOTA
+        self,
+        tenant: str,
+        scope: Scope,
+        now: Instant,
+        *,
+        ends: Instant | None = None,
+        quota: Quota = NO_QUOTA,
+        countries: str | None = None,
     ) -> str:
         """Make a key for a tenant: `mk-ID-SECRET` with 256 bits of secret, of which only a hash is kept."""
         name, secret = secrets.token_hex(6), secrets.token_urlsafe(32)
         hashed = hashlib.sha256(secret.encode()).digest()
         until = None if ends is None else ends.micros
         row = (name, tenant, scope, hashed, now.micros, until, quota.requests, quota.tokens, quota.at_once)
-        columns = "id, tenant, scope, hash, created, ends, requests, tokens, at_once"
-        self._db.execute(f"INSERT INTO keys({columns}) VALUES(?,?,?,?,?,?,?,?,?)", row)
+        columns = "id, tenant, scope, hash, created, ends, requests, tokens, at_once, countries"
+        self._db.execute(f"INSERT INTO keys({columns}) VALUES(?,?,?,?,?,?,?,?,?,?)", (*row, countries))
         return f"mk-{name}-{secret}"
 
     def issued_keys(self) -> list[KeyRow]:
         """Every key that was made, oldest first."""
-        columns = "id, tenant, scope, requests, tokens, at_once, created, ends, revoked"
+        columns = "id, tenant, scope, requests, tokens, at_once, created, ends, revoked, countries"
         rows = self._db.execute(f"SELECT {columns} FROM keys ORDER BY created, id")  # noqa: S608
         return [
             KeyRow(
-                Caller(row[0], row[1], row[2], Quota(*row[3:6])),
+                Caller(row[0], row[1], row[2], Quota(*row[3:6]), countries=row[9]),
                 Instant(row[6]),
                 *(None if micros is None else Instant(micros) for micros in row[7:9]),
             )
@@ -367,22 +387,33 @@ class Store:
         The secret is compared in constant time, also for an id that does not exist.
         """
         _, name, secret = key.split("-", 2) if key.startswith("mk-") and key.count("-") > 1 else ("", "", "")
-        columns = "tenant, scope, hash, ends, requests, tokens, at_once"
+        columns = "tenant, scope, hash, ends, countries, requests, tokens, at_once"
         sql = f"SELECT {columns} FROM keys WHERE id=? AND revoked IS NULL"  # noqa: S608
-        row = self._reader.execute(sql, (name,)).fetchone() or ("", "", bytes(32), 0, None, None, None)
-        tenant, scope, expected, ends, *quota = row
+        row = self._reader.execute(sql, (name,)).fetchone() or ("", "", bytes(32), 0, None)
+        tenant, scope, expected, ends, countries, *quota = row
         matches = hmac.compare_digest(hashlib.sha256(secret.encode(errors="replace")).digest(), expected)
         over = ends is not None and Instant.now().micros >= ends
-        return Caller(name, tenant, scope, Quota(*quota)) if matches and tenant and not over else None
+        if not matches or not tenant or over:
+            return None
+        return Caller(name, tenant, scope, Quota(*quota), countries=countries)
 
     # --- the journal of answers
 
     def begin(
-        self, name: str, tenant: str, model: str, weights: str, transcript: bytes, now: Instant
+        self,
+        name: str,
+        tenant: str,
+        model: str,
+        weights: str,
+        transcript: bytes,
+        now: Instant,
+        kept: Kept | None = None,
     ) -> None:
         """Write an answer's line: after the return it survives a power cut."""
-        sql = "INSERT INTO receipts(id, tenant, model, weights, opened, transcript) VALUES(?,?,?,?,?,?)"
-        self._db.execute(sql, (name, tenant, model, weights, now.micros, transcript))
+        sql = """INSERT INTO receipts(id, tenant, model, weights, opened, transcript, keep_until, erase_at)
+            VALUES(?,?,?,?,?,?,?,?)"""
+        terms = (kept.at_least.micros, kept.at_most.micros) if kept else (None, None)
+        self._db.execute(sql, (name, tenant, model, weights, now.micros, transcript, *terms))
 
     def finish(self, name: str, transcript: bytes, leaf: bytes) -> None:
         """Complete an answer's line."""
@@ -450,14 +481,23 @@ class Store:
         return len(ahead)
 
     def erase(self, before: Instant) -> int:
-        """Erase the transcripts of answers older than `before`, salts included; how many."""
-        with contextlib.suppress(OSError):  # without their transcripts nobody can read these files
-            segments.erase(self._path.with_name(segments.FOLDER), before.micros)
-        old = "transcript IS NOT NULL AND leaf IS NOT NULL AND opened<?"
-        return self._db.execute(f"UPDATE receipts SET transcript=NULL WHERE {old}", (before.micros,)).rowcount  # noqa: S608 (ours)
+        """Erase the transcripts that are due or older than `before`, salts included; how many."""
+        return erase_due(self._db, "main", self._path.with_name(segments.FOLDER), before.micros)
+
+    def erase_one(self, name: str, now: Instant) -> None:
+        """Erase a transcript because its tenant asked for it."""
+        with self._transaction():
+            sql = "UPDATE receipts SET transcript=NULL, erased=? WHERE id=? AND transcript IS NOT NULL"
+            if self._db.execute(sql, (now.micros, name)).rowcount:
+                self._db.execute("INSERT OR IGNORE INTO erasures(id, at) VALUES(?,?)", (name, now.micros))
+        empty_journal(self._db, "main")
+
+    def was_asked_to_erase(self, name: str) -> bool:
+        """Whether a transcript was erased by its tenant."""
+        return self._db.execute("SELECT 1 FROM erasures WHERE id=?", (name,)).fetchone() is not None
 
     def _receipts(self, where: str, *values: Any, transcript: str = "transcript") -> list[ReceiptRow]:
-        columns = f"id, tenant, model, weights, opened, {transcript}, leaf, batch, place"
+        columns = f"id, tenant, model, weights, opened, {transcript}, leaf, batch, place, keep_until, erased"
         rows = self._db.execute(f"SELECT {columns} FROM receipts WHERE {where}", values)  # noqa: S608 (ours)
         return [ReceiptRow(*row) for row in rows]
 

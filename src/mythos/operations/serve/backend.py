@@ -48,6 +48,7 @@ class SealedModel:
     mirrors: Sequence[str]
     boot: str
     cell: Path | None = None
+    region: str | None = None
 
     def site(self) -> Site:
         """What to open on this machine."""
@@ -62,6 +63,7 @@ class SealedModel:
             boot=self.boot,
             library="",
             cell=self.cell,
+            region=self.region,
         )
         if self.adapter is None:
             return site
@@ -102,6 +104,7 @@ def sealed_model(home: Home, party: str, hub: str | None, settings: HomeSettings
         mirrors=settings.mirrors,
         boot=boot_id(),
         cell=settings.cell,
+        region=settings.region,
     )
 
 

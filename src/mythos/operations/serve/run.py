@@ -43,6 +43,7 @@ from mythos.operations.serve import backend, obedience
 from mythos.operations.serve.data import served
 from mythos.operations.serve.directives import obeying
 from mythos.operations.serve.embeddings import embedding_model
+from mythos.operations.serve.residency import residency
 from mythos.operations.serve.site import reporting, watching
 
 _ENGINE: Final = "engine"
@@ -100,7 +101,9 @@ def serve_hub(
                 if not settings.directives:
                     signed = obedience.acknowledged(obedience.acts_read(view), signer.name)
                     obedience.refuse_if_bound(home, party, hub, max(signed, obedience.held(home, party)))
-                read = replace(wired, monitor=view.monitor, signer=signer)
+                read = replace(
+                    wired, monitor=view.monitor, signer=signer, residency=residency(settings, view, signer)
+                )
                 if keyname := settings.auditor:
                     find_auditor(view.latest(), keyname)  # refuse a mistyped name before weights are opened
                     read = replace(read, auditor=lambda: find_auditor(view.latest(), keyname))

@@ -19,7 +19,7 @@ from mythos.home.supervisor import refuse_shadowed_package
 from mythos.operations.serve.embeddings import embedding_model
 from mythos.operations.up.engine import stock_engine
 from mythos.operations.up.journal import Life
-from mythos.operations.up.model import TINY, check_servable, preset_file
+from mythos.operations.up.model import TINY, check_servable, destination, preset_file
 from mythos.weights import REPOSITORIES, own_checkpoint
 from mythos.weights.repository import Source
 
@@ -73,6 +73,17 @@ def check_model(life: Life, settings: HomeSettings) -> None:
             raise InputError("an auditor cannot re-check a stock engine", advice="Use --engine builtin.")
     if settings.model:
         _check_model(life, settings.model, settings.facts, builtin=not engine)
+    if settings.region and (granted := destination(settings.model or "qwen3", settings.facts)) not in (
+        None,
+        settings.region,
+    ):
+        raise InputError(
+            "--region contradicts the facts for which the model is granted",
+            expected=granted,
+            found=settings.region,
+            advice="Give --facts whose route and `dest` lead to this country.",
+            code="other_country",
+        )
 
 
 def _check_model(life: Life, model: str, facts: Path | None, *, builtin: bool) -> None:

@@ -131,6 +131,16 @@ def preset_file(model: str) -> Path:
     return path
 
 
+def destination(model: str, facts: Path | None) -> str | None:
+    """Return the country to which the facts about a model take it, if they say."""
+    path = facts or preset_file(model)
+    match strict_yaml.loads(path.read_bytes(), where=path.name):
+        case {"facts": {"dest": str(country)}} | {"dest": str(country)}:
+            return country.upper()
+        case _:
+            return None
+
+
 def _facts_of(life: Life, model: str) -> Path:
     path = preset_file(model)
     if model != TINY:

@@ -34,7 +34,7 @@ PARTY_KEYS: Final = (
 )
 
 
-def prepare(life: Life, replica: Path | None) -> Path | None:
+def prepare(life: Life, replica: Path | None, region: str | None = None) -> Path | None:
     """Set up keys, trust and all services except the hub. Return the replica folder."""
     home = life.home
     life.progress.heading(
@@ -43,7 +43,8 @@ def prepare(life: Life, replica: Path | None) -> Path | None:
     for party, name, hpke in PARTY_KEYS:
         life.once(f"key {name}", "keys", "new", "--as", party, "--name", name, *(["--hpke"] if hpke else []))
     organisations = [part for name, org in ORGANISATIONS for part in ("--organisation", f"{name}={org}")]
-    trust = life.once("trust", "trust", "init", *organisations)
+    country = ["--country", f"host={region}"] if region else []
+    trust = life.once("trust", "trust", "init", *organisations, *country)
     replica_folder = _replica_folder(life, replica)
     witness, host_witness = home.address("witness"), home.address("host-witness")
     life.service("witness", witness, "witness", "serve", "--as", "witness")

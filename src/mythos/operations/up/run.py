@@ -112,7 +112,7 @@ def running(
             life.say(f"Downloads and other parties: {proxies}.")
         if gap := check_clock(home):
             life.say(gap)
-        replica = prepare(life, settings.replica)
+        replica = prepare(life, settings.replica, settings.region)
         obeying = start_directives(life, settings, readmit=readmit)
         model = settings.model or choose_model(life, settings)
         weights = register_model(life, model, settings.facts)

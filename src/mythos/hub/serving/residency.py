@@ -1,0 +1,77 @@
+"""Where a hub answers, by the trust root, and what it refuses to those who demand another country."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.protocol.errors import ApiError, Problem
+from mythos.hub.storage.retention import Kept, Retention
+from mythos.units import Instant
+
+COUNTRY: Final = "x-mythos-country"
+_CODE: Final = re.compile(r"[A-Z]{2}")
+
+
+def country_codes(text: str) -> list[str]:
+    """Read `JP` or `jp, kr`; anything else gives none."""
+    codes = [code.strip().upper() for code in text.split(",")]
+    return codes if text.isascii() and all(map(_CODE.fullmatch, codes)) else []
+
+
+@dataclass(frozen=True, slots=True)
+class Residency:
+    """Where answers are made, and how long they are kept.
+
+    Attributes:
+        stated: gives the hub's country as the trust root in force states it, if it does.
+        relays: a server on another machine answers. It can stand anywhere, so the hub names no country.
+    """
+
+    stated: Callable[[], str | None] = lambda: None
+    retention: Retention = field(default_factory=Retention)
+    relays: bool = False
+
+    @property
+    def country(self) -> str | None:
+        """Where answers are made, if that is known."""
+        return None if self.relays else self.stated()
+
+    def require(self, of_key: str | None, of_request: Sequence[str]) -> None:
+        """Refuse unless the hub's country is among those of the key, and among those of each header.
+
+        Raises:
+            ApiError: `other_country`, or a header that is no list of countries.
+        """
+        for demand in (*([of_key] if of_key else ()), *of_request):
+            if not (countries := country_codes(demand)):
+                message = f"{COUNTRY} takes ISO 3166-1 codes, such as JP or JP,KR."
+                raise ApiError(Problem(400, message, "invalid_value", param=COUNTRY))
+            if (own := self.country) not in countries:
+                where = (
+                    f"The trust root puts this hub in {own}"
+                    if own
+                    else "Nothing states where this hub answers"
+                )
+                message = f"{where}, and {' or '.join(countries)} was demanded. The request was not read."
+                raise ApiError(Problem(403, message, "other_country", kind="permission_error"))
+
+    def kept(self, tenant: str, serving: Serving) -> Kept:
+        """Decide what is kept of a tenant's answer.
+
+        Raises:
+            ApiError: the grant and the tenant's minimum cannot both be obeyed.
+        """
+        if (kept := self.retention.of(tenant, serving.retention_days, Instant.now())) is None:
+            message = "The grant lets transcripts be kept for fewer days than yours must be."
+            raise ApiError(Problem(403, message, "retention_conflict", kind="permission_error"))
+        return kept
+
+    def facts(self, kept: Kept) -> dict[str, Any]:
+        """Return what a receipt says of the place and of the transcript."""
+        place = {"relayed": True} if self.relays else {}
+        keeps = "transcript" if kept.transcript else "digests"
+        return {"country": self.country, **place, "keeps": keeps, "eraseBy": kept.erase_by}

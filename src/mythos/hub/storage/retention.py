@@ -1,0 +1,104 @@
+"""How long a hub keeps a tenant's transcripts, and how they are erased."""
+
+from __future__ import annotations
+
+import contextlib
+import sqlite3
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from mythos.errors import InputError
+from mythos.hub.storage import segments
+from mythos.units import Instant
+
+SWEEP_SECONDS: Final = 3600
+_DAY: Final = 86_400
+
+
+@dataclass(frozen=True, slots=True)
+class Kept:
+    """What is kept of one answer.
+
+    Attributes:
+        transcript: whether request and answer are; else only their digests, which the receipt needs.
+        at_least: before this, nobody may erase it.
+        at_most: the first sweep from this time on erases it.
+    """
+
+    transcript: bool
+    at_least: Instant
+    at_most: Instant
+
+    @property
+    def erase_by(self) -> str:
+        """The day, in UTC, by whose end a running hub has erased it."""
+        return self.at_most.plus(SWEEP_SECONDS).datetime.date().isoformat()
+
+
+@dataclass(frozen=True, slots=True)
+class Retention:
+    """The operator's terms, in days. A grant can shorten them, but not below a minimum.
+
+    Attributes:
+        tenants: the least and the most for those who have terms of their own.
+        audited: an auditor may draw any transcript, so none may go before the others.
+
+    Raises:
+        InputError: the terms contradict each other, or the audit.
+    """
+
+    most: int = 7
+    least: int = 0
+    tenants: Mapping[str, tuple[int, int]] = field(default_factory=dict[str, tuple[int, int]])
+    audited: bool = False
+
+    def __post_init__(self) -> None:
+        for tenant, (least, most) in {"the hub": (self.least, self.most), **self.tenants}.items():
+            if max(least, self.least) > most:
+                raise InputError(
+                    f"{tenant} would have to keep transcripts longer than it may",
+                    expected=f"a retention of at least {max(least, self.least)} days",
+                    found=str(most),
+                )
+            if self.audited and most < self.most:
+                raise InputError(
+                    f"an auditor needs the transcripts of {tenant} as long as everybody's",
+                    expected=f"at least {self.most} days",
+                    found=str(most),
+                    advice="Serve this tenant from a hub without an auditor.",
+                )
+
+    def longest(self, granted: int) -> int:
+        """Return the days for which anything of any answer is kept under a grant that allows `granted`."""
+        return max(1, min(granted, max([self.most, *(most for _, most in self.tenants.values())])))
+
+    def of(self, tenant: str, granted: int, now: Instant) -> Kept | None:
+        """Decide what is kept of an answer now; None if the grant allows less than the tenant's minimum."""
+        least, most = self.tenants.get(tenant, (0, self.most))
+        least, most = max(least, self.least), min(most, granted)
+        if least > most:
+            return None
+        if not most and not self.audited:
+            return Kept(False, now, now.plus(_DAY))  # the tenant needs some time to fetch the receipt
+        return Kept(True, now.plus(least * _DAY), now.plus(most * _DAY))
+
+
+def erase_due(db: sqlite3.Connection, schema: str, requests: Path, before: int) -> int:
+    """Erase what is due, and what is older than the microsecond `before` and past its minimum; how many."""
+    update = f"""UPDATE {schema}.receipts SET transcript = NULL, erased = :now
+        WHERE transcript IS NOT NULL AND leaf IS NOT NULL AND """  # noqa: S608 (ours)
+    times = {"now": Instant.now().micros, "before": before}
+    due = ("erase_at <= :now", "opened < :before AND coalesce(keep_until, 0) <= :now")
+    if erased := sum(db.execute(update + condition, times).rowcount for condition in due):
+        empty_journal(db, schema)
+    oldest = db.execute(f"SELECT min(opened) FROM {schema}.receipts WHERE transcript IS NOT NULL")  # noqa: S608
+    with contextlib.suppress(OSError):  # without their transcripts nobody can read these files
+        segments.erase(requests, oldest.fetchone()[0] or max(times.values()))
+    return erased
+
+
+def empty_journal(db: sqlite3.Connection, schema: str) -> None:
+    """Truncate the write-ahead log, in which earlier versions of an erased row would stay."""
+    db.execute(f"PRAGMA {schema}.wal_checkpoint(TRUNCATE)").fetchall()

@@ -1,0 +1,40 @@
+"""Where a hub is and how long it keeps transcripts, from its settings and the trust root."""
+
+from __future__ import annotations
+
+from urllib.parse import urlsplit
+
+from mythos._base.http import is_local
+from mythos.custody import Follower
+from mythos.errors import InputError
+from mythos.evidence.note import SigningKey
+from mythos.home.settings import HomeSettings
+from mythos.hub.serving.residency import Residency
+from mythos.hub.storage.retention import Retention
+
+
+def residency(settings: HomeSettings, view: Follower, signer: SigningKey) -> Residency:
+    """Gather the terms of a hub.
+
+    Raises:
+        InputError: they contradict each other or the trust root.
+    """
+
+    def stated() -> str | None:
+        return view.trust.stated.get(signer.id, {}).get("country") if view.trust else None
+
+    if settings.region and stated() not in (None, settings.region):
+        message = "--region contradicts the trust root"
+        raise InputError(message, expected=stated(), found=settings.region, code="other_country")
+    tenants: dict[str, tuple[int, int]] = {}
+    for item in settings.tenant_retention:
+        tenant, _, days = item.rpartition("=")
+        least, _, most = days.rpartition("..")
+        if tenant in tenants:
+            raise InputError("tenant_retention names a tenant twice", found=tenant)
+        tenants[tenant] = int(least or 0), int(most)
+    retention = Retention(settings.retention, settings.retention_least, tenants, bool(settings.auditor))
+    upstream = urlsplit(settings.upstream) if settings.upstream else None
+    return Residency(
+        stated, retention, relays=bool(upstream and upstream.hostname and not is_local(upstream))
+    )
