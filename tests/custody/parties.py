@@ -282,13 +282,14 @@ class Estate:
         self.changes += 1
 
     def _publish(self, draft, without):
-        signed = self.folder / f"signed-{secrets.token_hex(4)}.dsse"
+        signed, earlier = self.folder / f"signed-{secrets.token_hex(4)}.dsse", len(self.warnings)
         for name in self.members:
             can_sign = name != "witness" or self.party(name).home.key(name, "witness-recovery").exists()
             if can_sign and ORGANISATIONS[name] not in without:
-                self.warnings.clear()
                 trust.sign(self.party(name), draft, out=signed)
-        return trust.publish(self.party("owner"), signed)
+        published = trust.publish(self.party("owner"), signed)
+        del self.warnings[:earlier]  # those were about the trust root before
+        return published
 
     def join(self):
         owner, cards = self.party("owner"), [self.card("auditor")]
