@@ -16,11 +16,14 @@ from tests.hub.relayed import call, hello, relayed
 from tests.waiting import EVER
 
 from mythos.engines.frames import Abilities
+from mythos.home.settings import HomeSettings
+from mythos.hub import Limits
 from mythos.hub.protocol.dialects import dialect_at
 from mythos.hub.protocol.fields import Intake
 from mythos.hub.protocol.fitting import fit
 from mythos.hub.serving import outlet
 from mythos.hub.storage.quotas import Quota
+from mythos.operations.serve import run
 from mythos.units import Instant
 
 CHAT, RESPONSES, MESSAGES = "/v1/chat/completions", "/v1/responses", "/v1/messages"
@@ -324,3 +327,8 @@ def test_a_limit_on_tokens_holds_for_requests_sent_at_once(hub):
     key = hub.store.add_key("acme", "use", Instant.now(), quota=Quota(tokens=2000))
     with ExitStack() as stack:
         assert held_open(hub, stack, key, 4, max_tokens=1000) == [200, 200, 429, 429]
+
+
+def test_a_homes_default_settings_are_the_hubs_default_limits():
+    assert run._limits(HomeSettings()) == Limits()
+    assert run._limits(HomeSettings(max_messages=5, tenant_share=1)) == Limits(messages=5, tenant_share=1)

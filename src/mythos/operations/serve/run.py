@@ -181,8 +181,22 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
         embeddings=embedding_model(settings.embeddings, home.cache) if settings.embeddings else None,
         replica=settings.replica,
         drain=settings.drain,
-        limits=Limits(queue=settings.queue, queue_seconds=settings.wait),
+        limits=_limits(settings),
         watch=watching(home, party, settings.site, settings.log),
+    )
+
+
+def _limits(settings: HomeSettings) -> Limits:
+    return Limits(
+        body=settings.max_body,
+        body_seconds=settings.body_seconds,
+        answer_seconds=settings.answer_seconds,
+        queue=settings.queue,
+        queue_seconds=settings.wait,
+        messages=settings.max_messages,
+        tools=settings.max_tools,
+        image_pixels=settings.max_image_pixels,
+        tenant_share=settings.tenant_share,
     )
 
 
