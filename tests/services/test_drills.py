@@ -10,9 +10,8 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from mythos.cli import cli
+from mythos.cli import cli, log_drill
 from mythos.drills import DRILLS
-from mythos.drills import log_command as log_drill
 from mythos.drills.estate import OBSERVED
 from mythos.drills.report import Report
 

@@ -19,7 +19,7 @@ from mythos.home.party import Party, read_log
 from mythos.units import Digest
 
 
-@click.group(cls=LateGroup, late={"drill": "mythos.drills.log_command"})
+@click.group(cls=LateGroup, late={"drill": "mythos.cli.log_drill"})
 def command() -> None:
     """Serve and inspect the append-only log: one writer, witnessed checkpoints, static tiles."""
 

@@ -7,6 +7,7 @@ The machine's own clock is never touched, nor is the kernel's boot clock, by whi
 
 from __future__ import annotations
 
+import runpy
 import sys
 import time
 from typing import Any
@@ -29,14 +30,13 @@ def main() -> None:
     """Run `mythos ARGV` with the clock shifted by the first argument, in seconds."""
     seconds = sys.argv.pop(1)
     shift_clock(float(seconds))  # before importing modules that keep a reference to the clock
-    from mythos.cli import main as run
     from mythos.home import supervisor as processes
 
     def command_line(argv: Any) -> list[str]:
         return [sys.executable, "-m", "mythos.drills.later", seconds, *argv]
 
     processes.command_line = command_line
-    run()
+    runpy.run_module("mythos", run_name="__main__")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,6 @@ from __future__ import annotations
 import time
 from typing import Final
 
-from mythos.cli._session import log_client
 from mythos.custody import Approver, Live, RenewalRequest, sign_message
 from mythos.custody.lease import Clock, Lease, Term
 from mythos.drills.estate import (
@@ -27,6 +26,7 @@ from mythos.drills.estate import (
 )
 from mythos.drills.report import Report
 from mythos.errors import MythosError
+from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.predicates import Grant, Revocation
@@ -149,7 +149,7 @@ def _day(estate: Estate, running: RunningEngine) -> tuple[list[bool], list[bool]
         running.grant, Digest.of(running.request), began.plus(48 * 3600), (term,), Clock(began, 0.0)
     )
     renewed: list[bool] = []
-    with log_client(estate.home, None) as client:
+    with LogClient(estate.home.address("log")) as client:
         view = follower(estate.home, client)
         for hour in HOURS:
             now = began.plus(hour * 3600)

@@ -17,7 +17,7 @@ from mythos.operations import directives
 from mythos.units import Instant
 
 
-@click.group(cls=LateGroup, late={"drill": "mythos.drills.directive_command"})
+@click.group(cls=LateGroup, late={"drill": "mythos.cli.directive.drill"})
 def command() -> None:
     r"""Preview, issue, distribute, track and rehearse directives (orders about people).
 
