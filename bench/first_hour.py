@@ -83,7 +83,8 @@ def look():
 if __name__ == "__main__":
     print("result", GPUS >= int(sys.argv[3]) and globals()[sys.argv[1]](), flush=True)
 """
-WEATHER = {"name": "weather", "parameters": {"type": "object", "properties": {"city": {"enum": ["Tokyo"]}}}}
+CITY = {"type": "object", "properties": {"city": {"enum": ["Tokyo"]}}, "additionalProperties": False}
+WEATHER = {"name": "weather", "parameters": CITY, "strict": True}
 
 
 def emptied(server: Server) -> float | None:
@@ -170,6 +171,7 @@ def served(recipe: Recipe, readers: Any, gpus: int) -> list[tuple[str, bool, str
         tool = {
             "tools": [{"type": "function", "function": WEATHER}],
             "tool_choice": "required",
+            "parallel_tool_calls": False,
             "max_tokens": 512,
         }
         rows.append(("a tool is called", ("call", "weather") in (await ask(**tool))[1], ""))

@@ -88,6 +88,19 @@ def test_a_wrong_draft_names_its_cause(text, message, prefix):
         make_recipe(str(prefix / "own.yaml"), Model())
 
 
+def test_a_python_module_keeps_its_environment_and_brings_its_interpreter(prefix):
+    (prefix / "venv/bin").mkdir(parents=True)
+    (prefix / "venv/pyvenv.cfg").touch()
+    (prefix / "venv/bin/python").symlink_to(prefix / "bin/vllm")
+    (prefix / "own.yaml").write_text(
+        f"server: sglang\ncommand: [{prefix}/venv/bin/python, -m, sglang.launch_server]"
+    )
+    recipe = make_recipe(str(prefix / "own.yaml"), Model())[0]
+    assert recipe.command[0] == f"{prefix}/venv/bin/python"
+    assert recipe.files == tuple(f"{prefix}/{name}" for name in ("bin", "lib", "venv/bin", "venv/pyvenv.cfg"))
+    assert make_recipe("vllm", Model(), Draft(files=(f"{prefix}/bin/",)))[0].files == (f"{prefix}/bin",)
+
+
 def test_every_change_but_bytecode_changes_the_digest(prefix):
     lib = prefix / "lib"
     changes = [

@@ -26,6 +26,7 @@ MACHINES = {
     "a user with FUSE": (("user", "fuse"), "fuse"),
     "a pod": (("user", "no-fuse", "masked"), "tmpfs"),
     "no namespaces": (("bare",), "memfd"),
+    "no namespaces, no root": (("bare", "user"), "memfd"),
 }
 STRANGER = 54_321
 
@@ -43,7 +44,7 @@ def stranger_reads(pid):
 
 @pytest.mark.parametrize("machine", MACHINES)
 def test_an_engine_reads_the_weights_and_reaches_nothing_else(machine, weights, recipe, room):
-    (traits, shown), bare = MACHINES[machine], machine == "no namespaces"
+    (traits, shown), bare = MACHINES[machine], machine.startswith("no namespaces")
     (room / "open").mkdir()
     (secret := room / "open" / "secret").write_text("key")
     secret.parent.chmod(0o777)

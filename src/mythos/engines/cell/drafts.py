@@ -198,7 +198,13 @@ def _merged(drafts: list[Draft], traits: set[str]) -> dict[str, Any]:
                 if (value := getattr(layer, key.name)) is not None:
                     joined = key.name in {"options", "environment"}
                     merged[key.name] = merged.get(key.name, {}) | value if joined else value
-    return merged
+    if "image" in merged:
+        merged["image"] = _plain(merged["image"])
+    return merged | ({"files": tuple(map(_plain, merged["files"]))} if "files" in merged else {})
+
+
+def _plain(path: str) -> str:
+    return os.path.normpath(Path(path).expanduser().absolute())
 
 
 def _arguments(draft: Mapping[str, Any], values: Mapping[str, object], model: Model) -> Iterator[str]:
@@ -231,7 +237,9 @@ def _find(program: str, image: str | None) -> str:
         found = next((path for path in paths if os.path.lexists(image + path)), None)
     else:
         found = shutil.which(program) or shutil.which(program, path=Path(sys.executable).parent)
-        found = found and os.path.realpath(found)
+        if found:  # the link to a virtual environment's Python is what makes it that environment's
+            in_environment = (Path(found).parent / "../pyvenv.cfg").exists()
+            found = _plain(found) if in_environment else os.path.realpath(found)
     if not found:
         raise MachineError(
             f"there is no program {program} " + (f"in {image}" if image else "on PATH"),
