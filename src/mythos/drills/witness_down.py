@@ -8,6 +8,7 @@ counts.
 from __future__ import annotations
 
 import time
+from pathlib import Path
 from typing import Final
 
 from mythos.custody import Approver, Live, RenewalRequest, sign_message
@@ -31,8 +32,9 @@ from mythos.evidence.merkle import leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.predicates import Grant, Revocation
 from mythos.evidence.statement import Envelope
-from mythos.home.party import follower, hpke_key
-from mythos.home.supervisor import run
+from mythos.home.party import Party, follower, hpke_key
+from mythos.operations.grants import Issued
+from mythos.operations.grants import issue as issue_grant
 from mythos.units import Digest, Instant
 
 SHORT: Final = 4
@@ -62,9 +64,7 @@ def rehearse(estate: Estate, report: Report) -> None:
     report.promise(
         "a revocation counts as soon as it can be read, witnessed or not", kept=code == "revoked", found=code
     )
-    issue = BackgroundCall(
-        lambda: run(["grant", "issue", str(waiting), "--home", str(estate.home.path)])
-    ).begin()
+    issue = BackgroundCall(lambda: _issue(estate, waiting)).begin()
     _unwitnessed_grant(estate, report)
     engine = estate.launch()
     request = estate.release_request(spare, engine)
@@ -90,9 +90,14 @@ def rehearse(estate: Estate, report: Report) -> None:
     opened = refused(lambda: estate.opened(engine, spare, request, answers))
     report.promise(
         "the grant and the release that waited go through, nobody has to ask again",
-        kept=isinstance(granted, dict) and opened == "",
+        kept=isinstance(granted, Issued) and opened == "",
         found=opened or "granted, released, opened",
     )
+
+
+def _issue(estate: Estate, request: Path) -> Issued:
+    with Party(estate.home, "owner") as owner:
+        return issue_grant(owner, request)
 
 
 def _appends(estate: Estate, report: Report, stalled: Checkpoint) -> None:
