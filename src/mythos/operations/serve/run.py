@@ -80,7 +80,8 @@ def serve_hub(
             home.party(party), wired.signer.name, audited=bool(settings.auditor), relays=model is None
         )
         sock = stack.enter_context(listen(settings.host, settings.port))
-        url = f"{'https' if wired.tls or settings.attested_tls else 'http'}://{settings.host}:{sock.getsockname()[1]}"
+        scheme = "https" if wired.tls or settings.attested_tls else "http"
+        url = f"{scheme}://{settings.host}:{sock.getsockname()[1]}"
 
         def opened(parts: Parts) -> None:
             key_use.record()
