@@ -189,6 +189,10 @@ def test_nobody_signs_a_trust_root_that_one_organisation_could_change(estate):
     for change in (lambda: estate.leave("approver-b"), lambda: estate.change(lower)):
         with refused("sole_control"):
             change()
+    assert (
+        "WARNING: one organisation alone"
+        in trust.lines(lower(trust.in_force(estate.party("owner"))[0]).root)[-1]
+    )
 
 
 def test_an_estate_is_told_which_keys_it_must_not_lose(staged):

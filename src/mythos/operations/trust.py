@@ -458,6 +458,10 @@ def lines(root: TrustRoot) -> list[str]:
             output.append(
                 "    image " + ", ".join(f"{register} {value}" for register, value in image.items())
             )
+    try:
+        refuse_sole_control(Trust.parse(root.to_dict()))
+    except NotTrustedError as error:  # a log of 0.2.0 can hold such a one
+        output.append(f"  WARNING: {error}")
     if root.without:
         output.append(f"  NOT SIGNED by {', '.join(root.without)}")
     return output
