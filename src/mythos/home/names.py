@@ -82,7 +82,7 @@ def weights_among(entries: Iterable[bytes], text: str) -> Digest:
     return resolve(text, "models", lambda: _models(statements()))
 
 
-def grant(text: str, record: Callable[[], Record], *, sealed: Path | None = None) -> Digest:
+def grant(text: str, record: Callable[[], Record], *, sealed: Path | None = None, hub: str = "") -> Digest:
     """Resolve a grant. A model's name means its one valid grant, or its only grant if none is valid.
 
     Args:
@@ -90,6 +90,7 @@ def grant(text: str, record: Callable[[], Record], *, sealed: Path | None = None
         record: reads the log.
         sealed: a sealed folder. A name then means that folder's newest grant, valid or not, so
             that a hub which is started by name neither stops at a renewal nor falls back after a revocation.
+        hub: the name of the hub's key. Where several hubs were granted that folder, its own grants count.
     """
 
     def grants() -> Known:
@@ -98,7 +99,8 @@ def grant(text: str, record: Callable[[], Record], *, sealed: Path | None = None
         if sealed is not None:
             digest = read_manifest(sealed).digest
             serving = [leaf for leaf, request in requests.items() if request.purpose == "serve"]
-            named = [leaf for leaf in serving if requests[leaf].manifest == digest][-1:]
+            named = [leaf for leaf in serving if requests[leaf].manifest == digest]
+            named = ([leaf for leaf in named if requests[leaf].hub.name == hub] or named)[-1:]
         else:
             valid = [leaf for leaf in requests if not isinstance(check(leaf, read, now), Refused)]
             served = {requests[leaf].model for leaf in valid}

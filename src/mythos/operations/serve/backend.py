@@ -87,7 +87,7 @@ def sealed_model(home: Home, party: str, hub: str | None, settings: HomeSettings
             with LogClient(settings.log or home.address("log")) as client:
                 return follower(home, client, party, settings.mirrors).update()
 
-        return names.grant(grant, record, sealed=folder), folder
+        return names.grant(grant, record, sealed=folder, hub=signing_key(home, party).name), folder
 
     adapter = None
     if settings.adapter and settings.adapter_grant:
