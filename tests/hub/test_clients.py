@@ -127,7 +127,7 @@ def test_anthropic_messages_whole_streamed_and_counted(use: Use) -> None:
         with client.messages.stream(**given) as stream:
             assert "".join(stream.text_stream) == whole.content[0].text
         counted = client.messages.count_tokens(model="smollm2", messages=ASKED)
-        assert counted.input_tokens == whole.usage.input_tokens
+        assert counted.input_tokens == whole.usage.input_tokens + whole.usage.cache_read_input_tokens
         tool: Any = {"name": "get_weather", "input_schema": CITY}
         called = client.messages.create(
             **given | {"max_tokens": 60}, tools=[tool], tool_choice={"type": "any"}

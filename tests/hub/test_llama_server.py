@@ -1,7 +1,7 @@
 """What llama.cpp's own server tests ask of a server that is already running, asked of the hub.
 
 One case here for each of theirs that needs no start option, no private route and no other model; what they expect of
-the words of their story model is left out. docs/reference/http-api.md counts them, and names what is refused.
+the words of their story model is left out.
 """
 
 import asyncio
@@ -479,7 +479,8 @@ def test_two_apis_two_shapes(post: Any) -> None:
     body = {"model": "smollm2", "max_tokens": 4, "messages": turns("Hello")}
     one, other = post("chat/completions", body), post("messages", body)
     assert (one["object"], other["type"]) == ("chat.completion", "message")
-    assert one["usage"]["prompt_tokens"] == other["usage"]["input_tokens"]
+    used = other["usage"]
+    assert one["usage"]["prompt_tokens"] == used["input_tokens"] + used["cache_read_input_tokens"]
 
 
 # --- responses
