@@ -114,7 +114,7 @@ def test_lists_and_coverage_are_amended_for_every_reader():
     ("share", "until", "expected"),
     [
         ("0.5", 10, [("applies", ())]),
-        (None, 10, [("needs_fact", ("listed_owner_share",))]),
+        (None, 10, [("in_force", ("listed_owner_share",))]),
         ("0.5", 9, []),
         ("0", 31, []),
     ],

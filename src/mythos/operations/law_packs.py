@@ -196,7 +196,7 @@ def _live_grants(home: Home, record: Record, now: Instant) -> Iterator[_Live]:
         logged = record.act(request.determination, Determination)
         if logged and isinstance(check(leaf, record, max(now, request.not_before)), Granted):
             files = home.path.glob(f"*/documents/{logged[1].facts.hex}.json")
-            facts: dict[str, Any] = next((json.loads(path.read_bytes()) for path in files), {})
+            facts: dict[str, Any] = next((json.loads(path.read_bytes()) for path in files), dict[str, Any]())
             legs = tuple(Leg(leg.from_, leg.to, _TRANSFERS.get(leg.act, leg.act)) for leg in request.legs)
             name = f"{leaf.hex[:12]} ({request.model} at {request.hub.name})"
             yield _Live(name, facts, legs, request.not_after.datetime.date())

@@ -211,7 +211,7 @@ def _about_the_model(model: Question, hub: Hub) -> dict[str, object]:
     first = model.route[0] if model.route else None
     elsewhere = (first.to if first else model.facts.get("dest")) not in {None, hub.country}
     dropped = {"dest", "transfer", *(("recipient_hq", HEADQUARTERS) if elsewhere else ())}
-    facts = {name: value for name, value in model.facts.items() if name not in dropped}
+    facts: dict[str, object] = {name: value for name, value in model.facts.items() if name not in dropped}
     return facts | ({"origin": first.from_} if first else {})
 
 

@@ -133,7 +133,10 @@ def describe(
         named[state][gap.country].append(subject + (until if gap.examined_to else ""))
     return [
         f"{_GAPS[state].say(language)}: "
-        + "; ".join(f"{country} {', '.join(subjects)}".strip() for country, subjects in countries.items())
+        + "; ".join(
+            f"{country} {(' · ' if facts and not country else ', ').join(subjects)}".strip()
+            for country, subjects in countries.items()
+        )
         for state, countries in named.items()
         if countries
     ]

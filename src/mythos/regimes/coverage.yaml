@@ -48,3 +48,7 @@ MY:
   export_chips:
     instruments: [MY-STA-AI-CHIPS]
     limits: {en: "strategic items other than AI chips", ja: "AI半導体以外の戦略物資"}
+EU:
+  ai_duties:
+    instruments: [EU-AIA-50, EU-GPAI, EU-GPAI-SR, EU-GPAI-TRANSITION, EU-MODIFIER]
+    limits: {en: "prohibited practices, high-risk systems, and the law of member states", ja: "禁止行為、ハイリスクシステム、加盟国法"}

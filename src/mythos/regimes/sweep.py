@@ -216,7 +216,8 @@ def amendments(
 ) -> tuple[Change, ...]:
     """Find the first day, from `first` until `last`, on which each amended instrument matters for some facts.
 
-    Where facts are missing, an instrument whose terms differ may matter; the change says what it `needs`.
+    Where facts are missing, an instrument whose terms differ may matter: the change is then that of its
+    state, and says what it `needs`.
     """
     before, after = ({rule.id: rule for rule in pack.instruments} for pack in (old, new))
     routed = [{**facts, "origin": leg.from_, "dest": leg.to, "transfer": leg.act} for leg in legs] or [facts]
@@ -226,13 +227,13 @@ def amendments(
         edges = {day for rule, _ in versions if rule for day in rule.days() if first < day <= last}
         for day, stated in product(sorted({first, *edges}), routed):
             was, becomes = (_standing(rule, stated, day, pack) for rule, pack in versions)
-            unsure = "needs_fact" in {was.outcome, becomes.outcome} and was.terms != becomes.terms
+            needs = becomes.needs or was.needs
+            unsure = bool(needs) and (was.state, was.clauses) != (becomes.state, becomes.clauses)
             if (was.alive or becomes.alive) and (unsure or was[:2] != becomes[:2]):
-                needs = becomes.needs or was.needs
-                change = Change(
-                    day, name, was.outcome, becomes.outcome, becomes.cite or was.cite, needs=needs
+                step = (was.state, becomes.state) if unsure else (was.outcome, becomes.outcome)
+                found.setdefault(
+                    (name, *step), Change(day, name, *step, becomes.cite or was.cite, needs=needs)
                 )
-                found.setdefault((name, was.outcome, becomes.outcome), change)
     return tuple(found.values())
 
 
@@ -240,7 +241,8 @@ class _Standing(NamedTuple):
     outcome: str = "not_in_force"
     duties: tuple[object, ...] = ()
     alive: bool = False
-    terms: object = None
+    state: str = "not_in_force"
+    clauses: object = None
     needs: tuple[str, ...] = ()
     cite: str = ""
 
@@ -253,7 +255,7 @@ def _standing(rule: Instrument | None, stated: Mapping[str, object], on: date, p
     clauses = [(c.kind, [_asks(leaf) for _, leaf in c.leaves("")]) for c in rule.clauses if covers(c, on)]
     duties = (finding.bars, *((duty.en, duty.due) for duty in finding.obligations))
     alive = finding.bars or finding.outcome in ALIVE
-    return _Standing(finding.outcome, duties, alive, (state.state, clauses), finding.needs, finding.cite)
+    return _Standing(finding.outcome, duties, alive, state.state, clauses, finding.needs, finding.cite)
 
 
 def _asks(leaf: Condition) -> tuple[object, ...]:

@@ -82,3 +82,13 @@ cases:
   - {date: 2027-08-02, set: {placed_on_market: 2025-08-01}, expect: [{instrument: EU-MODIFIER, outcome: applies}]}
   - {date: 2025-08-01, expect: [{instrument: EU-MODIFIER, outcome: not_in_force}]}
   - {date: 2025-08-02, expect: [{instrument: EU-MODIFIER, outcome: applies}]}
+
+- id: notice-and-marking
+  date: 2026-08-02
+  facts: {eu_market: true, transfer: api}
+  expect: [{instrument: EU-AIA-50, outcome: applies}]
+  variants:
+  - {date: 2026-08-01, expect: [{instrument: EU-AIA-50, outcome: not_in_force}]}
+  - {set: {eu_market: null}, expect: [{instrument: EU-AIA-50, outcome: out_of_scope}]}
+  - {set: {transfer: weights}, expect: [{instrument: EU-AIA-50, outcome: out_of_scope}]}
+  - {set: {transfer: null}, expect: [{instrument: EU-AIA-50, outcome: out_of_scope}]}
