@@ -162,7 +162,7 @@ class HomeSettings:
     answer_seconds: Annotated[float, Key("Seconds that an answer may take.", least=1)] = 3600.0
     drain: Annotated[float, Key("Seconds that running answers have after SIGTERM.", least=0)] = 20.0
     retention: Annotated[int, Key(
-        "Days that transcripts are kept; with 0 and no auditor, only digests.", least=0, most=36_500)] = 7
+        "Days that transcripts are kept; with 0 and no auditor, only digests.", least=0)] = 7
     retention_least: Annotated[int, Key(
         "Days for which nobody may erase a transcript.", least=0, most=36_500)] = 0
     tenant_retention: Annotated[tuple[str, ...], Key(

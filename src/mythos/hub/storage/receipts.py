@@ -105,7 +105,7 @@ class Pending:
 class Erased:
     """The openings are erased; the leaf still stands in the log. `statement` is the signed `Erasure`."""
 
-    statement: bytes
+    statement: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
