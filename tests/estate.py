@@ -127,6 +127,7 @@ class MemoryLog:
     witnessed: int | None = None
     silent: bool = False
     keyed: dict[str, int] = field(default_factory=dict)
+    messages: list[bytes] = field(default_factory=list, kw_only=True)
 
     def answer(self):
         if self.silent:
@@ -148,6 +149,12 @@ class MemoryLog:
 
     def entries(self, start, end):
         return self.held[start:end]
+
+    def send(self, message):
+        self.messages.append(message)
+
+    def inbox(self):
+        return self.messages
 
     def consistency(self, old, new):
         return Tree(map(leaf_hash, self.held)).consistency(old, new)

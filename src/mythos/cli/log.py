@@ -155,6 +155,8 @@ def proof(index: str, out: Path | None, home: Home, log: str | None, as_json: bo
     from mythos.evidence.client import LogClient
     from mythos.evidence.proof import Proof
 
+    if index.startswith("-"):
+        raise click.BadParameter(f"{index} is not in the range x>=0.", param_hint="INDEX")
     with LogClient(log or home.address("log")) as client:
         place = _index(index, client.status()["acknowledged"], home, log)
         note = client.wait(place + 1)
