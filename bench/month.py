@@ -3,10 +3,12 @@
     python bench/month.py --home HOME [--days 30 | --short] [--json]
 
 HOME is a home that `mythos up --model tiny` made, also one of an earlier release, or a .tgz of one; it is copied.
-Every day `mythos up` starts with its clock on that day, answers, and is backed up at night. In between: each
-process is killed, the disk is full, the clock is two days ahead and then three behind, a grant and a key are
-revoked, and the home is lost and restored. At the end every entry that the log acknowledged, every receipt that
-a client was promised and every revocation must be there. Exit status 1 when one is not.
+Every day `mythos up` starts with its clock on that day, answers, and is backed up at night. In between: the home
+is restored from before its upgrade, each process is killed, the disk is full, the clock is two days ahead and then
+three behind, directives refuse people, keys and grants are revoked, a grant is changed under traffic, and the home
+is lost. To reach a grant's last day, the calendar leaps there. No refused person may be served, and at the end
+every entry that the log acknowledged, every receipt that a client was promised and every revocation must be there.
+Exit status 1 otherwise.
 """
 
 import argparse
@@ -24,9 +26,11 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
+from mythos.console.case import entity_lines, person_lines
 from mythos.drills.disk import fill, small_disk
 from mythos.errors import LogError, MachineError, NetworkError
 from mythos.evidence.client import LogClient
@@ -41,18 +45,22 @@ from mythos.units import Digest, Instant
 DAY = 86_400
 DISK = 1 << 30
 PLAN = {
-    2: ["kill witness"], 4: ["kill log"], 6: ["kill release"], 8: ["kill hub"], 10: ["full disk"],
-    12: ["kill engine"], 14: ["clock ahead"], 16: ["revoke key"], 18: ["revoke grant"], 20: ["kill all"],
-    22: ["clock behind"], 25: ["lose home"], 27: ["kill witness", "kill log", "kill hub"],
+    1: ["lose home"], 2: ["kill witness"], 3: ["directive"], 4: ["kill log"], 6: ["kill release"],
+    7: ["change grant"], 8: ["kill hub"], 9: ["kill directives"], 10: ["full disk"], 12: ["kill engine"],
+    14: ["clock ahead"], 16: ["revoke key"], 18: ["revoke grant"], 20: ["kill all"], 22: ["clock behind"],
+    25: ["directive", "lose home"], 27: ["kill witness", "kill log", "kill hub"], 29: ["revoke in last day"],
 }  # fmt: skip
-"""What goes wrong on which day of the month."""
+"""What goes wrong on which day of the month. The first day's backup is from before the upgrade."""
+
+ORDERS = (("US", "researcher"), ("JP", "us-analyst"))
+"""Each directive refuses the foreign persons of a country, among them this one of the console's example."""
 
 SHORT = {1: ["kill log", "kill hub"], 2: ["clock ahead"], 3: ["revoke grant", "lose home"]}
 """The three days that the tests live through."""
 
 PROCESSES = {
     "witness": r"witness serve --as witness", "log": r" log serve ", "release": r"release serve --as approver-a",
-    "hub": r" serve --as host --grant", "engine": r"mythos\.engines\.process",
+    "hub": r" serve --as host --grant", "engine": r"mythos\.engines\.process", "directives": r" directive serve ",
 }  # fmt: skip
 
 
@@ -65,6 +73,10 @@ class Month:
             probe.bind(("127.0.0.1", 0))
             self.port = probe.getsockname()[1]
         self.day, self.up = 1, None
+        self.leap = self.start_seconds = 0.0
+        self.refused: list[str] = []
+        """The keys of the people whom directives refuse."""
+        self.refusals = self.during_change = 0
         self.entries: list[tuple[int, bytes]] = []
         self.receipts: dict[str, bytes | None] = {}
         self.promised: dict[str, tuple[int, str]] = {}
@@ -78,8 +90,13 @@ class Month:
         """Run `mythos ARGV` on this day."""
         return subprocess.run(self.argv(*argv, shift=shift), capture_output=True, text=True, env=self.env)
 
+    @property
+    def ahead(self) -> float:
+        """Seconds by which this day is ahead of the machine's clock."""
+        return self.day * DAY + self.leap
+
     def argv(self, *argv: str, shift: float = 0) -> list[str]:
-        ahead = str(self.day * DAY + shift)
+        ahead = str(self.ahead + shift)
         return [sys.executable, "-m", "mythos.drills.later", ahead, *argv, "--home", str(self.home.path)]
 
     @property
@@ -88,9 +105,11 @@ class Month:
 
     def start(self, *more: str, shift: float = 0) -> str:
         """Start `mythos up`; empty once it serves, else why it does not."""
-        output = self.folder / "up.log"
+        output, began = self.folder / "up.log", time.monotonic()
+        if not (self.home.path / "mythos.toml").exists():  # from then on the home remembers
+            more = ("--port", str(self.port), "--model", "tiny", *more)
         with output.open("w") as file:
-            argv = self.argv("up", "--port", str(self.port), "--model", "tiny", *more, shift=shift)
+            argv = self.argv("up", *more, shift=shift)
             self.up = subprocess.Popen(argv, stderr=file, stdout=file, env=self.env, start_new_session=True)
         while "Serving" not in (text := output.read_text()):
             if self.up.poll() is not None:
@@ -98,7 +117,18 @@ class Month:
             time.sleep(0.1)
         for line in re.findall(r"restored: .*|This home was last.*", text):
             self.told(f"  {line}")
+        self.start_seconds = time.monotonic() - began
+        if "self-test failed" in text or "mk-" in text:
+            self.check(False, "the self-test passes, and no key is printed")
+        self.try_refused()
         return ""
+
+    def try_refused(self) -> None:
+        """Ask as everybody whom a directive refuses."""
+        for key in self.refused:
+            self.refusals += 1
+            if (status := self.ask(key)) not in {0, 451, 503}:
+                self.check(False, f"a refused person is not served (found {status})")
 
     def stop(self, number: signal.Signals = signal.SIGINT) -> None:
         assert self.up is not None
@@ -137,7 +167,7 @@ class Month:
     def answers(self, seconds: float = 60) -> bool:
         """Whether it answers, within so many seconds."""
         deadline = time.monotonic() + seconds
-        while self.ask() != 200:
+        while self.try_refused() or self.ask() != 200:
             if time.monotonic() > deadline:
                 return False
             time.sleep(0.5)
@@ -147,8 +177,9 @@ class Month:
         """Answers, and entries of a party's own; what is acknowledged is remembered."""
         for _ in range(3):
             self.ask()
+        self.try_refused()
         key = SigningKey.parse(self.home.key("host").read_text())
-        now = Instant.now().plus(self.day * DAY)
+        now = Instant.now().plus(self.ahead)
         act = Usage("host", now, now, self.day, len(self.entries), None).statement(
             Subject("m", Digest(bytes(32)))
         )
@@ -210,6 +241,8 @@ class Month:
             "/v1/chat/completions", {"messages": [{"role": "user", "content": "hi"}]}
         )
         self.check(status == 503 and b"disk_full" in body, f"a full disk is 503 disk_full (found {status})")
+        status, _, body = self.request("/readyz")
+        self.check(status == 503 and b"disk_full" in body, f"/readyz says so too (found {status})")
         filler.unlink()
         self.check(self.answers(), "it answers again once there is space")
 
@@ -232,17 +265,85 @@ class Month:
         self.check(not self.start(), "with the right clock it serves")
 
     def revoke_key(self) -> None:
-        key = self.command("serve-key", "new", "--name", f"tenant-{self.day}").stdout.strip()
+        key = self.command("serve-key", "new", "--name", "first").stdout.strip()
         self.check(self.ask(key) == 200, "a new key is served")
         self.fetch(but=0)
         self.command("serve-key", "revoke", key.split("-")[1])
         self.ended[key] = "key"
 
-    def revoke_grant(self) -> None:
-        life = json.loads((self.home.path / "life.json").read_text())
-        [grant] = [value["grant"] for name, value in life.items() if name.startswith("grant ")]
+    def grant(self) -> dict:
+        return json.loads(self.command("status", "--json").stdout)["grant"]
+
+    def directive(self) -> None:
+        """Issue the next directive; before the first, name the hub's people in mythos.toml."""
+        if not self.refused:
+            (self.folder / "persons").write_bytes(person_lines(Instant.now().plus(999 * DAY), ["first"]))
+            (self.folder / "entities").write_bytes(entity_lines())
+            with (self.home.path / "mythos.toml").open("a") as settings:
+                settings.writelines(f'{name} = "{self.folder / name}"\n' for name in ("persons", "entities"))
+            self.stop()
+            self.check(not (said := self.start()), f"it starts with its people {said}".strip())
+        country, person = ORDERS[len(self.refused)]
+        key = self.command("serve-key", "new", "--name", person).stdout.strip()
+        self.check(self.ask(key) == 200, f"{person} is served before the directive")
+        (order := self.folder / "order.yaml").write_text(
+            f"id: order-{self.day}\nauthority: a drill\nkind: order\neffective: 2026-01-01T00:00:00Z\n"
+            f"models: [Mythos-Tiny]\nacts: [access]\nwho: {{foreign_person_of: {country}}}\neffect: refuse\n"
+        )
+        done = self.command("directive", "issue", str(order))
+        time.sleep(2)
+        self.check(
+            self.ask(key) == 451, f"and refused after it {done.stderr if done.returncode else ''}".strip()
+        )
+        self.refused.append(key)
+
+    def leap_to_last_hour(self) -> float:
+        """Start again shortly before the grant's last hour. Return when that begins, by `time.monotonic`."""
+        self.fetch(but=0)  # their openings are erased after a week
+        end, margin = Instant.parse(self.grant()["until"]), 2 * self.start_seconds + 15
+        self.stop()
+        self.leap += end.since(Instant.now().plus(self.ahead)) - 3600 - margin
+        last_hour = time.monotonic() + margin
+        self.check(not self.start(), "it starts in the grant's last day")
+        warnings = json.loads(self.command("status", "--json").stdout)["warnings"]
+        self.check(any("the grant ends" in text for text in warnings), "the grant's end is announced")
+        metrics = self.request("/metrics", key=(self.home.path / "tenant" / "operator.key").read_text())[2]
+        self.check(bool(re.search(rb"\nmythos_grant_left_seconds \d{4}\n", metrics)), "and it is a metric")
+        return last_hour
+
+    def change_grant(self) -> None:
+        """Two clients ask all through the change to the next grant."""
+        before, output = self.grant()["digest"], self.folder / "up.log"
+        deadline = self.leap_to_last_hour() + 300
+
+        def client() -> list[int]:
+            statuses, after = [], 0
+            while after < 10 and time.monotonic() < deadline:
+                statuses.append(self.ask())
+                after += "serves on under the grant" in output.read_text()
+                time.sleep(0.25)
+            return statuses
+
+        with ThreadPoolExecutor() as pool:
+            statuses = [
+                status for done in [pool.submit(client) for _ in range(2)] for status in done.result()
+            ]
+        changed = "serves on under the grant" in output.read_text() and self.grant()["digest"] != before
+        self.during_change += len(statuses)
+        failed = [status for status in statuses if status != 200]
+        self.check(
+            changed and not failed, f"the grant changes under {len(statuses)} requests, failed: {failed}"
+        )
+
+    def revoke_grant(self, *, in_last_day: bool = False) -> None:
+        grant = self.grant()["digest"]
+        last_hour = self.leap_to_last_hour() if in_last_day else 0
         self.command("grant", "revoke", grant, "--reason", "a drill")
         self.ended[grant] = "grant"
+        if in_last_day:
+            time.sleep(max(0, last_hour - time.monotonic()) + 45)  # `up` looks at the grant twice a minute
+            self.check(self.ask() == 503, "a revoked grant does not come back in its last hour")
+            self.leap += 7200
         self.stop()
         said = self.start()
         self.check("--new-grant" in said, f"a revoked grant is named with the next command: {said[:90]}")
@@ -258,20 +359,26 @@ class Month:
         done = self.command("restore", str(self.folder / "backups"))
         self.check(done.returncode == 0, f"restored: {(done.stdout + done.stderr).strip()[-150:]}")
         said = self.start()
-        if "--new-grant" in said:  # the grant of the backup was revoked since, and the next one is lost
-            said = self.start("--new-grant")
-        self.check(not said, f"the restored home serves {said}".strip())
+        asked: list[str] = []
+        for option in ("--readmit", "--new-grant"):  # what came after the backup: a directive, a revocation
+            if option in said:
+                asked.append(option)
+                said = self.start(*asked)
+        self.check(not said, f"the restored home serves {' '.join(asked)} {said}".strip())
 
     def happen(self, what: str) -> None:
         self.told(f"  {what}")
         acts = {
             "full disk": self.full, "clock ahead": lambda: self.clock(2 * DAY), "revoke key": self.revoke_key,
             "clock behind": lambda: self.clock(-3 * DAY), "revoke grant": self.revoke_grant, "lose home": self.lose,
+            "directive": self.directive, "change grant": self.change_grant,
+            "revoke in last day": lambda: self.revoke_grant(in_last_day=True),
         }  # fmt: skip
         acts.get(what, lambda: self.kill(what.removeprefix("kill ")))()
 
     def run(self, days: dict[int, list[str]], last: int) -> None:
         """The days one after the other, and the reckoning."""
+        self.command("backup", str(self.folder / "backups"), "--keep", "7")
         for self.day in range(1, last + 1):
             began = time.monotonic()
             self.told(f"day {self.day}")
@@ -298,7 +405,7 @@ class Month:
         self.check(not lost, f"{len(self.entries)} acknowledged entries are in the log, lost: {lost}")
         names = [*self.receipts]
         policy = Policy.parse(self.home.policy.read_bytes())
-        now = int(time.time()) + self.day * DAY + 5
+        now = int(time.time() + self.ahead) + 5
         reports = {name: verify(data, policy, now=now) for name, data in self.receipts.items() if data}
         missing = [f"{name} of day {self.promised[name][0]}" for name in names if name not in reports]
         missing += [f"{name}: {report}" for name, report in reports.items() if not report.verified]
@@ -369,7 +476,8 @@ def main() -> None:
     lived = month(asked.home, plan, days, lambda line: print(line, file=sys.stderr, flush=True))
     found = {
         "days": days, "seconds": round(time.monotonic() - began), "entries": len(lived.entries),
-        "receipts": len(lived.receipts), "revocations": len(lived.ended), "broken": lived.failures,
+        "receipts": len(lived.receipts), "revocations": len(lived.ended), "refusals": lived.refusals,
+        "requests during a change of grant": lived.during_change, "broken": lived.failures,
     }  # fmt: skip
     print(json.dumps(found) if asked.json else "\n".join(f"{name}: {value}" for name, value in found.items()))
     sys.exit(bool(lived.failures))
