@@ -156,6 +156,7 @@ class _Terminal(Progress):
                 link += f"#{operator}" if shows_keys else f"    with the key in {keys / 'operator.key'}"
         body = json.dumps({"model": name, "messages": [{"role": "user", "content": "What is a witness?"}]})
         curl = f'curl {url}/v1/chat/completions -H "Authorization: Bearer $KEY"'
+        first = hub.new_key if shows_keys else f"only on a terminal; it is in {keys / 'api.key'}"
         dossier = life.home.path / "dossier" / "dossier.html"
         self.heading("Serving", f"{name} at {url}    Ctrl-C stops everything")
         for line in (
@@ -163,6 +164,6 @@ class _Terminal(Progress):
             *([f"Dossier   {dossier}"] if dossier.exists() else []),
             f"API       {export}",
             f"          {curl} -d {shlex.quote(body)}",
-            *([f"          API key, shown this once: {hub.new_key}"] if hub.new_key and shows_keys else []),
+            *([f"          API key, shown this once: {first}"] if hub.new_key else []),
         ):
             self._print(line)
