@@ -85,13 +85,16 @@ def loading() -> None:
         reader = float(server.tail.split()[-1])
         return time.process_time() - began["cpu"], reader, time.monotonic() - began["wall"]
 
-    def into_memory() -> float:
-        """Open them into new memory, as the built-in engine opens tensors."""
-        began, opened = time.process_time(), []
-        for reader in readers.values():
-            opened.append(allocate(SHARD_BYTES))
-            reader.read_into(0, opened[-1])
-        return time.process_time() - began
+    def into_memory() -> list[float]:
+        """Open them into new memory, as the built-in engine opens tensors, and again into the same."""
+        opened, times = {}, []
+        for _ in ("new", "mapped"):
+            began = time.process_time()
+            for path, reader in readers.items():
+                opened[path] = opened.get(path) or allocate(SHARD_BYTES)
+                reader.read_into(0, opened[path])
+            times.append(time.process_time() - began)
+        return times
 
     read = """import glob, os, time
 began, buffer = time.process_time(), bytearray(1 << 20)
@@ -108,18 +111,18 @@ print(time.process_time() - began)"""
         Path(name, "draft.yaml").write_text(json.dumps({"command": [python, "-IS", "-c", f"exec({read!r})"]}))
         recipe = make_recipe(f"{name}/draft.yaml", Model(), Draft(files=(python,)))[0]
         size, cores = SHARDS * SHARD_BYTES / 1e9, sorted(os.sched_getaffinity(0))
-        print("shown by  GB a CPU s  beside memory  with the reader's CPU  GB/s on one core, on two  ratio")
         for fuse in (True, False):
             runs = []
             for _ in range(ROUNDS):
                 os.sched_setaffinity(0, cores[:1])
-                yardstick, (cpu, reader, one) = into_memory(), in_cell(recipe, readers, measured, fuse=fuse)
+                run = *into_memory(), *in_cell(recipe, readers, measured, fuse=fuse)
                 os.sched_setaffinity(0, cores[:2])
-                runs.append((yardstick, cpu, reader, one, in_cell(recipe, readers, measured, fuse=fuse)[2]))
-            yardstick, cpu, reader, one, two = map(min, zip(*runs, strict=True))
+                runs.append((*run, in_cell(recipe, readers, measured, fuse=fuse)[2]))
+            new, mapped, cpu, reader, one, two = map(min, zip(*runs, strict=True))
             print(
-                f"{'fuse' if fuse else 'tmpfs':8}  {size / cpu:10.2f}  {yardstick / cpu:13.2f}  "
-                f"{yardstick / (cpu + reader):21.2f}  {size / one:16.2f}, {size / two:6.2f}  {one / two:5.2f}"
+                f"{'fuse' if fuse else 'tmpfs'}: {size / cpu:.2f} GB a CPU second; beside opening into new memory "
+                f"{new / cpu:.2f} ({new / (cpu + reader):.2f} with the reader's CPU), into mapped {mapped / cpu:.2f}; "
+                f"two cores over one {one / two:.2f}, at a load of {os.getloadavg()[0]:.1f}"
             )
 
 
