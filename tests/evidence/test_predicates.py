@@ -94,7 +94,7 @@ def test_no_schema_golden_or_bad_file_is_left_over():
 
 
 def test_every_act_may_be_signed_by_some_role():
-    assert {act for acts in MAY.values() for act in acts} == set(NAMES)
+    assert {act for acts in MAY.values() for act in acts} == {*NAMES, "law-pack"}  # never in the log
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -29,9 +29,19 @@ if TYPE_CHECKING:
 @click.option("--customers", required=True, type=FILE, help="A table: customer, country, headquarters.")
 @click.option("--fact", "facts", multiple=True, metavar="NAME=VALUE", help="An answer; may be repeated.")
 @click.option("--on", metavar="DATE", help="Apply the law of this day. Default: today.")
-@click.option("--language", type=click.Choice(["en", "ja"]), default="en", show_default=True)
 @click.option(
-    "--out", type=click.Path(path_type=Path, dir_okay=False), default="memo.html", show_default=True
+    "--language",
+    type=click.Choice(["en", "ja"]),
+    default="en",
+    show_default=True,
+    help="Of memo and questions.",
+)
+@click.option(
+    "--out",
+    type=click.Path(path_type=Path, dir_okay=False),
+    default="memo.html",
+    show_default=True,
+    help="The file to write.",
 )
 @click.option("--regimes", "folder", type=FOLDER, help="A folder of your own instruments.")
 @click.option("--append", is_flag=True, help="Sign the memo's digest and verdicts into the log.")
