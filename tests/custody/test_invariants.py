@@ -352,10 +352,10 @@ def test_the_invariants_hold_in_a_few_sequences():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("part", range(4))
+@pytest.mark.parametrize("part", range(10))
 def test_the_invariants_hold_in_two_thousand_sequences(part):
     with stage() as made:
-        chosen = settings(max_examples=500, stateful_step_count=30)
+        chosen = settings(max_examples=200, stateful_step_count=30)
         run_state_machine_as_test(seed(part)(lambda: Parties(made)), settings=chosen)
 
 
