@@ -13,8 +13,8 @@ from mythos.errors import FormatError, HubError, InputError
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import Audit, Incident, Unopened
 from mythos.evidence.statement import canonical
-from mythos.hub.http import app
 from mythos.hub.http.audit import DOMAIN, PATH, SIGNATURE, AuditRequest
+from mythos.hub.protocol.dialects import Dialect
 from mythos.units import Instant
 
 
@@ -22,7 +22,7 @@ from mythos.units import Instant
 def repeatable(monkeypatch):
     """The same seed keys and receipt ids in every run."""
     numbers = itertools.count()
-    monkeypatch.setattr(app, "_answer_id", lambda api: f"{app._PREFIXES[api]}{next(numbers)}")
+    monkeypatch.setattr(Dialect, "new_id", lambda dialect: f"{dialect.prefix}{next(numbers)}")
     for module in ("folder", "watcher"):
         monkeypatch.setattr(f"mythos.watch.{module}.seed_key", lambda *_: bytes(32))
 
