@@ -234,7 +234,7 @@ def test_ten_gigabytes_load_for_longer_than_three_leases_in_flat_memory(estate, 
         with (folder / f"{shard}.bin").open("wb") as file:
             file.truncate(10**9)
     large = estate.sealing(folder, tmp_path / "sealed")
-    grant = large.grant(recipe=doing(recipe, f"load {4 * lease}", patience_seconds=lease), lease=lease)
+    grant = large.grant(recipe=doing(recipe, f"load {4 * lease}"), lease=lease)
 
     class Watched(Release):
         async def renew(self, serving):

@@ -1,11 +1,15 @@
 """Real servers in real cells; and what vLLM sent in one, replayed."""
 
 import asyncio
+import importlib.metadata
 import json
 import subprocess
+import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 from tests.custody.test_recipe import RECIPE
 from tests.engines.cell.cells import Weights, frames, need, said, serving
 
@@ -54,6 +58,25 @@ def test_llama_server_serves_a_split_file_with_a_cache_for_each_tenant(smollm2, 
     asyncio.run(scenario())
 
 
+def needed():
+    """What `transformers serve` needs of this environment: hashing every extra would take a minute."""
+    names, paths = ["transformers", "torch", "accelerate", "fastapi", "uvicorn", "openai", "requests"], set()
+    for name in names:
+        package = importlib.metadata.distribution(name)
+        paths |= {package.locate_file(file.parts[0]) for file in package.files if file.parts[0] != ".."}
+        wanted = map(Requirement, package.requires or ())
+        names += {r.name for r in wanted if not r.marker or r.marker.evaluate({"extra": ""})} - set(names)
+    library, prefix = Path(sysconfig.get_path("stdlib")), Path(sys.prefix)
+    paths |= {path for path in library.iterdir() if not path.name.startswith(("site-", "test", "config-"))}
+    paths |= {
+        *library.parent.glob("*.so*"),
+        Path(sys.base_prefix, "bin"),
+        prefix / "bin",
+        prefix / "pyvenv.cfg",
+    }
+    return tuple(str(path) for path in paths if path.exists() and path.name != "__pycache__")
+
+
 @pytest.mark.slow
 def test_transformers_serves_a_mixture_of_experts_in_shards(room):
     from tests.engines.folders import make_folder
@@ -61,7 +84,7 @@ def test_transformers_serves_a_mixture_of_experts_in_shards(room):
     for module in ("fastapi", "uvicorn", "openai"):
         pytest.importorskip(module, reason=f"program missing: transformers serve needs {module}")
     folder = make_folder(room / "model", "mixtral", num_local_experts=4)
-    recipe, _ = write_recipe("transformers", folder, room / "recipe.json", Draft())
+    recipe, _ = write_recipe("transformers", folder, room / "recipe.json", Draft(files=needed()))
 
     async def scenario():
         async with serving(Weights.of(folder, room / "sealed"), recipe) as cell:
