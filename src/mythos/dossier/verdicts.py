@@ -71,7 +71,7 @@ def _determined(act: Act) -> Verdict:
     body = act.predicate
     place = {"route": show(body["legs"]), "on": body["on"]}
     instruments: list[dict[str, Any]] = body["instruments"]
-    missed = gaps(map(Coverage.from_dict, body.get("coverage") or ()))  # earlier releases recorded none
+    missed = gaps(map(Coverage.from_dict, body.get("coverage") or ()))
     if body["barred"]:
         return Verdict("law", "bad", _beside(_answer("law-barred", **place), missed), (act.index,))
     if body["needs"] or body["review"]:
@@ -79,6 +79,8 @@ def _determined(act: Act) -> Verdict:
         return Verdict("law", "open", _beside(_answer("law-open", **place, **counts), missed), (act.index,))
     applies = sum(item["outcome"] in {"applies", "applies_not_enforced"} for item in instruments)
     counts = {"n": str(len(instruments)), "applies": str(applies)}
+    if not body.get("coverage"):  # releases up to 0.2.0 recorded none, which is not the same as no gaps
+        return Verdict("law", "open", _answer("law-unrecorded", **place, **counts), (act.index,))
     if missed:
         return Verdict(
             "law", "open", _beside(_answer("law-partial", **place, **counts), missed), (act.index,)

@@ -117,6 +117,7 @@ verdicts:
   law-barred: {en: "Barred. {route}, on {on}: an instrument in force bars it, on the facts given.", ja: "禁止。{route}、{on}時点:示された事実では現行の法令が禁じる。"}
   law-open: {en: "Not settled. {route}, on {on}. Facts missing: {needs}. Instruments a lawyer must decide: {review}.", ja: "未確定。{route}、{on}時点:不足する事実{needs}件、法律家の判断を要する法令{review}件。"}
   law-partial: {en: "No bar was found, but not everything was examined. {route}, on {on}. Instruments examined: {n}; that apply: {applies}.", ja: "禁止は見つからないが、未調査の事項がある。{route}、{on}時点:検討した法令{n}件中{applies}件が適用される。"}
+  law-unrecorded: {en: "No bar was found, but this determination did not record which countries and subjects were examined. {route}, on {on}. Instruments examined: {n}; that apply: {applies}.", ja: "禁止は見つからないが、この判定には調査した国と分野の記録がない。{route}、{on}時点:検討した法令{n}件中{applies}件が適用される。"}
   law-gaps: {en: "{answer} ({gaps})", ja: "{answer}{gaps}。"}
   law-clear: {en: "Not barred, on the facts given. {route}, on {on}. Instruments examined: {n}; that apply: {applies}.", ja: "禁止なし。{route}、{on}時点:検討した法令{n}件中{applies}件が適用され、示された事実では禁止はない。"}
   reach: {en: "Where are the weights readable?", ja: "重みはどこで読めるか"}
