@@ -69,6 +69,8 @@ cases:
   variants:
   - {set: {dest: TR}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
   - {set: {dest: null}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
+  - {set: {origin: KP, dest: JP}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
+  - {set: {origin: null, dest: JP}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: out_of_scope}]}
   - {set: {dest: TR, recipient_hq: IR}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
   - {set: {transfer: none}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
   - {set: {transfer: null}, expect: [{instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}

@@ -12,9 +12,10 @@ status:
 clauses:
 - kind: scope
   any_of:
+  - {fact: origin, comparator: in, value: [BY, CU, IR, KP, RU, SY], unstated: fails}
   - {fact: dest, comparator: in, value: [BY, CU, IR, KP, RU, SY], unstated: fails}
   - {fact: recipient_hq, comparator: in, value: [BY, CU, IR, KP, RU, SY], unstated: fails}
-  reading: "to such a country, or to a company headquartered in one"
+  reading: "from or to such a country, or to a company headquartered in one"
   cite: "15 CFR part 746"
   confidence: M
 opened:
