@@ -97,3 +97,12 @@ def test_a_signed_memo_is_the_subject_of_an_entry_that_names_no_customer(memo):
     statement = Envelope.parse(entry).statement()
     assert statement.subjects[0].digest == Digest.of(Path("memo.html").read_bytes())
     assert b"Example" not in statement.to_bytes()
+
+
+def test_a_question_is_understood_without_the_one_before_it(memo):
+    facts = {"origin": "US", "ops": "6e24", "flop": "6e24", "site_tpp": "2000000", "modifier": "no"}
+    facts |= {"generates_language_or_t2i_t2v": "yes"}
+    result = memo(facts, table="顧客,国,本社\nA,DE,DE\nB,SG,CN\nC,JP,\n")
+    words = {question["fact"]: question["words"] for question in result["questions"]}
+    assert "in the EU" in words["placed_on_market"]
+    assert "China" in words["serves_d5"]

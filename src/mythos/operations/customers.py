@@ -20,7 +20,7 @@ _LOG = logging.getLogger(__name__)
 _TITLES: Final = {
     "customer": "name customername tenant company companyname 顧客 顧客名 会社名",
     "country": "countrycode customercountry location 国 所在国",
-    "headquarters": "hq hqcountry customerhq recipienthq parenthq parentcountry 本社所在国 親会社所在国",
+    "headquarters": "hq hqcountry customerhq recipienthq parenthq parentcountry 本社 本社所在国 親会社所在国",
 }
 _PER_LEG: Final = frozenset({"origin", "dest", "transfer", "recipient_hq"})
 

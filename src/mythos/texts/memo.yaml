@@ -46,7 +46,8 @@ fact-recipient_hq: {en: "The country of the hub operator's ultimate parent", ja:
 fact-recipient_hq_d5: {en: "The ultimate parent is in China, Macau or another country under a US arms embargo (in the table: headquarters)", ja: "最終親会社が中国・マカオその他の米国武器禁輸国に所在(表のheadquarters)"}
 fact-recipient_listed: {en: "The operator or a customer is on a sanctions or export list of the US, the UN or Japan", ja: "運営者または顧客が米国・国連・日本の制裁・輸出規制リストに掲載"}
 fact-recipient_controlled_d5: {en: "The operator or a customer is owned or controlled by persons in China, Macau or another country under a US arms embargo", ja: "運営者または顧客が中国・マカオその他の米国武器禁輸国に所在する者に所有・支配されている"}
-fact-serves_d5: {en: "Companies of those countries get over 12,000,000 TPP at the site, or one owns it, uses over half of it or has models trained there", ja: "当該国の企業が拠点で1,200万TPP超を利用、または拠点を所有、過半を利用、もしくはモデルを学習"}
+fact-serves_d5: {en: "Companies of China, Macau or another country under a US arms embargo get over 12,000,000 TPP at the site, or one owns it, uses over half of it or has models trained there", ja: "中国・マカオその他の米国武器禁輸国の企業が拠点で1,200万TPP超を利用、または拠点を所有、過半を利用、もしくはモデルを学習"}
+fact-placed_on_market: {en: "The day on which the model was first offered in the EU", ja: "EU市場への提供開始日"}
 fact-site_tpp: {en: "The TPP of all advanced chips at the site and at linked sites", ja: "拠点と連結拠点の先端半導体のTPP合計"}
 fact-end_use: {en: "What the customers are known to use the model for", ja: "判明している顧客の用途"}
 fact-data_jp_personal: {en: "Prompts hold personal data under Japanese law", ja: "プロンプトに日本法上の個人データを含む"}
