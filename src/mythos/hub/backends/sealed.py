@@ -458,6 +458,7 @@ class Release:
         now, keys = Instant.now(), (hello["publicKey"], hello.get("adapterKey", ""))
         sites = zip(self._site.parts, granted, keys, strict=False)
         self._parts = [await self._request_release(site, one, key, now) for site, one, key in sites]
+        self._receipts.hold(held=False)  # admitted: what happens while it loads belongs in the log now
         self._renewal = 0
         self._ends = ends = [(part.site.grant, part.about) for part in self._parts]
         await self._receipts.post([], **{self._fact: _encode_ends(ends), self._trace: _trace_of(engine)})
