@@ -28,7 +28,7 @@ up: $(CORE)
 	@$(BIN)/mythos up $(UP)
 
 test: $(TEST)
-	@$(BIN)/python -m pytest -m "not slow" $(PYTEST)
+	@$(BIN)/python -m pytest -m "not slow and not long" $(PYTEST)
 
 test-all: $(ALL)
 	@MYTHOS_TEST_ALL=1 $(BIN)/python -m pytest $(PYTEST)

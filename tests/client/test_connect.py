@@ -7,7 +7,6 @@ from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
-import openai
 import pytest
 from tests.hub.operated import USAGE, delta
 from tests.hub.relayed import call, hello
@@ -17,6 +16,8 @@ from mythos.client import verify_answer
 from mythos.errors import EvidenceError
 from mythos.evidence.verify import verify
 from mythos.units import Digest, Instant
+
+openai = pytest.importorskip("openai", reason="extra missing: make test-all installs it")
 
 HI = [{"role": "user", "content": "Kyoto?"}]
 F = {"name": "f", "parameters": {"type": "object"}}

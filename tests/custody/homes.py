@@ -145,12 +145,12 @@ class Homes:
         with LogClient(self.address()) as client:
             client.wait(1)
 
-    def publish(self, draft: str, *signers: tuple[str, str]) -> Any:
+    def publish(self, draft: str, *signers: tuple[str, str], log: str = LOG) -> Any:
         """Have a draft signed at machines with the keys of parties there, and published."""
         out = self.sent / "signed.dsse"
         out.unlink(missing_ok=True)
         for machine, party in signers:
-            self.type(machine, f"trust sign {draft} --as {party} --out {out} {LOG}")
+            self.type(machine, f"trust sign {draft} --as {party} --out {out} {log}")
         return self.type("developer", f"trust publish {out} {LOG}")
 
 

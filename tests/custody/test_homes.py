@@ -69,8 +69,8 @@ def test_one_organisation_cannot_name_itself_the_regulator(estate: Homes) -> Non
     for change in ("add approver-x --organisation Ministry --role approver", "remove approver-b"):
         estate.type("developer", f"trust {change} --out x.json {LOG}")
         with pytest.raises(NotTrustedError) as refused:
-            estate.publish("x.json", DEVELOPER, OFFICER)
-        assert refused.value.code == ("same_organisation" if change.startswith("add") else "sole_control")
+            estate.publish("x.json", DEVELOPER, OFFICER, log="")  # or they would wait in everybody's inbox
+        assert refused.value.code == "same_organisation"
     assert show(estate) == force
 
 

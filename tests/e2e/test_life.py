@@ -116,7 +116,7 @@ def test_the_tutorial_shows_what_the_command_shows(lived: Lived, root: Path) -> 
 
     def facts(text: str) -> list[str]:
         # numbers, digests, and which witnesses were first: two of three are enough
-        changing = r"cosigned by .*|\S*trust\.policy|sha256\S+|'.*'|[\d.,…]+"
+        changing = r"cosigned by .*|out of date: .*|\S*trust\.policy|sha256\S+|'.*'|[\d.,…]+"
         return [re.sub(changing, "#", line.strip()) for line in text.splitlines() if "✓" in line]
 
     assert commands(block) == commands(lived.shown)

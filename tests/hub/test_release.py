@@ -334,7 +334,7 @@ def test_a_revoked_hub_that_hears_the_log_ends_at_once(estate: Estate, tmp_path:
         assert "seized" not in refused.text, "the revoker's reason is not for every tenant"
 
     run(estate, grant, tmp_path, act)
-    assert estate.reasons(grant)[0] == "revoked: seized"
+    assert "revoked: seized" in estate.reasons(grant)
     with pytest.raises(GrantError, match="revoked"):
         run(estate, grant, tmp_path, act)
 

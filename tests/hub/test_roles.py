@@ -3,7 +3,7 @@
 import pytest
 from tests.custody.homes import LOG, homes
 
-from mythos.errors import GrantError, SealError
+from mythos.errors import GrantError
 from mythos.evidence.client import LogClient
 
 
@@ -23,7 +23,7 @@ def test_serve_names_the_command_that_adds_the_missing_role():
         assert command in refused.value.advice
         estate.type("developer", f"{command} {LOG}")
         publish(estate, [*signers, ("hub", "second")])
-        with pytest.raises(SealError):  # it now gets as far as the folder, which is not sealed
+        with pytest.raises(GrantError, match="no such grant"):  # it now gets as far as the grant
             estate.type("hub", serve)
 
 

@@ -44,6 +44,9 @@ class Fake:
     def renew(self, data: bytes) -> bytes:
         return self._act("renew", data)
 
+    def revoke(self, data: bytes) -> bytes:
+        return self._act("revoke", data)
+
     def judge(self) -> bytes:
         return self._act("judge", b"the log")
 
