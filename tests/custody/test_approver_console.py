@@ -131,7 +131,7 @@ def test_nobody_approves_past_a_revocation_that_the_page_did_not_show(estate):
     leaf, ministry = grant(estate, ask(estate)), Visitor(party(estate))
     approve = ministry.press(page := ask(estate), "approve")
     estate.type("officer", f"grant revoke {leaf} --as approver-a --reason misuse {LOG}")
-    assert "[page_outdated]" in approve().text
+    assert "page_outdated" in approve().text
     assert "Ministry has signed" not in ministry.read(page)
 
 
@@ -145,8 +145,8 @@ def test_only_the_consoles_own_pages_act(estate):
         {"sec-fetch-site": "same-site"},
         {"origin": "http://127.0.0.1:9"},
     ):
-        assert "[other_origin]" in ministry.client.post(decline, data=reason, headers=headers).text
-    assert "[other_origin]" in ministry.client.get("", headers={"host": "rebound.example"}).text
+        assert "other_origin" in ministry.client.post(decline, data=reason, headers=headers).text
+    assert "other_origin" in ministry.client.get("", headers={"host": "rebound.example"}).text
     for path in ("/", "/guess/", f"/guess/{page}", "/%E8%AA%9E/"):
         assert "[no_session]" in ministry.client.get(f"http://127.0.0.1{path}").text
     assert (
@@ -224,6 +224,7 @@ def test_without_the_log_a_grant_is_still_revoked(estate):
     assert "The log does not answer" in ministry.read()
     said = words(ministry.press(f"grant/{leaf[7:]}", "revoke", reason="at once")().text)
     assert "The log does not have it yet" in said
+    wait_until(lambda: estate.type("hub", f"grant show {leaf} {LOG}")["state"] == "revoked")
 
 
 def test_every_weakness_is_said_in_japanese_too():

@@ -16,7 +16,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from pathlib import Path
 from typing import Any, Final, cast
 
@@ -40,6 +40,7 @@ class _PlainCustodian:
 
     def __init__(self) -> None:
         self._until = 0.0
+        self.progress: Callable[[int, int], None] | None = None
 
     def hello(self) -> Frame:
         return {}

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
-from collections.abc import Iterator
+from collections.abc import Generator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, ClassVar, Final
@@ -141,7 +141,7 @@ def _sort(inbox: Inbox, data: bytes, now: Instant) -> None:
 
 
 @contextlib.contextmanager
-def _or_by_hand(file: Path) -> Iterator[None]:
+def _or_by_hand(file: Path) -> Generator[None]:
     """Sending is a convenience: an older log has no inbox, and a request can be written without a key."""
     try:
         yield

@@ -163,6 +163,7 @@ class Look:
                 "thresholdTpp": rule.line,
                 "countries": sorted(rule.countries),
                 "unverified": [*rule.unverified, *([control] if self.uncontrolled else [])],
+                "uncontrolled": self.uncontrolled,
             },
         }
 

@@ -35,6 +35,7 @@ listed_over: {en: "Listed companies together over the threshold", ja: "対象国
 listed_near: {en: "Listed companies together close to the threshold", ja: "対象国企業の合計が閾値に接近"}
 near_line: {en: "Site close to the threshold", ja: "拠点が閾値に接近"}
 api_left_out: {en: "API usage not counted", ja: "API利用は算入せず"}
+uncontrolled: {en: "who controls {count} of the tenants (controlled_from)", ja: "テナント{count}件を支配する者の所在(controlled_from)"}
 missing_hours: {en: "Gaps in the usage record", ja: "利用記録の欠落"}
 strangers: {en: "Unknown tenants in the table", ja: "キーのないテナント"}
 clock: {en: "A clock was ahead", ja: "時刻のずれ"}

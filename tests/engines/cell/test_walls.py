@@ -95,7 +95,7 @@ def test_the_kernel_ends_the_daemons_of_a_killed_custodian(machine, weights, rec
 
 
 @pytest.mark.slow
-@pytest.mark.attack("host", "stops the custodian, so that its engine outlives the lease", "lease_ended")
+@pytest.mark.attack("host", "stops the custodian, so that its engine outlives the lease", "it is killed")
 def test_a_stopped_cell_ends_with_its_lease(weights, recipe):
     async def scenario():
         async with serving(weights, doing(recipe, "daemons"), lease=15) as cell:

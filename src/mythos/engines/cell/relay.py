@@ -73,7 +73,8 @@ class _RefusedError(ValueError):
 
 def _copy(value: Any, shape: Any) -> Any:
     """Copy the part of a value that a shape names. Raises `ValueError` where it is of another kind."""
-    kind, given = cast("type", type(shape)), cast("type", type(value))
+    kind: type[object] = shape.__class__
+    given: type[object] = value.__class__
     if kind is tuple:
         for choice in shape:
             with contextlib.suppress(ValueError):

@@ -25,7 +25,7 @@ def residency(settings: HomeSettings, view: Follower, signer: SigningKey) -> Res
 
     if settings.region and stated() not in (None, settings.region):
         message = "--region contradicts the trust root"
-        raise InputError(message, expected=stated(), found=settings.region, code="other_country")
+        raise InputError(message, expected=str(stated()), found=settings.region, code="other_country")
     tenants: dict[str, tuple[int, int]] = {}
     for item in settings.tenant_retention:
         tenant, _, days = item.rpartition("=")
