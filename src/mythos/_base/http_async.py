@@ -215,7 +215,9 @@ class AsyncPeer:
             yield response
         finally:
             connection.response = None
-            if response.reusable and response.status < 300:  # a refused request may not have been read
+            # llama-server closes the connection after a stream, though it has announced keep-alive.
+            lasts = response.reusable and response.headers.get("server") != "llama.cpp"
+            if lasts and response.status < 300:  # a refused request may not have been read
                 self._idle.append((connection, time.monotonic()))
             else:
                 connection.transport.abort()

@@ -37,7 +37,7 @@ def test_llama_server_serves_a_split_file_with_a_cache_for_each_tenant(smollm2, 
         async with serving(Weights.of(room / "model", room / "sealed"), recipe) as cell:
             asked = [await frames(cell, {**CAPITAL, "max_tokens": 8, "tenant": tenant}) for tenant in "aab"]
             assert "Tokyo" in "".join(frame.get("text", "") for frame in asked[0])
-            assert [bool(answer[-1].get("cachedTokens")) for answer in asked] == [False, True, False]
+            assert [bool(answer[-1].get("cachedTokens")) for answer in asked] == [False, True, False], asked
             plain, marked = [
                 (await frames(cell, {"messages": [{"role": "user", "content": text}]}, "count"))[-1][
                     "promptTokens"
