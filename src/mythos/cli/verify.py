@@ -119,7 +119,7 @@ def _describe_receipt(
     country, due = hub_country(report, receipt), opened(receipt, "hub").get("eraseBy")
     document |= {"country": country, "eraseBy": due}
     place = f"the trust root puts the hub in {country}" if country else "nothing states where it was answered"
-    lines.append(place + (f"; the hub promises to erase the transcript by {due!s:.10}" if due else ""))
+    say(place + (f"; the hub promises to erase the transcript by {due!s:.10}" if due else ""))
     if erasure:
         erased = verify_erasure(erasure.read_bytes(), report, receipt)
         late = bool(due) and str(erased.erased_at)[:10] > str(due)
