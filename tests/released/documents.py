@@ -61,10 +61,18 @@ def printed(command: click.Command, arguments: Sequence[str], output: str) -> tu
 def lost(command: str, form: Sequence[str]) -> list[str]:
     """The keys that a document lacks of the released form that is nearest to it."""
     for release in _released():
-        lacking = [sorted(set(old) - set(form)) for old in release.get(command, ())]
+        lacking = [
+            sorted(key for key in set(old) - set(form) if not _is_in_empty_list(key, form))
+            for old in release.get(command, ())
+        ]
         if nearest := min(lacking, key=len, default=[]):
             return nearest
     return []
+
+
+def _is_in_empty_list(key: str, form: Sequence[str]) -> bool:
+    outer, found, _ = key.partition("[]")
+    return bool(found) and outer in form and not any(own.startswith(f"{outer}[]") for own in form)
 
 
 @functools.cache
