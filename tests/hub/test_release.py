@@ -532,7 +532,7 @@ def test_a_flipped_sealed_file_opens_nothing(estate: Estate, tmp_path: Path) -> 
     with pytest.raises(EngineError) as caught:
         run(replace(estate, sealed=copy), grant, tmp_path, lambda _: None)
     assert "seal" in caught.value.code
-    assert estate.reasons(grant) == [f"{caught.value.code}: the weights were released and not opened"]
+    assert estate.reasons(grant) == [f"{caught.value.code}: the weights were released and never served"]
     assert estate.acts(grant) == ["release", "release", "wiped", "incident"]
 
 

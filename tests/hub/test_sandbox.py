@@ -164,13 +164,17 @@ class Base:
 
 @pytest.fixture(scope="module")
 def base(estate: Estate) -> Base:
+    return sealed_base(estate, "base", steps=40)
+
+
+def sealed_base(estate: Estate, folder: str, steps: int) -> Base:
     config = load_config(SMALL)
     made = run_config(
-        replace(config, run=replace(config.run, steps=40, snapshot_every=0)), estate.folder / "b"
+        replace(config, run=replace(config.run, steps=steps, snapshot_every=0)), estate.folder / "b" / folder
     )
     assert made is not None
     weights = estate.call("model", "identify", str(made.path), "--name", "base")["weights"]
-    sealed = estate.home.party("host") / "sealed" / "base"
+    sealed = estate.home.party("host") / "sealed" / folder
     estate.call("seal", str(made.path), "--out", str(sealed), "--weights", weights, "--name", "base")
     return Base(made.path, sealed, weights, estate.law(weights))
 
@@ -444,7 +448,8 @@ def test_a_lease_that_runs_out_ends_the_work(estate: Estate, base: Base, run: st
 
 
 @pytest.mark.attack("host", "goes on adapting a model after a revocation", "ended at once")
-def test_a_revoked_grant_ends_the_work_at_once(estate: Estate, base: Base, run: str) -> None:
+def test_a_revoked_grant_ends_the_work_at_once(estate: Estate, run: str) -> None:
+    base = sealed_base(estate, "revoked", steps=39)  # a revocation ends every grant of its weights to the hub
     both = ["approver-a", "approver-b"]
     asking: dict[str, Any] = {"purpose": "adapt", "who": both, "lease": 86_400}
     grant = estate.grant(base.sealed, base.weights, base.law, "--new", **asking)["grant"]
