@@ -107,7 +107,8 @@ def test_the_others_remove_an_organisation_that_does_not_sign_after_everybody_sa
         with pytest.raises(NotTrustedError, match="expected signed by Ministry") as refused:
             estate.publish("next.json", DEVELOPER, HUB)
         assert refused.value.code == "not_agreed"
-        estate.type("developer", f"trust remove approver-b --without Ministry --out next.json {LOG}")
+        spare = "approver-b-recovery --without Ministry --draft next.json"
+        estate.type("developer", f"trust remove {spare} --out next.json {LOG}")
         force = show(estate)
         assert estate.publish("next.json", DEVELOPER, HUB)["announced"] is True
         assert show(estate, "ministry") == force, "announced, and not in force"

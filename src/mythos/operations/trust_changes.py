@@ -74,7 +74,10 @@ def add(
 def remove(root: TrustRoot, name: str) -> Draft:
     """Remove a key or a witness, by name or ID."""
     keyid = _key_id(root, name)
-    return Draft(without_key(root, keyid, version=root.version, now=root.issued_at), f"{keyid} is removed")
+    rest = without_key(root, keyid, version=root.version, now=root.issued_at)
+    holder = root.keys[keyid].organisation if keyid in root.keys else None
+    stay = ", ".join(other for other, key in rest.keys.items() if key.organisation == holder)
+    return Draft(rest, f"{keyid} is removed" + (f"; {holder} keeps {stay}" if stay else ""))
 
 
 def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ()) -> Draft:
