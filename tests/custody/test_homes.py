@@ -193,7 +193,7 @@ def test_the_engine_outlives_an_approver_a_key_and_the_log_and_ends_with_a_revoc
         estate.type("ministry", f"grant revoke {grant} --reason seized --as approver-b {LOG}")
         wait_until(lambda: not estate.engines())
         # A request that the engine's end met is told of that end; every later one of the revocation.
-        wait_until(lambda: "seized" in completed(estate, key).text)
+        wait_until(lambda: "revoked" in completed(estate, key).text)
         assert completed(estate, key).status_code == 503
 
 
