@@ -49,6 +49,7 @@ def serving(home: Path) -> Iterator[httpx.Client]:
             up.communicate()
 
 
+@pytest.mark.long
 def test_a_deactivated_user_is_refused_everywhere_and_after_a_restore(home: Path) -> None:
     def mythos(*arguments: str) -> dict:
         return Installed(Path(sys.executable)).json(*arguments, "--home", str(home))

@@ -139,6 +139,7 @@ def test_a_request_the_library_refuses_costs_only_itself(
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_request_that_is_left_frees_its_slot(runner: asyncio.Runner, engine: Engine) -> None:
     async def scenario() -> None:
         for turn in range(LEAVING):

@@ -80,6 +80,7 @@ def test_without_a_policy_nothing_is_believed():
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_every_single_byte_mutation_of_a_small_dossier_is_refused():
     assert _verify(SMALL).verified
     chance = random.Random(7)

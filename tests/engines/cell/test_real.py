@@ -78,6 +78,7 @@ def needed():
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_transformers_serves_a_mixture_of_experts_in_shards(room):
     from tests.engines.folders import make_folder
 
