@@ -13,7 +13,7 @@ from mythos.custody.recipe import recipe_digest
 from mythos.engines.process import Channel
 from mythos.errors import CustodyError, GrantError, NetworkError
 from mythos.home.layout import Home
-from mythos.operations.pod import front
+from mythos.operations.pod import front, saved_home
 from mythos.operations.pod.custodian import _CheckedChannel
 
 
@@ -47,12 +47,15 @@ def test_a_front_that_cannot_save_stops(error, patience, tmp_path, monkeypatch):
     def save(*_):
         raise error
 
-    signals, status = [], SimpleNamespace()
-    for name, value in {"_SAVE": 0.001, "_UNSAVED": patience, "follower": lambda *_: None}.items():
-        monkeypatch.setattr(front, name, value)
-    monkeypatch.setattr(front, "os", SimpleNamespace(getpid=int, kill=lambda _, sent: signals.append(sent)))
-    running = front._Front(None, Home(tmp_path / "home"), None, status)
-    running._save = save
-    with pytest.raises(type(error)), running._saving():
+    signals = []
+    reported = []
+    monkeypatch.setattr(saved_home, "_SAVE", 0.001)
+    monkeypatch.setattr(saved_home, "_UNSAVED", patience)
+    process = SimpleNamespace(getpid=int, kill=lambda _, sent: signals.append(sent))
+    monkeypatch.setattr(saved_home, "os", process)
+    saved = saved_home.SavedHome(Home(tmp_path / "home"), "host", None)
+    saved.save = save
+
+    with pytest.raises(type(error)), saved.saving(reported.append):
         wait_until(lambda: signals)
-    assert (signals, status.unsaved) == ([signal.SIGTERM], error.message)
+    assert (signals, reported) == ([signal.SIGTERM], [error.message])

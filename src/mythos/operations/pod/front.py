@@ -7,19 +7,13 @@ encrypted disk before anything is logged, so the saved state is never behind the
 from __future__ import annotations
 
 import asyncio
-import contextlib
-import os
 import shutil
 import signal
 import sys
-import threading
 import time
-from collections.abc import Generator, Iterator
 from functools import partial
-from pathlib import Path
 from typing import Final
 
-from msgspec import msgpack
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
@@ -40,17 +34,15 @@ from mythos.custody.pod.state_key import StateRequest, pair_keys
 from mythos.custody.sources import HttpSource
 from mythos.errors import CustodyError, GrantError, MachineError, MythosError
 from mythos.evidence.client import LogClient
-from mythos.evidence.note import SigningKey, VerifyKey
+from mythos.evidence.note import VerifyKey
 from mythos.evidence.statement import Json, canonical
-from mythos.home.backup import copy_file, files_of, make_folders
-from mythos.home.keys import signing_key
 from mythos.home.layout import Home
-from mythos.home.party import WITNESSED_LOG_CACHE, follower
+from mythos.home.party import follower
 from mythos.home.settings import FILE, HomeSettings, read_settings
-from mythos.hub import open_store
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.operations.pod import manage
 from mythos.operations.pod.custodian import ATTESTER, CELL
+from mythos.operations.pod.saved_home import SavedHome
 from mythos.operations.pod.status import StatusServer
 from mythos.operations.pod.write import DISK, HOME, SEALED, MeasuredValues
 from mythos.operations.serve.config import check_backend, hub_settings
@@ -58,13 +50,9 @@ from mythos.operations.serve.run import PodServices, serve_hub
 from mythos.units import Instant
 
 _PARTY: Final = "host"
-_CHUNK: Final = 1 << 20
 _DOWNLOADS: Final = 16  # segments of the sealed model that are requested at a time
 _LOOK: Final = 2.0  # seconds between two checks of the trust root
 _CUSTODIAN_START: Final = 300.0
-_SAVE: Final = 60.0
-_UNSAVED: Final = 900.0
-"""Seconds for which saving may fail. It limits what a host can roll back by blocking the disk or log."""
 _LINGER: Final = 60.0  # seconds for which a failure can be read before Kubernetes starts the container again
 
 
@@ -100,23 +88,21 @@ def _as_mythos_error(error: MythosError | OSError) -> MythosError:
 class _Front:
     def __init__(self, measured: MeasuredValues, home: Home, log: LogClient, status: StatusServer) -> None:
         self._measured, self._home, self._status = measured, home, status
-        self._folder, self._attester = home.party(_PARTY), Attester(ATTESTER)
+        self._attester = Attester(ATTESTER)
         self._view: Follower = follower(home, log, _PARTY)
-        self._state, self._lock = SealedState(DISK, log, self._view), threading.Lock()
-        self._saved: object = None
-        self._failure: MythosError | None = None
+        self._saved = SavedHome(home, _PARTY, SealedState(DISK, log, self._view))
 
     def run(self, settings: HomeSettings, grant: str) -> None:
         _wait_for_custodian()
         pages = self._status.pages
         pages[r"/evidence(\?gpus)?"] = self._evidence
-        key = self._open(settings)
+        key = self._saved.open(self._pair_keys(settings), self._measured.hub)
         pages[r"/card\?nonce=([0-9a-f]{64})"] = partial(self._card, key.verify_key)
         while key.id not in self._view.update().keys:
             self._status.say("unlisted")
             time.sleep(_LOOK)
         pages.clear()  # they are unauthenticated, and would compete with renewals for attestation reports
-        self._save()
+        self._saved.save()
         if not grant:
             raise GrantError("the pod's key is listed; set the chart's `grant`", code="no_grant")
         self._status.say("copying")
@@ -128,8 +114,8 @@ class _Front:
         check_backend(settings, given)
         self._status.say("loading")
         keys = Route(manage.KEYS, self._take_keys, methods=["POST"])
-        with self._saving():
-            enclosure = PodServices(self._attester, [keys], self._save)
+        with self._saved.saving(self._say_unsaved):
+            enclosure = PodServices(self._attester, [keys], self._saved.save)
             serve_hub(
                 self._home,
                 _PARTY,
@@ -138,35 +124,8 @@ class _Front:
                 enclosure=enclosure,
             )
 
-    def _open(self, settings: HomeSettings) -> SigningKey:
-        """Restore the hub's folder from the encrypted disk, or create it, and return the hub's key."""
-        if (snapshot := self._state.open(self._pair_keys(settings))) is None:
-            made = SigningKey.generate(self._measured.hub)
-            write_private(self._home.key(_PARTY), made.to_text().encode())
-            self._state.begin(self._snapshot())
-        rest = memoryview(snapshot or b"")
-        while rest:
-            size = int.from_bytes(rest[:2])
-            name, length = msgpack.decode(rest[2 : 2 + size])
-            make_folders((self._folder / name).parent)
-            write_private(self._folder / name, bytes(rest[2 + size :][:length]))
-            rest = rest[2 + size + length :]
-        return signing_key(self._home, _PARTY)
-
-    def _snapshot(self) -> Iterator[bytes]:
-        """Yield each file's name and length, then the file. A database is copied as of one moment."""
-        copied = self._home.path / "snapshot"
-        for path in self._files():
-            copied.unlink(missing_ok=True)
-            if copy_file(path, copied):
-                label = msgpack.encode([str(path.relative_to(self._folder)), copied.stat().st_size])
-                yield from (len(label).to_bytes(2), label)
-                with copied.open("rb") as file:
-                    yield from iter(partial(file.read, _CHUNK), b"")
-        copied.unlink(missing_ok=True)
-
-    def _files(self) -> Iterator[Path]:
-        return files_of(self._folder, left_out=lambda path: path.name == WITNESSED_LOG_CACHE)  # only a cache
+    def _say_unsaved(self, reason: str) -> None:
+        self._status.unsaved = reason
 
     def _pair_keys(self, settings: HomeSettings) -> dict[str, bytes]:
         """Ask the approvers for the secrets from which the state's keys are derived. Some may not answer."""
@@ -196,56 +155,12 @@ class _Front:
     def _card(self, key: VerifyKey, nonce: str) -> Json:
         return {"key": str(key), "evidence": self._prove(manage.card_about(key), nonce).decode()}
 
-    def _save(self) -> None:
-        with self._lock:
-            seen = self._changes()
-            self._state.save(self._snapshot(), signing_key(self._home, _PARTY))
-            self._saved = seen
-
-    def _changes(self) -> object:
-        """Return a value that changes whenever a file is written, including SQLite's write-ahead logs."""
-        with contextlib.suppress(FileNotFoundError):
-            return [(path, path.stat().st_mtime_ns) for path in (*self._files(), *self._folder.glob("*-wal"))]
-        return object()
-
-    @contextlib.contextmanager
-    def _saving(self) -> Generator[None]:
-        """Save what changes without being logged, such as an erasure; stop the hub if that keeps failing."""
-        done = threading.Event()
-
-        def keep_saving() -> None:
-            good = time.monotonic()
-            while not done.wait(_SAVE):
-                try:
-                    if self._changes() != self._saved:
-                        self._save()
-                    self._status.unsaved = ""
-                    good = time.monotonic()
-                except (MythosError, OSError) as error:
-                    failure = _as_mythos_error(error)
-                    self._status.unsaved = failure.message
-                    if failure.code == "state_rolled_back" or time.monotonic() - good > _UNSAVED:
-                        self._failure = failure
-                        os.kill(os.getpid(), signal.SIGTERM)
-                        return
-
-        threading.Thread(target=keep_saving, name="save", daemon=True).start()
-        try:
-            yield
-        finally:
-            done.set()
-        if self._failure:
-            raise self._failure
-        self._save()
-
     async def _take_keys(self, request: Request) -> Response:
         """Merge the operator's API keys, and answer when they are saved. A replay changes nothing."""
 
         def merge(body: bytes) -> None:
             rows = manage.signed_keys(body, self._measured.hub, VerifyKey.parse(self._measured.operator))
-            with open_store(self._folder, exclusive=False) as store:
-                store.merge_keys(rows)
-            self._save()
+            self._saved.merge_keys(rows)
 
         try:
             await asyncio.to_thread(merge, await read_body(request, manage.KEYS_LIMIT))
