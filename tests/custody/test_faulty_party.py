@@ -75,6 +75,7 @@ class Shape:
     holders: tuple[str, ...]
     approvers_revoke: bool
     witnesses: tuple[str, ...]
+    settled: bool = True
 
 
 SHAPES = (
@@ -696,6 +697,8 @@ def _found(made, shape):
     estate.change(lambda _: trust_changes.Draft(root))
     for member in estate.members:
         trust.write_policy(estate.party(member))
+    if shape.settled:
+        estate.change(trust_changes.Draft)
 
     terms = {"days": 30, "opens": OPENS, "revoked_by": "approvers" if shape.approvers_revoke else "owner"}
     grant = estate.grant(shape.holders, **terms)
@@ -782,7 +785,7 @@ DEFECTS = {
     ),
     "two of three witnesses are a quorum": (
         "1",
-        {"mythos.evidence.trust.Trust.cosigned": Edit("shared = 1 if rules < RULES else 2", "shared = 1")},
+        {"mythos.evidence.trust._quorum": Edit("shared = 1 if rules < RULES else _SHARED", "shared = 1")},
     ),
     "a witnessed revocation is not stored": (
         "1",

@@ -11,10 +11,13 @@ from mythos.errors import GrantError, InputError, NotTrustedError
 from mythos.evidence import verifier
 from mythos.evidence.client import LogClient
 from mythos.evidence.estate import with_newest_rules, with_witness, without_key
+from mythos.evidence.trust import Trust
+from mythos.operations import trust, trust_changes
 from mythos.operations.trust_review import losses, outages, weaknesses
 from mythos.units import Digest
 
 from .homes import LOG, homes, sample
+from .parties import stage
 from .world import KEYS, NOW, ROOT
 
 DEVELOPER = ("developer", "owner")
@@ -28,6 +31,10 @@ def add_auditor(estate):
     estate.publish("joined.json", DEVELOPER, MINISTRY)
     estate.type("developer", f"trust policy --out auditor.policy {LOG}")
     estate.type("auditor", "trust accept auditor.policy")
+
+
+def parsed(root):
+    return Trust.parse(root.to_dict())
 
 
 def settle(estate):
@@ -104,7 +111,7 @@ def test_a_signer_is_told_its_own_losses_first_and_then_those_of_the_others():
 
 def test_a_third_witness_survives_no_outage_and_a_fourth_survives_any_one():
     def not_survived(root):
-        return [line.split()[2].rstrip(":") for line in outages(root)[:-1] if "NOT survived" in line]
+        return [line.split()[2].rstrip(":") for line in outages(parsed(root))[:-1] if "NOT survived" in line]
 
     three = with_witness(ROOT, key("x", cosigner=True).verify_key, "X", version=1, now=NOW)
     four = with_witness(three, key("y", cosigner=True).verify_key, "Y", version=1, now=NOW)
@@ -128,16 +135,47 @@ def test_the_newest_rules_add_no_field_that_an_earlier_release_would_refuse():
 
 
 def test_each_weakness_names_its_remedy_and_an_upgraded_root_has_none():
-    rules, pin = weaknesses(ROOT)
+    rules, pin = weaknesses(parsed(ROOT))
     assert "has the rules 1" in rules
     assert "pins no verifier" in pin
     assert all(sentence.endswith("mythos trust upgrade") for sentence in (rules, pin))
-    assert weaknesses(replace(with_newest_rules(ROOT), verifier=Digest.of(verifier.build()))) == []
+    assert weaknesses(parsed(replace(with_newest_rules(ROOT), verifier=Digest.of(verifier.build())))) == []
 
 
-def test_two_witnesses_of_one_organisation_are_named_as_a_weakness():
-    upgraded = replace(with_newest_rules(ROOT), verifier=Digest.of(verifier.build()))
-    spare = key("spare-witness", cosigner=True).verify_key
+def test_signers_are_told_which_witnesses_a_handover_needs():
+    two = replace(with_newest_rules(ROOT), verifier=Digest.of(verifier.build()))
+    three = with_witness(two, key("x", cosigner=True).verify_key, "X", version=2, now=NOW)
+    four = with_witness(three, key("y", cosigner=True).verify_key, "Y", version=2, now=NOW)
+    assert weaknesses(parsed(three).succeeding(parsed(two))) == []
 
-    [weakness] = weaknesses(with_witness(upgraded, spare, "B", version=2, now=NOW))
-    assert weakness.startswith("B has 2 witnesses")
+    handing_over = parsed(four).succeeding(parsed(two))
+    [weakness] = weaknesses(handing_over)
+    assert "every checkpoint needs those of B and Owner" in weakness
+    assert sum("ends the handover" in line for line in outages(handing_over)) == 2
+    assert weaknesses(parsed(four).succeeding(handing_over)) == []
+
+
+def test_nobody_ends_a_handover_that_an_earlier_witness_was_not_shown():
+    with stage() as made:
+        estate = made.estate()
+        owner = estate.party("owner")
+        owner.follower().update()
+        owners, observatorys = estate.cosigners()
+        added = [key(name, cosigner=True) for name in ("x", "y")]
+        root = trust_changes.begin(owner)
+        for witness in added:
+            root = with_witness(root, witness.verify_key, witness.name, version=root.version, now=estate.now)
+
+        estate.cosigners = lambda: [owners, *added]
+        estate.change(lambda _: trust_changes.Draft(root))
+        with pytest.raises(NotTrustedError, match="too few of them have cosigned that change"):
+            trust.upgrade(owner, organisations={})
+        with pytest.raises(NotTrustedError, match="too few of them have cosigned that change"):
+            estate.change(trust_changes.Draft)
+
+        estate.cosigners = lambda: [owners, observatorys, *added]
+        estate.now = estate.now.plus(1)
+        ending = trust.upgrade(owner, organisations={}).path
+        trust.sign(estate.party("approver-b"), ending)
+        trust.publish(owner, ending)
+        assert trust.trust_in_force(owner).cosigned([witness.verify_key for witness in (owners, *added)])

@@ -361,6 +361,51 @@ def test_any_two_quorums_share_two_organisations_and_no_smaller_quorum_would(obs
     assert min(len(first & second) for first in smaller for second in smaller) < 2
 
 
+def observed_by(*organisations):
+    """Return the trust root with one more witness for each of these organisations."""
+    root = ROOT
+    for number, name in enumerate(organisations):
+        witness = key(f"{name}{number}", cosigner=True).verify_key
+        root = with_witness(root, witness, name, version=2, now=LATER)
+    return Trust.parse(root.to_dict())
+
+
+def quorums_of(trust, **rules):
+    sizes = range(len(trust.witnesses) + 1)
+    sets = (set(keys) for size in sizes for keys in combinations(trust.witnesses, size))
+    return [keys for keys in sets if trust.cosigned(keys, **rules)]
+
+
+def can_fork(trust, first_quorums, second_quorums):
+    """Whether two quorums have witnesses of fewer than two counted organisations in common."""
+    shared = (first & second for first in first_quorums for second in second_quorums)
+    return any(len({trust.witnessing[key.id] for key in keys} & trust.counted) < 2 for keys in shared)
+
+
+@pytest.mark.parametrize("observers", ["XX", "XXX", "XXY", "XXYY"])
+def test_several_witnesses_of_one_organisation_allow_no_fork(observers):
+    trust = observed_by(*observers)
+    assert not can_fork(trust, quorums_of(trust), quorums_of(trust))
+
+
+def test_evidence_of_the_rules_1_needs_any_one_witness_of_an_organisation_and_no_handover():
+    trust = observed_by(*"XXY").succeeding(TRUST)
+    cosigners = [witness for witness in trust.witnesses if witness.name in {"dev-witness", "X0", "Y2"}]
+    assert trust.cosigned(cosigners, rules=1)
+    assert not trust.cosigned(cosigners)
+
+
+@pytest.mark.parametrize("sizes", [*combinations(range(5), 2), *combinations(range(5), 3), (4, 3), (1, 0, 4)])
+def test_no_change_of_witnesses_lets_an_earlier_quorum_cosign_a_fork(sizes):
+    roots = [observed_by(*"UVWX"[: sizes[0]])]
+    for size in sizes[1:]:
+        roots.append(observed_by(*"UVWX"[:size]).succeeding(roots[-1]))
+
+    newest = roots[-1]
+    for earlier in roots[:-1]:
+        assert not can_fork(earlier, quorums_of(earlier), quorums_of(newest))
+
+
 def test_format_1_leaves_it_to_the_readers_policy():
     assert Trust.parse(OLD.to_dict()).cosigned([])
 

@@ -113,6 +113,7 @@ class View:
         if kind == "trust-root" and version in (1, 2):
             root = Root(Statement(entry, index))
             if comes_into_force(root, self.root, policy):
+                root.take_over_from(self.root)
                 self.roots.append(root)
         elif kind in JUDGED and version == 1:
             statement = Statement(entry, index)

@@ -69,6 +69,7 @@ class Root:
         self.veto = self.record.veto
         self.rules = 2 if self.format == 2 and "rules-2" in getattr(self.roles.get("root"), "acts", ()) else 1
         self.digest = wire.digest(wire.canonical(self.record.raw))
+        self.handover = []
         self._check_form()
 
     def _check_form(self):
@@ -180,23 +181,47 @@ class Root:
         """The organisations whose witnesses count towards a quorum."""
         return set(self.witness_organisations.values()) - self.organisations_of(self.keys_for("opened"))
 
+    def cosigning(self, cosigners):
+        return {name for name in self.counted() if self.witnesses_of(name) <= set(cosigners)}
+
     def is_witness_quorum(self, cosigners):
         if self.format == 1:
             return True
-        counted = self.counted()
-        cosigned = counted & {self.witness_organisations[key.id] for key in cosigners}
-        needed = min(len(counted), math.ceil(len(counted) / 2) + 1)
-        return len(cosigned) >= needed and len(cosigners) >= min(2, len(self.witnesses))
+        needed = _quorum_size(len(self.counted()))
+        return len(self.cosigning(cosigners)) >= needed and len(cosigners) >= min(2, len(self.witnesses))
+
+    def take_over_from(self, old):
+        """Work out this root's handover (5.2)."""
+
+        def signers_of_checkpoints(root):
+            return root.log.key, set(root.witnesses), root.witness_organisations, root.counted()
+
+        if old and signers_of_checkpoints(old) != signers_of_checkpoints(self):
+            earlier = [*old.handover, old.counted()]
+            self.handover = [names for names in earlier if names and names != self.counted()]
+
+    def covers_handover(self, cosigners):
+        cosigning = self.cosigning(cosigners)
+        return all(
+            len(names & cosigning)
+            >= min(len(names & self.counted()), len(names) - _quorum_size(len(names)) + 2)
+            for names in self.handover
+        )
 
     def needs_witness_of(self, organisation):
         return not self.is_witness_quorum(set(self.witnesses) - self.witnesses_of(organisation))
 
     def enough_witnesses(self, cosigners, policy):
-        return len(cosigners) >= 2 and policy.satisfied_by(cosigners) and self.is_witness_quorum(cosigners)
+        by_root = self.is_witness_quorum(cosigners) and self.covers_handover(cosigners)
+        return len(cosigners) >= 2 and policy.satisfied_by(cosigners) and by_root
 
     def require_own_log(self, checkpoint):
         ours = checkpoint.origin == self.log.origin and checkpoint.signed_by(self.log.key)
         require(ours, "not_trusted", "the checkpoint is not from the trust root's log")
+
+
+def _quorum_size(counted):
+    return min(counted, math.ceil(counted / 2) + 1)
 
 
 def comes_into_force(new, old, policy):

@@ -612,6 +612,8 @@ def checkpoints():
         yield s
 
     yield from witness_quorums()
+    yield from two_witnesses_of_one_organisation()
+    yield from handovers()
     yield from witness_clocks()
 
 
@@ -632,6 +634,53 @@ def witness_quorums():
         s.log.cosigners = witnesses[:needed]
         s.holds(f"{needed} of them cosigned", grant)
         yield s
+
+
+def two_witnesses_of_one_organisation():
+    spare = key("spare-witness", cosigner=True)
+    root = with_witness(ROOT, spare.verify_key, "B", version=1, now=NOW)
+    s = Scenario("two witnesses of one organisation", "Section 5.2: it cosigns only with both.", root)
+    grant = s.grant()
+
+    s.log.cosigners = WITNESSES
+    s.refuse("only its first witness cosigned", "quorum", grant)
+    s.log.cosigners = [WITNESSES[0], spare]
+    s.refuse("only its second witness cosigned", "quorum", grant)
+    s.log.cosigners = [*WITNESSES[:2], spare]
+    s.holds("both cosigned", grant)
+    yield s
+
+
+def handovers():
+    owners, former, hosts = WITNESSES
+    added = [key(f"witness-{name}", cosigner=True) for name in "xy"]
+    three = with_witness(ROOT, added[0].verify_key, "X", version=1, now=NOW)
+    four = with_witness(three, added[1].verify_key, "Y", version=1, now=NOW)
+
+    for name, roots in (("at once", [four]), ("in two steps", [three, four])):
+        s = Scenario(f"two witnesses become four {name}", "Section 5.2: the earlier quorum hands over.")
+        grant = s.grant()
+        for root in roots:
+            s.next_root(root)
+
+        s.log.cosigners = [owners, hosts, *added]
+        s.refuse("a quorum of the new root cosigned, without B", "quorum", grant)
+        s.log.cosigners = [owners, former]
+        s.refuse("only the earlier quorum cosigned", "quorum", grant)
+        s.log.cosigners = [owners, former, added[0]]
+        s.holds("a quorum of both cosigned", grant)
+
+        s.next_root(four)
+        s.log.cosigners = [owners, hosts, *added]
+        s.holds("a root with the same witnesses ends the handover", grant)
+        yield s
+
+    s = Scenario("a witness is replaced", "Section 5.2: a handover does not wait for a removed witness.")
+    grant = s.grant()
+    s.next_root(without_key(three, former.id, version=1, now=NOW))
+    s.log.cosigners = [owners, hosts, added[0]]
+    s.holds("the remaining and the new witness cosigned", grant)
+    yield s
 
 
 def witness_clocks():

@@ -30,6 +30,7 @@ from mythos.custody import Record, request_digest
 from mythos.custody.grant import Granted
 from mythos.errors import InputError, MythosError
 from mythos.evidence.predicates import GrantRequest, TrustRoot
+from mythos.evidence.trust import Trust
 from mythos.home import names
 from mythos.home.party import Party
 from mythos.hub.http.sessions import same_origin
@@ -230,7 +231,8 @@ class Console:
         envelope = waiting.roots[digest]
         root = TrustRoot.of(envelope.statement())
         signer = visit.party.key_in(visit.record).id
-        consequences = [*trust_review.losses(current, root, [signer]), *trust_review.outages(root)]
+        after = Trust.parse(root.to_dict()).succeeding(visit.record.trust)
+        consequences = [*trust_review.losses(current, root, [signer]), *trust_review.outages(after)]
         return "root", {
             "digest": digest,
             "version": root.version,

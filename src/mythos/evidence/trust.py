@@ -23,7 +23,7 @@ import re
 import unicodedata
 from collections import Counter
 from collections.abc import Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Self
 
 from mythos.evidence.hardware_kinds import KINDS
@@ -63,6 +63,8 @@ _HOSTING: Final = "opened"
 """An organisation that may sign this statement hosts weights, so its witness is not counted."""
 
 _MIN_COSIGNERS: Final = 2
+_SHARED: Final = 2
+"""How many organisations any two quorums of witnesses have in common."""
 
 HOST_NAME: Final = "[a-z0-9:][a-z0-9.:-]{0,239}"
 """The characters of a DNS name or an IP address. Readers use a host's name in URLs and as a file name."""
@@ -102,6 +104,7 @@ class Trust:
         hosts: every host as the predicate states it.
         rules: the rules by which the log is judged from this root on.
         veto: organisations that every grant needs, and that may revoke any grant.
+        handover: the counted organisations of each earlier root whose quorums could still cosign a fork.
     """
 
     version: int
@@ -119,6 +122,7 @@ class Trust:
     hosts: tuple[Json, ...] = ()
     rules: int = 1
     veto: tuple[str, ...] = ()
+    handover: frozenset[frozenset[str]] = frozenset()
 
     @classmethod
     def parse(cls, predicate: Json) -> Self:
@@ -200,34 +204,73 @@ class Trust:
         """The organisations whose witnesses count towards a quorum: those that host no weights."""
         return set(self.witnessing.values()) - self.organisations_with(_HOSTING)
 
+    def succeeding(self, before: Trust | None) -> Trust:
+        """Return this root as it is in force after `before`, with its handover (protocol 5.2).
+
+        A handover lasts until a root changes neither who witnesses nor the keys that sign a checkpoint.
+        Nobody signs that root before its predecessor is witnessed, so the old quorums have ended by then.
+        """
+        if before is None:
+            return self
+
+        same_keys = self.log == before.log and {*self.witnesses} == {*before.witnesses}
+        if same_keys and self.witnessing == before.witnessing and self.counted == before.counted:
+            return self
+
+        earlier = before.handover | {frozenset(before.counted)}
+        return replace(self, handover=earlier - {frozenset[str](), frozenset(self.counted)})
+
     def cosigned(self, witnesses: Collection[VerifyKey], *, rules: int = RULES) -> bool:
         """Whether these witnesses are enough, besides what the reader's policy asks (protocol 6.3).
 
-        In format 2, any two quorums share two of the counted organisations: a quorum is 2 of 2, 3 of 3,
-        3 of 4, or 4 of 5. One of the two may run the log, and the other then refuses to cosign a fork. In
-        all, at least two witnesses must sign, if two exist.
+        They must share two organisations with every other quorum, of this root and of those in its handover.
+        One of the two may run the log, and the other then refuses to cosign a fork.
 
         Args:
             witnesses: those that cosigned.
             rules: 1 accepts a simple majority. That is only for evidence that was made under those rules.
         """
+        if not self._is_quorum(witnesses, rules):
+            return False
+        if rules < RULES:
+            return True
+
+        cosigning = self._cosigning(witnesses, rules)
+        for earlier in self.handover:
+            remaining = earlier & self.counted
+            overlapping = len(earlier) - _quorum(len(earlier), rules) + _SHARED
+            if len(cosigning & remaining) < min(len(remaining), overlapping):
+                return False
+        return True
+
+    def _is_quorum(self, witnesses: Collection[VerifyKey], rules: int = RULES) -> bool:
+        """Whether these witnesses are a quorum of this root alone. Two must sign, if two exist."""
         if self.notice is None:
             return True
 
         known = {key for key in witnesses if key.id in self.witnessing}
         if len(known) < min(len(self.witnesses), _MIN_COSIGNERS):
             return False
+        return len(self._cosigning(known, rules)) >= _quorum(len(self.counted), rules)
 
-        counted = self.counted
-        shared = 1 if rules < RULES else 2
-        overlapping = (len(counted) + shared + 1) // 2
-        needed = min(len(counted), max(_MIN_COSIGNERS, overlapping))
-        return len(counted & {self.witnessing[key.id] for key in known}) >= needed
+    def _cosigning(self, witnesses: Collection[VerifyKey], rules: int) -> set[str]:
+        """The counted organisations that cosigned: with all their witnesses, or with any under the rules 1.
+
+        If one witness sufficed, the log could show each witness of an organisation a different history.
+        """
+        signed = {key.id for key in witnesses}
+        if rules < RULES:
+            return self.counted & {name for keyid, name in self.witnessing.items() if keyid in signed}
+        return self.counted - {name for keyid, name in self.witnessing.items() if keyid not in signed}
 
     def needs_witness_of(self, organisation: str) -> bool:
         """Whether no checkpoint has a quorum without this organisation's witness."""
         others = [key for key in self.witnesses if self.witnessing.get(key.id) != organisation]
         return not self.cosigned(others)
+
+    def settled(self) -> Trust:
+        """Return this root as it is once its handover has ended."""
+        return replace(self, handover=frozenset())
 
     def unsigned(self, after: Trust, signers: Collection[str], *, rules: int = 1) -> tuple[str, ...]:
         """The organisations that `after` affects and that did not sign it (protocol 5.3).
@@ -267,7 +310,8 @@ class Trust:
             return False
         if organisation not in after.counted:  # 5.3 g
             return True
-        return self.needs_witness_of(organisation) and not after.needs_witness_of(organisation)  # 5.3 h
+        was_needed = self.settled().needs_witness_of(organisation)
+        return was_needed and not after.settled().needs_witness_of(organisation)  # 5.3 h
 
     def agreeing(self, signers: Collection[str]) -> frozenset[str]:
         """The organisations whose consent to the next trust root these signers give."""
@@ -295,6 +339,13 @@ class Trust:
         return own & self.roles[ROOT_ROLE].keys or own
 
 
+def _quorum(counted: int, rules: int) -> int:
+    """How many of the counted organisations must cosign: 2 of 2, 3 of 3, 3 of 4, or 4 of 5."""
+    shared = 1 if rules < RULES else _SHARED
+    overlapping = (counted + shared + 1) // 2
+    return min(counted, max(_MIN_COSIGNERS, overlapping))
+
+
 def rotate(
     before: Trust | None, envelope: Envelope, statement: Statement, roots: Collection[VerifyKey],
     threshold: int,
@@ -313,7 +364,7 @@ def rotate(
     Raises:
         NotTrustedError: too few signed it, or it does not follow the one before.
     """
-    after = Trust.parse(statement.predicate)
+    after = Trust.parse(statement.predicate).succeeding(before)
     if statement.predicate_type != (TRUST_ROOT if after.notice is None else TRUST_ROOT_2):
         raise MalformedError(
             "the trust root's format does not match its predicate type", found=statement.predicate_type

@@ -59,6 +59,7 @@ _LOG: Final = logging.getLogger(__name__)
 _START_TRIES: Final = 60
 _COSIGNING_TRIES: Final = 120
 _QUORUM_TRIES: Final = 20
+_HANDOVER_SECONDS: Final = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,7 +241,7 @@ def upgrade(
     veto: Sequence[str] = (),
     out: Path | None = None,
 ) -> TrustRoot | SignedRoot:
-    """Bring the trust root to this release's format, rules and verifier.
+    """Bring the trust root to this release's format, rules and verifier, and end a handover of witnesses.
 
     Returns:
         The trust root in force, or the file that others must still sign.
@@ -251,10 +252,12 @@ def upgrade(
     )
     wanted = replace(with_newest_rules(wanted, veto), verifier=Digest.of(verifier.build()))
 
-    if wanted != current:
+    trust = trust_in_force(party)
+    if wanted != current or trust.handover:
         wanted = replace(
             wanted, version=current.version + 1, issued_at=Instant.now(), without=(), notice=None
         )
+        _refuse_early_end_of_handover(party, trust, Trust.parse(wanted.to_dict()).succeeding(trust))
         envelope = _sign_with_all(wanted, party.home)
         _LOG.info("%s", "\n".join(_changes(current, wanted, envelope.signers)))
 
@@ -319,8 +322,13 @@ def sign(
     signers = _signers(party, keys, root, current)
     hosts.check_new_hosts(party.home, root, current)
 
+    before = trust_in_force(party) if current else None
+    after = Trust.parse(root.to_dict()).succeeding(before)
+    if before:
+        _refuse_early_end_of_handover(party, before, after)
+
     changes = ["", *_changes(current, root, [key.id for key in signers])] if current else []
-    shown = [*lines(root), *changes, "", *trust_review.outages(root), words_to_compare(payload)]
+    shown = [*lines(root), *changes, "", *trust_review.outages(after), words_to_compare(payload)]
     _LOG.info("%s", "\n".join(shown))
     if current and root.platforms != current.platforms:
         _LOG.warning("%s", TEXTS["approver"]["change-platforms"]["en"])
@@ -334,6 +342,29 @@ def sign(
     if root.version == 1:
         _trust_first_root(party.home, SignedRoot(out, signed))
     return SignedRoot(out, signed)
+
+
+def _refuse_early_end_of_handover(party: Party, before: Trust, after: Trust) -> None:
+    """Refuse to end a handover that the earlier witnesses have not cosigned (protocol 5.2).
+
+    Raises:
+        NotTrustedError: the trust root in force is not witnessed.
+    """
+    if after.handover or not before.handover:
+        return
+
+    client = party.client()
+    with contextlib.suppress(LogError):  # the log may have taken that trust root a moment ago
+        client.wait(client.status()["acknowledged"], "witnessed", _HANDOVER_SECONDS)
+
+    witnessed = party.follower().latest().trust
+    if witnessed is None or witnessed.version < before.version:
+        raise NotTrustedError(
+            "the witnesses have changed, and too few of them have cosigned that change",
+            expected=f"a witnessed checkpoint with trust root {before.version}",
+            advice="See which witness is missing with `mythos log status`, and start it or remove it first.",
+            code="quorum",
+        )
 
 
 def _trust_first_root(home: Home, signed: SignedRoot) -> None:
@@ -463,6 +494,14 @@ def in_force(party: Party) -> tuple[TrustRoot, list[TrustRoot]]:
     roots = _roots(party)
     current = _enacted(roots)[-1]
     return current, [root for root, trusted in roots if not trusted and root.version > current.version]
+
+
+def trust_in_force(party: Party) -> Trust:
+    """Return the trust root in force as readers apply it, which depends on the roots before it."""
+    trust, *later = (Trust.parse(root.to_dict()) for root in _enacted(_roots(party)))
+    for successor in later:
+        trust = successor.succeeding(trust)
+    return trust
 
 
 def _enacted(roots: Sequence[tuple[TrustRoot, bool]]) -> list[TrustRoot]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-from collections import Counter
 from collections.abc import Collection, Iterator
 from typing import Final
 
@@ -19,12 +18,12 @@ from mythos.units import Digest
 _NOTHING_WITNESSED: Final = "no hub can start, and renewals end after six hours by default."
 
 
-def weaknesses(root: TrustRoot) -> list[str]:
+def weaknesses(trust: Trust) -> list[str]:
     """Name each protection that this trust root lacks and that only a new one can give, with its remedy."""
-    return [clean(sentence) for sentence in _weaknesses(root, Trust.parse(root.to_dict()))]
+    return [clean(sentence) for sentence in _weaknesses(trust)]
 
 
-def _weaknesses(root: TrustRoot, trust: Trust) -> Iterator[str]:
+def _weaknesses(trust: Trust) -> Iterator[str]:
     if trust.notice is None:
         yield (
             "The trust root has format 1. It counts keys instead of organisations, and lets them replace an "
@@ -38,8 +37,8 @@ def _weaknesses(root: TrustRoot, trust: Trust) -> Iterator[str]:
         )
 
     built = Digest.of(verifier.build())
-    if root.verifier != built:
-        pinned = f"pins the verifier {root.verifier}" if root.verifier else "pins no verifier"
+    if trust.verifier != str(built):
+        pinned = f"pins the verifier {trust.verifier}" if trust.verifier else "pins no verifier"
         yield (
             f"The trust root {pinned}, and this release builds {built}, so an auditor cannot check this "
             "release's verifier. Once every party runs the newest release, run: mythos trust upgrade"
@@ -51,19 +50,20 @@ def _weaknesses(root: TrustRoot, trust: Trust) -> Iterator[str]:
             "unnoticed. Add another organisation's witness: mythos trust add NAME --card FILE"
         )
 
-    witnesses = Counter(trust.witnessing.values())
-    for name in sorted(trust.counted - trust.organisations_with("grant")):
-        if witnesses[name] > 1:
-            yield (
-                f"{name} has {witnesses[name]} witnesses, and any one of them counts for it, so the log's "
-                "operator can show each a different history. Keep one, and remove the others: "
-                "mythos trust remove NAME"
-            )
+    if awaited := [name for name in sorted(trust.counted) if _is_needed_for_handover(trust, name)]:
+        yield (
+            f"The witnesses have changed, and every checkpoint needs those of {' and '.join(awaited)} until "
+            "another trust root ends the handover. Once the log is witnessed, run: mythos trust upgrade"
+        )
 
     try:
         refuse_sole_control(trust)
     except NotTrustedError as error:  # release 0.2.0 accepted such trust roots
         yield str(error)
+
+
+def _is_needed_for_handover(trust: Trust, name: str) -> bool:
+    return trust.needs_witness_of(name) and not trust.settled().needs_witness_of(name)
 
 
 def losses(before: TrustRoot, after: TrustRoot, signers: Collection[str]) -> list[str]:
@@ -108,7 +108,7 @@ def _losses(old: Trust, new: Trust, name: str) -> Iterator[str]:
         yield f"can have its keys replaced after {new.notice} s of notice, instead of {old.notice} s."
 
     if name in old.counted and name not in new.counted:
-        yield "no longer has a witness that counts."
+        yield "no longer has a witness that counts, and must stop it once this trust root is in force."
     elif name in old.counted and old.needs_witness_of(name) and not new.needs_witness_of(name):
         yield "is no longer needed as a witness: the others can cosign a checkpoint that it has not seen."
 
@@ -132,9 +132,8 @@ def _must_sign_roots(trust: Trust, name: str) -> bool:
     return not trust.reached(trust.roles[ROOT_ROLE], others)
 
 
-def outages(root: TrustRoot) -> list[str]:
+def outages(trust: Trust) -> list[str]:
     """Say for each organisation what stops while all its approvers and witnesses are offline."""
-    trust = Trust.parse(root.to_dict())
     if trust.notice is None:
         return []  # format 1 does not say who runs a witness
 
@@ -150,6 +149,8 @@ def _outage(trust: Trust, name: str) -> str:
         stops.append("Every grant needs its release service, so no hub can start and no lease is renewed.")
     if trust.needs_witness_of(name):
         stops.append(f"Every checkpoint needs its witness, so {_NOTHING_WITNESSED}")
+    if _is_needed_for_handover(trust, name):
+        stops.append("The witness is needed only until `mythos trust upgrade` ends the handover.")
 
     if stops:
         return f"NOT survived. {' '.join(stops)}"

@@ -132,8 +132,9 @@ def publish(actor: Party, envelope: Path | None) -> None:
 def show(actor: Party) -> None:
     """Show the current trust root: its keys, outages and weaknesses. --json prints its predicate."""
     current, announced = trust.in_force(actor)
-    lines = [*trust.lines(current), "", *trust_review.outages(current)]
-    lines += [f"WEAKNESS: {weakness}" for weakness in trust_review.weaknesses(current)]
+    applied = trust.trust_in_force(actor)
+    lines = [*trust.lines(current), "", *trust_review.outages(applied)]
+    lines += [f"WEAKNESS: {weakness}" for weakness in trust_review.weaknesses(applied)]
     for root in announced:
         lines += ["", "ANNOUNCED, not in force:", *trust.lines(root)]
     emit(current.to_dict(), "\n".join(lines))

@@ -161,6 +161,7 @@ def rotate(
 def upgrade(actor: Party, organisations: Sequence[str], **options: Any) -> None:
     r"""Bring the trust root to this release's format, rules and verifier. Safe to repeat.
 
+    After a change of witnesses, it also ends the handover, during which the earlier witnesses are needed.
     Before you give a veto, upgrade Mythos at every party, because release 0.4.0 cannot read one.
 
     The command signs with every key in this data directory, and publishes the trust root if those signatures

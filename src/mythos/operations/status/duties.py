@@ -47,8 +47,8 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
         with contextlib.suppress(MythosError):  # a log of an earlier release has no inbox
             report.warnings += _waiting_requests(survey, record)
 
-    if record.root and _signs_trust_roots(survey, record):
-        report.warnings += weaknesses(record.root)
+    if record.trust and _signs_trust_roots(survey, record):
+        report.warnings += weaknesses(record.trust)
 
 
 def nearing_end(granted: Granted, record: Record, now: Instant, title: str) -> list[str]:
