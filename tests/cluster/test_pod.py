@@ -70,7 +70,7 @@ def test_the_pod_starts_and_its_policy_admits_what_containerd_makes_of_it(node, 
     }
     assert verdicts == dict.fromkeys(("pause", "custodian", "front"), True)
 
-    # The front gets past its custodian, up to the log, which does not exist here.
+    # The front reaches its custodian, which finds no confidential processor here.
     address = node.get("pod/hub-0")["status"]["podIP"]
-    said = node.wait_for(f"busybox wget -qO- http://{address}:8641/ | grep failed")
-    assert json.loads(said)["code"] == "network"
+    said = node.wait_for(f"busybox wget -qO- http://{address}:8641/ | grep no_hardware")
+    assert json.loads(said)["stage"] == "custodian"

@@ -17,7 +17,7 @@ from tests.custody.makers import Amd, Guest
 from mythos.cli.pod import command
 from mythos.errors import MythosError
 from mythos.hub.backends import lifecycle
-from mythos.operations.pod import custodian, front
+from mythos.operations.pod import custodian, front, status
 from mythos.units import Digest
 
 
@@ -43,7 +43,7 @@ else:
         await renewals(opener, serving, renewed)
 
     lifecycle.renewals = at_once
-    front._LINGER = front._LOOK = 0.1
+    front._LINGER = front._UPKEEP = status._FIRST_PAUSE = status._LONGEST_PAUSE = 0.3
     try:
         command.main(sys.argv[1:], standalone_mode=False)
     except MythosError as error:

@@ -13,7 +13,7 @@ from mythos.custody.recipe import recipe_digest
 from mythos.engines.process import Channel
 from mythos.errors import CustodyError, GrantError, NetworkError
 from mythos.home.layout import Home
-from mythos.operations.pod import front, saved_home
+from mythos.operations.pod import saved_home
 from mythos.operations.pod.custodian import _CheckedChannel
 
 
@@ -26,17 +26,6 @@ def test_a_cell_takes_no_other_recipe_than_the_measured_one():
         assert cell.receive()["kind"] == "prepare"
         with pytest.raises(GrantError, match="another recipe"):
             cell.receive()
-
-
-def test_the_front_waits_until_the_custodian_has_both_sockets(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    front.CELL.parent.mkdir(parents=True)
-    missing = [front.CELL, front.ATTESTER]
-    monkeypatch.setattr(
-        front, "time", SimpleNamespace(monotonic=float, sleep=lambda _: missing.pop().touch())
-    )
-    front._wait_for_custodian()
-    assert missing == []
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from dataclasses import replace
 from datetime import date
 from functools import partial
@@ -87,15 +88,27 @@ class Pod:
         (self.root / "says").write_text(json.dumps(says))
         return self.start(rendered(folder, "--set", f"grant={grant}")["spec"]["containers"][0])
 
-    def reach(self, front, stage):
+    def status(self):
+        with contextlib.suppress(httpx.TransportError):
+            return httpx.get(f"http://127.0.0.1:{self.port - 1}", trust_env=False, verify=False).json()
+        return {}
+
+    def reach(self, front, stage, code=None):
+        """Wait until the front is in a stage, for the reason with this code if one is given."""
+        shown = {}
+
         def there():
             assert front.poll() is None, front.stderr.read()
-            with contextlib.suppress(httpx.TransportError):
-                return (
-                    httpx.get(f"http://127.0.0.1:{self.port - 1}", trust_env=False).json()["stage"] == stage
-                )
+            time.sleep(0.1)
+            shown.clear()
+            shown.update(self.status())
+            return shown.get("stage") == stage and code in {None, shown.get("code")}
 
-        wait_until(there)
+        try:
+            wait_until(there)
+        finally:
+            print(shown)
+        return shown
 
     def refusal(self, folder, grant=""):
         front = self.boot(folder, grant)
@@ -146,8 +159,9 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
 
     # The trust root allows the pod before anything has run.
     expected = written(folder, world.recipe, SNP, **world.values)
+    pod.reach(front := pod.boot(folder), "custodian", "machine")
     pod.start(rendered(folder)["spec"]["initContainers"][0])
-    wait_until((world.root / "run/mythos/cell").exists)
+    assert "mythos trust platform" in pod.reach(front, "platform", "other_measurement")["advice"]
     processor = json.loads((world.root / "processor").read_text())
     machine = InspectedMachine(
         processor["chip"], inspection=Inspection("Tokyo 1", "JP", "Ministry", str(date(2026, 6, 1)))
@@ -159,14 +173,14 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
     world.publish(platforms.define(estate.view.update().root, "vault", change).root)
 
     # Outside tests, that processor is nobody's.
-    assert "unknown_root" in pod.refusal(folder)
+    pod.reach(front, "approvers", "unknown_root")
     assert not any(pod.disk.read_bytes())
     makers = Makers({Digest.of(bytes.fromhex(processor["root"])): "sev-snp-genoa"})
     judge = examining.judge
     monkeypatch.setattr(examining, "judge", lambda *data, **more: judge(*data, **more | {"makers": makers}))
 
     # It makes its key, which is listed on its evidence, and granted the weights.
-    pod.reach(front := pod.boot(folder), "unlisted")
+    pod.reach(front, "unlisted")
     status, card = f"http://127.0.0.1:{pod.port - 1}", world.root / "card.json"
     with pytest.raises(MythosError, check=lambda error: error.code == "unknown_root"):
         manage.card(operator, status, "Hub KK", card)
@@ -185,13 +199,16 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
     world.publish(
         next_root(estate.view.update().root, holder, ["host", "hub"], version=0, now=Instant.now()), "host"
     )
-    assert "no_grant" in front.communicate()[1]
+    pod.reach(front, "grant", "no_grant")
+    pod.end(front)
+    front = pod.boot(folder, estate.name)
+    assert "--hub tokyo" in pod.reach(front, "grant", "no_grant")["advice"]
     hub = HubIdentity("tokyo", str(holder.key), "Hub KK", "JP")
     monkeypatch.setattr(deployment, "grant_request", lambda **terms: replace(grant_request(**terms), hub=hub))
     grant = estate.grant(version=3, release=1, hardware=("vault",), recipe=world.recipe)
 
     # It serves a tenant who checks it first, and renews.
-    pod.reach(front := pod.boot(folder, grant), "serving")
+    pod.reach(front, "serving")
     with open_store(operator.home.party("host"), exclusive=False) as store:
         kept, revoked = (store.add_key("acme-holdings", "use", Instant.now()) for _ in range(2))
         assert typed("keys", "tokyo", pod.url) == "tokyo has saved 2 keys\n"
@@ -244,7 +261,8 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
         SNP,
         **world.values | {"settings": world.settings + 'auditor = "host"\n'},
     )
-    assert "other_measurement" in pod.refusal(other, grant)
+    pod.reach(front := pod.boot(other, grant), "approvers", "other_measurement")
+    pod.end(front)
     pod.disk.write_bytes(earlier)
     assert "state_rolled_back" in pod.refusal(folder, grant)
     assert estate.acts(grant).count("release") == releases

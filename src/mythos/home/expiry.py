@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
@@ -122,13 +122,14 @@ def _makers_file(path: Path) -> Expiry:
 
     data = path.read_bytes()
     if path.suffix == ".ocsp":
-        return Expiry(str(path), OCSP_RESPONSE, Instant.of(min(_ocsp_ends(data))), _FETCH_AGAIN)
+        return Expiry(str(path), OCSP_RESPONSE, Instant.of(min(ocsp_ends(data))), _FETCH_AGAIN)
 
-    ends = _collateral_ends(data) if path.name == COLLATERAL else _x509_ends(data)
+    ends = collateral_ends(data).values() if path.name == COLLATERAL else _x509_ends(data)
     return Expiry(str(path), MAKERS_FILE, Instant.of(min(ends)), _FETCH_AGAIN)
 
 
-def _ocsp_ends(data: bytes) -> Iterator[datetime]:
+def ocsp_ends(data: bytes) -> Iterator[datetime]:
+    """Yield the times at which an OCSP response stops counting. Nothing is verified."""
     from mythos.custody.hardware.ocsp import LONGEST
 
     for answer in ocsp.load_der_ocsp_response(data).responses:
@@ -137,12 +138,18 @@ def _ocsp_ends(data: bytes) -> Iterator[datetime]:
             yield answer.next_update_utc
 
 
-def _collateral_ends(data: bytes) -> Iterator[datetime]:
+def collateral_ends(data: bytes) -> dict[str, datetime]:
+    """Return the end of each part of Intel's collateral. Nothing is verified."""
     collateral = strict_json.loads(data)
+    ends: dict[str, datetime] = {}
     for part in ("tcb_info", "qe_identity"):
-        yield datetime.fromisoformat(strict_json.loads(collateral[part])["nextUpdate"])
+        end = datetime.fromisoformat(strict_json.loads(collateral[part])["nextUpdate"])
+        ends[f"Intel's {part}"] = end.astimezone(UTC)
 
-    yield from _list_ends(bytes.fromhex(collateral[part]) for part in ("root_ca_crl", "pck_crl"))
+    for part in ("root_ca_crl", "pck_crl"):
+        for end in list_ends([bytes.fromhex(collateral[part])]):
+            ends[f"Intel's {part}"] = end
+    return ends
 
 
 def _x509_ends(data: bytes) -> Iterator[datetime]:
@@ -150,11 +157,12 @@ def _x509_ends(data: bytes) -> Iterator[datetime]:
     from mythos.custody.hardware.machine import read_certificates
 
     certificates, revocation_lists = read_certificates([data])
-    yield from _list_ends(revocation_lists)
+    yield from list_ends(revocation_lists)
     yield from (valid_until(certificate).datetime for certificate in certificates)
 
 
-def _list_ends(revocation_lists: Iterable[bytes]) -> Iterator[datetime]:
+def list_ends(revocation_lists: Iterable[bytes]) -> Iterator[datetime]:
+    """Yield the end of each revocation list (DER) that has one. Nothing is verified."""
     return filter(None, (x509.load_der_x509_crl(data).next_update_utc for data in revocation_lists))
 
 

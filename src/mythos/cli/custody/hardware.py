@@ -10,9 +10,11 @@ import click
 from mythos._base.files import write_atomic
 from mythos.cli._options import FILE, as_option, home_option, json_option
 from mythos.cli._output import emit
-from mythos.custody.hardware import Examined, examined
-from mythos.custody.hardware.machine import LocalProver
+from mythos.custody.hardware import LIMIT, Examined, examined
+from mythos.custody.hardware.evidence import Evidence, read
+from mythos.custody.hardware.machine import LocalProver, SavedReport
 from mythos.custody.hardware.nvidia import GpuReport
+from mythos.errors import EvidenceError, InputError
 from mythos.home.layout import Home, hardware_folder
 from mythos.operations import platforms
 from mythos.units import Instant
@@ -29,10 +31,17 @@ from mythos.units import Instant
     help="Ask NVIDIA's OCSP responder about the GPUs' certificates, and store its answers for the hub to "
     "send.",
 )
+@click.option(
+    "--report",
+    type=FILE,
+    help="Complete the report that a confidential pod gave at /evidence, instead of asking this machine.",
+)
 @home_option
 @as_option("host")
 @json_option
-def attest(out: Path | None, gpus: bool, ocsp: str | None, home: Home, party: str) -> None:
+def attest(
+    out: Path | None, gpus: bool, ocsp: str | None, report: Path | None, home: Home, party: str
+) -> None:
     r"""Create attestation evidence for this machine and show its measurements.
 
     The hardware vendor's certificates, revocation lists and collateral are read from PARTY's folder
@@ -40,11 +49,31 @@ def attest(out: Path | None, gpus: bool, ocsp: str | None, home: Home, party: st
 
     \b
     mythos custody attest --out hub.evidence       # then at the owner: mythos trust platform
+    mythos custody attest --report pod.report --out sealed/hardware.evidence
     """
-    data = platforms.attest(LocalProver(hardware_folder(home, party)), gpus=gpus, responder=ocsp)
+    folder = hardware_folder(home, party)
+    machine = SavedReport(folder, saved=_read_report(report)) if report else LocalProver(folder)
+    data = platforms.attest(machine, gpus=gpus, responder=ocsp)
+    if report:
+        examined(data, Instant.now())  # a pod downloads this file, so a bad one must not replace a good one
+
     if out is not None:
         write_atomic(out, data)
     _show(examined(data, Instant.now()))
+
+
+def _read_report(path: Path) -> Evidence:
+    with path.open("rb") as file:
+        data = file.read(LIMIT + 1)
+
+    try:
+        return read(data.strip())
+    except EvidenceError as error:
+        raise InputError(
+            f"{path} is not an attestation report",
+            found=str(error)[:200],
+            advice="A pod gives one at /evidence until it has opened its state and its key is listed.",
+        ) from error
 
 
 @click.command()

@@ -6,7 +6,7 @@
 
 The vendors' files are read from a folder: certificates and revocation lists (PEM or DER, under any name),
 Intel's `collateral.json` and NVIDIA's responses `*.ocsp`. Certificates that the host's firmware returns with
-the report are used too.
+the report are used too. A report without the vendors' files is called bare.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ import os
 import secrets
 import struct
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -39,13 +39,16 @@ from mythos.custody.hardware.evidence import (
     gpu_nonce,
     report_data,
 )
-from mythos.errors import AttestationError, MachineError
+from mythos.custody.hardware.evidence import read as read_evidence
+from mythos.errors import AttestationError, InputError, MachineError
 from mythos.evidence.hardware_kinds import SEV_SNP, TDX
-from mythos.evidence.note import encode64
+from mythos.evidence.note import decode64, encode64
 from mythos.evidence.statement import Json
 from mythos.units import Digest, Instant
 
 COLLATERAL: Final = "collateral.json"
+PUBLISHED: Final = "hardware.evidence"
+"""Complete evidence of this machine. It carries all the vendors' files into a guest as one download."""
 ENTRY: Final = "mythos"
 """The configfs entry that root creates and chowns to the hub's user. A new entry's files belong to root."""
 _PROVIDERS: Final = {"sev_guest": SEV_SNP, "tdx_guest": TDX}
@@ -89,31 +92,32 @@ class LocalProver:
         Raises:
             MachineError: there is no such hardware, it gives no report, or a file is missing.
         """
+        report = self.report(about, nonces, gpus=gpus)
+        return VendorFiles.read(self.files).complete(report, self.makers, now).to_bytes()
+
+    def report(self, about: Json, nonces: Sequence[str], *, gpus: bool) -> Evidence:
+        """Return the bare report: evidence with only those of the vendors' files that the hardware gave.
+
+        Raises:
+            MachineError: there is no such hardware, or it gives no report.
+        """
         nonce = gpu_nonce(about, nonces)
         devices = _graphics(nonce) if gpus else []
         if any(gpu.mode == PROTECTED_PCIE for gpu in devices):
             devices += nscq.switches(nonce)
-        statuses = [path.read_bytes() for path in sorted(self.files.glob("*.ocsp"))] if devices else []
+
         kind, report, table = self._report(report_data(about, nonces, devices))
-        certificates, lists = read_certificates([*_files(self.files), *_table(table)])
-        collateral = self.files / COLLATERAL
-        if kind == TDX and not collateral.exists():
-            raise MachineError(
-                f"no {collateral}",
-                expected="Intel's collateral for this platform",
-                advice="docs/operator/remote-attestation.md says how to get them.",
-            )
+        certificates, lists = read_certificates(_table(table) if kind == SEV_SNP else ())
         return Evidence(
             version=1,
             kind=kind,
             nonces=tuple(nonces),
             report=encode64(report),
-            certificates=encoded(self._chain_for(report, certificates, now)) if kind == SEV_SNP else (),
-            revocations=encoded(lists) if kind == SEV_SNP else (),
-            collateral=collateral.read_text(encoding="utf-8") if kind == TDX else "",
+            certificates=encoded(certificates),
+            revocations=encoded(lists),
+            collateral="",
             gpus=tuple(devices),
-            statuses=encoded(statuses),
-        ).to_bytes()
+        )
 
     def probe(self) -> str:
         """Have the processor make a report, and return its kind.
@@ -213,30 +217,107 @@ class LocalProver:
             raise OSError(f"the firmware answered {status:#x}")
         return answer.raw[_REPORT : _REPORT + size], certificates.raw
 
-    def _chain_for(self, report: bytes, certificates: Sequence[bytes], now: Instant) -> list[bytes]:
-        """Return the certificate chain from this report to its vendor, in order."""
-        roots = [one for one in certificates if Digest.of(one) in self.makers.amd]
-        others = [one for one in certificates if one not in roots]
-        for root, above, leaf in itertools.product(roots, others, others):
-            try:
-                if leaf != above and snp.verify_signature(
-                    report, chain([leaf, above, root], self.makers.amd, now)[0]
-                ):
+
+@dataclass(frozen=True, slots=True)
+class SavedReport(LocalProver):
+    """Completes the bare report that another machine made for inspection, instead of asking the hardware."""
+
+    saved: Evidence = field(kw_only=True)
+
+    def report(self, about: Json, nonces: Sequence[str], *, gpus: bool) -> Evidence:  # noqa: ARG002
+        """Return the saved report without the collateral and OCSP responses that it may have had."""
+        if gpus and not self.saved.gpus:
+            raise InputError("the report includes no GPU", advice="Save the pod's /evidence?gpus instead.")
+        return replace(self.saved, collateral="", statuses=())
+
+
+@dataclass(frozen=True, slots=True)
+class VendorFiles:
+    """What the vendors publish about a machine: certificates, revocation lists and OCSP responses in DER.
+
+    Attributes:
+        place: where they came from, for messages.
+    """
+
+    place: str
+    certificates: Sequence[bytes]
+    lists: Sequence[bytes]
+    collateral: str
+    statuses: Sequence[bytes]
+
+    @classmethod
+    def read(cls, folder: Path) -> VendorFiles:
+        """Read a folder's files, or else those inside its file `PUBLISHED`, if it has no others."""
+        paths = sorted(folder.iterdir()) if folder.is_dir() else []
+        paths = [path for path in paths if not _is_unfinished(path) and path.is_file()]
+        if paths == [folder / PUBLISHED]:
+            return cls.of(read_evidence(paths[0].read_bytes()))
+
+        certificates, lists = read_certificates(path.read_bytes() for path in paths if path.suffix != ".ocsp")
+        statuses = [path.read_bytes() for path in paths if path.suffix == ".ocsp"]
+        collateral = (folder / COLLATERAL).read_bytes() if folder / COLLATERAL in paths else b""
+        return cls(str(folder), certificates, lists, collateral.decode(errors="replace"), statuses)
+
+    @classmethod
+    def of(cls, evidence: Evidence) -> VendorFiles:
+        """Take the files out of complete evidence. Nothing is verified."""
+        return cls(
+            PUBLISHED,
+            _decoded(evidence.certificates),
+            _decoded(evidence.revocations),
+            evidence.collateral,
+            _decoded(evidence.statuses),
+        )
+
+    def complete(self, report: Evidence, makers: Makers, now: Instant) -> Evidence:
+        """Add to a bare report the files that verifying it needs.
+
+        Raises:
+            MachineError: one of them is missing.
+        """
+        report = replace(report, statuses=encoded(self.statuses) if report.gpus else ())
+        if report.kind == SEV_SNP:
+            lists = dict.fromkeys([*self.lists, *_decoded(report.revocations)])
+            certificates = self._chain_for(report, makers, now)
+            return replace(report, certificates=encoded(certificates), revocations=encoded([*lists]))
+
+        if not self.collateral:
+            raise MachineError(
+                f"no {self.place}/{COLLATERAL}",
+                expected="Intel's collateral for this platform",
+                advice="docs/operator/remote-attestation.md says how to get them.",
+            )
+        return replace(report, collateral=self.collateral)
+
+    def _chain_for(self, evidence: Evidence, makers: Makers, now: Instant) -> list[bytes]:
+        """Return the certificate chain from a report of AMD's to its vendor, in order."""
+        report = decode64(evidence.report, what="the report")
+        certificates = dict.fromkeys([*self.certificates, *_decoded(evidence.certificates)])
+        roots = [certificate for certificate in certificates if Digest.of(certificate) in makers.amd]
+        others = [certificate for certificate in certificates if certificate not in roots]
+
+        for root, (above, leaf) in itertools.product(roots, itertools.permutations(others, 2)):
+            with suppress(AttestationError):
+                signer = chain([leaf, above, root], makers.amd, now)[0]
+                if snp.verify_signature(report, signer):
                     return [leaf, above, root]
-            except AttestationError:
-                continue
+
         raise MachineError(
             "there is no certificate chain from this processor to AMD",
-            expected=f"its own, ASK, ARK in {self.files}",
+            expected=f"its own, ASK, ARK in {self.place}",
             found=f"{len(certificates)} certificates, {len(roots)} of them AMD's root",
             advice=f"Fetch the processor's certificate from {snp.certificate_url(report)}, and the others as "
             "docs/operator/remote-attestation.md describes.",
         )
 
 
-def _files(folder: Path) -> Iterator[bytes]:
-    paths = sorted(folder.iterdir()) if folder.is_dir() else []
-    return (path.read_bytes() for path in paths if path.is_file() and path.suffix != ".ocsp")
+def _is_unfinished(path: Path) -> bool:
+    """Whether `write_atomic` is still writing this file, which will then vanish."""
+    return path.name.startswith(".") and path.suffix == ".tmp"
+
+
+def _decoded(texts: Iterable[str]) -> list[bytes]:
+    return [decode64(text, what="a vendor's file") for text in texts]
 
 
 def read_certificates(files: Iterable[bytes]) -> tuple[list[bytes], list[bytes]]:

@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 from mythos._base import strict_json
-from mythos.custody.hardware import Prover
+from mythos.custody.hardware import SHOW, Prover
+from mythos.custody.hardware.machine import LocalProver
 from mythos.custody.messages import LIMIT
 from mythos.errors import AttestationError, MachineError, MythosError
 from mythos.evidence.statement import Json
@@ -24,6 +25,7 @@ from mythos.units import Digest, Instant
 
 _SECONDS: Final = 60.0
 """For the evidence: eight GPUs and their switches answer one after the other."""
+_ERROR_FIELDS: Final = ("message", "expected", "found", "advice", "code")
 
 
 def announce(line: socket.socket, engine_key: str) -> None:
@@ -46,12 +48,17 @@ def serve(listener: socket.socket, line: socket.socket, machine: Prover) -> NoRe
 
 def _answer(request: Json, keys: set[bytes], machine: Prover) -> Json:
     about = request["about"]
+    gpus = bool(request["gpus"])
     try:
         if "engineKey" in about and Digest.of(str(about["engineKey"]).encode()).value not in keys:
             raise AttestationError("no cell of this pod has made that key", code="foreign_key")
-        evidence = machine.prove(about, request["nonces"], gpus=bool(request["gpus"]), now=Instant.now())
+
+        if request.get("bare") and isinstance(machine, LocalProver):
+            evidence = machine.report(about, request["nonces"], gpus=gpus).to_bytes()
+        else:
+            evidence = machine.prove(about, request["nonces"], gpus=gpus, now=Instant.now())
     except MythosError as error:
-        return {"message": str(error), "code": error.code}
+        return {name: getattr(error, name) for name in _ERROR_FIELDS}
     return {"evidence": evidence.decode()}
 
 
@@ -68,14 +75,22 @@ class Attester:
 
     def prove(self, about: Json, nonces: Sequence[str], *, gpus: bool, now: Instant) -> bytes:  # noqa: ARG002
         """Ask for evidence. Raises `MachineError`, with the attester's code if it refuses."""
+        return self._ask({"about": about, "nonces": nonces, "gpus": gpus})
+
+    def bare_report(self, *, gpus: bool) -> bytes:
+        """Ask for evidence for inspection, which needs none of the makers' files. Raises as `prove`."""
+        return self._ask({"about": SHOW, "nonces": [], "gpus": gpus, "bare": True})
+
+    def _ask(self, request: Json) -> bytes:
         try:
             with socket.socket(socket.AF_UNIX) as sock:
                 sock.settimeout(_SECONDS)
                 sock.connect(str(self.path))
-                sock.sendall(json.dumps({"about": about, "nonces": nonces, "gpus": gpus}).encode() + b"\n")
+                sock.sendall(json.dumps(request).encode() + b"\n")
                 answer = strict_json.loads(_line(sock))
         except (OSError, ValueError) as error:
             raise MachineError("the pod's custodian does not answer", found=str(error)) from error
+
         if "evidence" not in answer:
-            raise MachineError(answer["message"], code=answer["code"])
+            raise MachineError(**{name: answer[name] for name in _ERROR_FIELDS})
         return answer["evidence"].encode()

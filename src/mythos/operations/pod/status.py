@@ -1,4 +1,8 @@
-"""Serve a confidential pod's status over HTTP, since its policy hides its logs from the operator."""
+"""Serve a confidential pod's status over HTTP, since nobody can read its output.
+
+Anybody who reaches the port can read the status. It holds errors about the pod's surroundings, and what the
+hub's `/readyz` tells anybody too.
+"""
 
 from __future__ import annotations
 
@@ -6,15 +10,34 @@ import asyncio
 import re
 import socket
 import threading
+import time
 from collections.abc import Callable
-from typing import Self
+from typing import Final, Self, TypeVar
 
 from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 
 from mythos._base.http_server import HttpServer
-from mythos.errors import MythosError
+from mythos.errors import MachineError, MythosError
 from mythos.evidence.statement import Json, canonical
+from mythos.hub import Serving
+from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Keeper
+
+_Result = TypeVar("_Result")
+
+FINAL_CODES: Final = frozenset({"state_damaged", "state_rolled_back"})
+"""Errors that waiting cannot cure, because the pod must start again from another disk."""
+
+_FIRST_PAUSE: Final = 1.0
+_LONGEST_PAUSE: Final = 15.0
+_LONGEST_TEXT: Final = 1000  # other parties choose parts of an error's text
+_REVOKED: Final[Json] = {
+    "stage": "revoked",
+    "code": "revoked",
+    "message": "the grant was revoked, and the weights are closed",
+    "advice": "The log has the reason. Only a new grant opens the weights again.",
+}
+_HUB_STAGES: Final = {"starting": "loading", APPROVERS_AWAY: "approvers"}
 
 
 class StatusServer:
@@ -23,22 +46,56 @@ class StatusServer:
     Attributes:
         pages: further handlers, by a regular expression for the path. Each receives the match's one group.
         unsaved: why the state cannot be saved now.
+        warnings: what the operator should mend although the pod goes on, by subject. Empty means nothing.
     """
 
     def __init__(self, port: int) -> None:
         self._socket = socket.create_server(("", port))
         self._server = HttpServer(self._answer)
+        self._stage: Json | Keeper = {"stage": "opening"}
         self.pages: dict[str, Callable[[str], Json]] = {}
-        self.document: Json = {"stage": "opening"}
         self.unsaved = ""
+        self.warnings: dict[str, str] = {}
 
-    def say(self, stage: str, error: MythosError | None = None) -> None:
+    @property
+    def document(self) -> Json:
+        """The current stage, with the reason why the pod is still in it."""
+        stage = self._stage
+        return _describe_hub(stage) if isinstance(stage, Keeper) else stage
+
+    def say(self, stage: str, error: MythosError | OSError | None = None) -> None:
         """Set what `GET /` answers."""
-        self.document = {"stage": stage} | ({"code": error.code, "message": error.message} if error else {})
+        if isinstance(error, MythosError) and error.code == "revoked":
+            self._stage = _REVOKED  # the revoker's reason is not for everybody
+        else:
+            self._stage = {"stage": stage} | (_describe_error(error) if error else {})
+
+    def follow(self, keeper: Keeper) -> None:
+        """Answer with the state of a running hub from now on."""
+        self._stage = keeper
 
     def count(self, done: int, total: int) -> None:
-        """Add the bytes done and the total to the current stage."""
-        self.document = self.document | {"done": done, "total": total}
+        """Show the bytes done and the total in the current stage."""
+        self._stage = {"stage": self.document["stage"], "done": done, "total": total}
+
+    def wait(self, stage: str, step: Callable[[], _Result]) -> _Result:
+        """Repeat a step until it succeeds, and show its latest error meanwhile. There is no deadline.
+
+        Raises:
+            MythosError: with one of the `FINAL_CODES`.
+        """
+        self.say(stage)
+        pause = _FIRST_PAUSE
+        while True:
+            try:
+                return step()
+            except (MythosError, OSError) as error:
+                if isinstance(error, MythosError) and error.code in FINAL_CODES:
+                    raise
+                self.say(stage, error)
+
+            time.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE)
 
     def __enter__(self) -> Self:
         threading.Thread(target=self._server.run, args=([self._socket],), name="status", daemon=True).start()
@@ -53,11 +110,36 @@ class StatusServer:
         await Response(canonical(document), media_type="application/json")(scope, receive, send)
 
     def _page(self, target: str) -> Json:
-        document = self.document | {"unsaved": self.unsaved or None}
+        warnings = [_shortened(text) for text in [*self.warnings.values()] if text]
+        notes = {"unsaved": self.unsaved or None, "warnings": warnings or None}
+
         for pattern, page in [*self.pages.items()]:
-            try:
-                if asked := re.fullmatch(pattern, target):
-                    document = page(asked[1] or "")
-            except MythosError as error:
-                document |= {"code": error.code, "message": error.message}
-        return document
+            if asked := re.fullmatch(pattern, target):
+                try:
+                    return page(asked[1] or "")
+                except MythosError as error:
+                    return {"stage": self.document["stage"]} | _describe_error(error) | notes
+        return self.document | notes
+
+
+def _describe_error(error: MythosError | OSError) -> Json:
+    if isinstance(error, OSError):
+        error = MachineError(str(error))
+
+    texts = {name: getattr(error, name) for name in ("code", "message", "expected", "found", "advice")}
+    return {name: _shortened(text) for name, text in texts.items() if text}
+
+
+def _describe_hub(keeper: Keeper) -> Json:
+    state = keeper.state
+    if isinstance(state, Serving):
+        return {"stage": "serving"}
+    if state.code == "revoked":
+        return _REVOKED
+
+    stage = _HUB_STAGES.get(state.code, "closed")
+    return {"stage": stage, "code": state.code, "message": _shortened(state.message)}
+
+
+def _shortened(text: str) -> str:
+    return text[:_LONGEST_TEXT].encode(errors="replace").decode()

@@ -60,11 +60,16 @@ _ENGINE: Final = "engine"
 
 @dataclass(frozen=True, slots=True)
 class PodServices:
-    """What a confidential pod adds to its hub: attestation, more routes, and a function that saves state."""
+    """What a confidential pod adds to its hub: attestation, more routes, and a function that saves state.
+
+    Attributes:
+        starting: receives the hub's parts before the model is opened, so that the pod can show their state.
+    """
 
     machine: Prover
     routes: Sequence[Route] = ()
     save: Callable[[], None] | None = None
+    starting: Callable[[Parts], None] = lambda _parts: None
 
 
 def serve_hub(
@@ -135,7 +140,8 @@ def serve_hub(
                 if settings.attested_tls:
                     context, certificate = new_context()
                     attesting = AttestationEndpoint(certificate, pod.machine, view)
-                    config = replace(config, tls=context, routes=attesting.routes, pages=pod.routes)
+                    config = replace(config, tls=context, routes=partial(_attested_routes, attesting, pod))
+                    config = replace(config, pages=pod.routes)
                 engine_socket = None if engine is None else socket.socket(fileno=engine)
 
                 config = replace(config, slots=backend.slots(model, settings, wired.folder, view))
@@ -168,6 +174,11 @@ def serve_hub(
         ):
             runner.run(run())
         log.info("the engine was wiped; stopped" if model else "stopped")
+
+
+def _attested_routes(attesting: AttestationEndpoint, pod: PodServices, parts: Parts) -> Sequence[Route]:
+    pod.starting(parts)
+    return attesting.routes(parts)
 
 
 def _gauges(home: Home, settings: HomeSettings, parts: Parts) -> Iterator[Gauge]:
