@@ -19,7 +19,7 @@ from mythos.cli import cli
 from mythos.cli.custody import hardware as hardware_commands
 from mythos.custody.hardware import SHOW, examined
 from mythos.custody.hardware.evidence import encoded, read
-from mythos.custody.hardware.machine import PUBLISHED, SavedReport
+from mythos.custody.hardware.machine import SavedReport
 from mythos.custody.sources import FolderSource
 from mythos.home.certificates import identity_for, renew
 from mythos.operations import platforms
@@ -29,6 +29,7 @@ from mythos.units import Instant
 
 AT = Instant.of(NOW)
 DAY = 86_400
+SEALED = "https://files.example/models/my-model/"
 
 
 def joined(folder):
@@ -129,10 +130,12 @@ class Machine:
         self.complete = replace(read(self.guest.prove(SHOW, [])), statuses=encoded([self.gpu.status()]))
         self.bare = replace(self.complete, certificates=(), revocations=(), collateral="", statuses=())
 
-        self.served = root / PUBLISHED
+        self.served = root / "tokyo.evidence"
         self.folder = root / "hardware"
         self.folder.mkdir()
-        self.files = makers_files.MakersFiles(str(root), self.folder, self.bare.to_bytes, self.guest.makers)
+        self.files = makers_files.MakersFiles(
+            SEALED, "tokyo", self.folder, self.bare.to_bytes, self.guest.makers
+        )
         monkeypatch.setattr(makers_files, "HttpSource", lambda _address: nullcontext(FolderSource(root)))
 
     def offer(self, at=AT, **changes):
@@ -148,7 +151,7 @@ class Machine:
 @pytest.mark.parametrize("processor", [Amd, Intel])
 def test_the_attester_uses_the_files_that_the_front_has_downloaded(processor, tmp_path, monkeypatch):
     machine = Machine(tmp_path, processor(), monkeypatch)
-    assert "no such file" in machine.files.refresh(AT)
+    assert "as https://files.example/models/tokyo.evidence." in machine.files.refresh(AT)
 
     assert machine.offer() == ""
     [gpu] = examined(machine.evidence(), AT, machine.guest.makers).gpus
@@ -209,7 +212,7 @@ def test_no_damaged_download_makes_the_evidence_worse(processor, tmp_path, monke
 
 
 def test_under_kata_the_front_has_no_folder_and_downloads_nothing(tmp_path):
-    files = makers_files.MakersFiles("http://127.0.0.1:1", tmp_path / "none", bytes)
+    files = makers_files.MakersFiles("http://127.0.0.1:1", "tokyo", tmp_path / "none", bytes)
     assert files.refresh(AT) == ""
 
 

@@ -49,7 +49,7 @@ def attest(
 
     \b
     mythos custody attest --out hub.evidence       # then at the owner: mythos trust platform
-    mythos custody attest --report pod.report --out sealed/hardware.evidence
+    mythos custody attest --report pod.report --out tokyo.evidence
     """
     folder = hardware_folder(home, party)
     machine = SavedReport(folder, saved=_read_report(report)) if report else LocalProver(folder)

@@ -55,9 +55,10 @@ from mythos.home.settings import FILE, HomeSettings, read_settings
 from mythos.hub import Serving, open_store
 from mythos.hub.backends.sealed import TAKE
 from mythos.hub.protocol.errors import ApiError, Problem
-from mythos.operations.pod import makers_files, manage
+from mythos.operations.pod import manage
 from mythos.operations.pod.custodian import ATTESTER, CELL
 from mythos.operations.pod.identity import OperatorIdentity
+from mythos.operations.pod.makers_files import MakersFiles
 from mythos.operations.pod.model import SealedCopy, valid_grants
 from mythos.operations.pod.saved_home import SavedHome
 from mythos.operations.pod.status import FINAL_CODES, StatusServer
@@ -113,7 +114,7 @@ class _Front:
         self._view: Follower = follower(home, log, _PARTY)
         self._saved = SavedHome(home, _PARTY, SealedState(DISK, log, self._view))
         self._identity = OperatorIdentity(IDENTITY, home.tls)
-        self._makers = makers_files.MakersFiles(measured.sealed, HARDWARE, self._bare_report)
+        self._makers = MakersFiles(measured.sealed, measured.hub, HARDWARE, self._bare_report)
         self._model = SealedCopy(measured.sealed, SEALED, status.count)
 
         self._makers_due = 0.0
@@ -168,7 +169,7 @@ class _Front:
         try:
             self._attester.prove(SHOW, [], gpus=False, now=Instant.now())
         except MachineError as error:
-            error.advice = f"{makers_files.ADVICE} {error.advice}"
+            error.advice = f"{self._makers.advice} {error.advice}"
             raise
 
     def _require_platform(self) -> None:

@@ -1,8 +1,8 @@
 """Download the hardware makers' files into a guest, which nobody can enter to put them there.
 
 Outside, `mythos custody attest --report` completes the guest's bare report with those files. The operator
-serves the result beside the sealed model, and the guest takes the files out of it for its own reports. The
-makers sign the files and the approvers verify them, so the checks here only protect the hub from an outage.
+serves the result as HUB.evidence beside the sealed folder, and the guest uses the files in it for its own
+reports. The makers sign them and the approvers verify them, so the checks here only prevent an outage.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 from typing import Final
+from urllib.parse import urljoin
 
 from mythos._base.files import write_atomic
 from mythos.custody.hardware.evidence import Evidence, Makers, examined, read
@@ -24,11 +25,6 @@ from mythos.evidence.note import decode64
 from mythos.home import expiry
 from mythos.units import Instant
 
-ADVICE: Final = (
-    "Save this pod's /evidence, fetch the makers' files for it, and complete it with "
-    f"`mythos custody attest --report FILE --out {PUBLISHED}`."
-)
-
 _OCSP: Final = "NVIDIA's OCSP response"
 _UNREADABLE: Final = (MythosError, ValueError, LookupError, TypeError)
 
@@ -37,39 +33,56 @@ class MakersFiles:
     """Keeps the best files that were served so far in the attester's folder.
 
     Args:
-        address: the sealed folder's address.
+        sealed: the sealed folder's address.
+        hub: the hub's name.
         folder: where the attester reads the makers' files.
         report: returns a bare report of this machine, bound to `SHOW`.
         makers: the trusted vendor roots.
     """
 
     def __init__(
-        self, address: str, folder: Path, report: Callable[[], bytes], makers: Makers | None = None
+        self, sealed: str, hub: str, folder: Path, report: Callable[[], bytes], makers: Makers | None = None
     ) -> None:
-        self._address = address
+        self._address = urljoin(sealed.rstrip("/"), ".")
+        self._name = f"{hub}.evidence"
         self._path = folder / PUBLISHED
         self._report = report
         self._makers = makers or Makers()
         self._doubt = ""
 
+    @property
+    def is_used(self) -> bool:
+        """False under Kata, where the host copies the files into the custodian's container."""
+        return os.access(self._path.parent, os.W_OK)
+
+    @property
+    def advice(self) -> str:
+        """How the operator supplies the files."""
+        where = f"Serve the result as {self._address}{self._name}."
+        return (
+            "Save this pod's /evidence, fetch the makers' files for it, and complete it with "
+            "`mythos custody attest --report`. "
+            + (where if self.is_used else "Put the files into the chart's hardwareConfigMap.")
+        )
+
     def refresh(self, now: Instant) -> str:
         """Download the files again, and return what the operator should be warned of, if anything."""
-        if not os.access(self._path.parent, os.W_OK):
-            return ""  # under Kata, the host copies the files into the custodian's container
+        if not self.is_used:
+            return ""
 
         try:
             self._take(self._download(), now)
         except (MythosError, OSError) as error:
             outcome = "the previous ones stay in use" if self._path.exists() else "the pod has none"
-            return f"The makers' files in {PUBLISHED} were not taken, and {outcome}: {error}"
+            return f"The makers' files in {self._name} were not taken, and {outcome}: {error}"
         return self._doubt or _near_end(read(self._path.read_bytes()), now)
 
     def _download(self) -> bytes:
         with HttpSource(self._address) as source:
-            data = source.read(PUBLISHED, 0, LIMIT + 1)
+            data = source.read(self._name, 0, LIMIT + 1)
 
         if data is None:
-            raise InputError("the sealed folder's server has no such file", advice=ADVICE)
+            raise InputError("the server has no such file", advice=self.advice)
         return data
 
     def _take(self, data: bytes, now: Instant) -> None:
@@ -86,7 +99,7 @@ class MakersFiles:
             if self._vouched_by(present, report, now) is not None:
                 raise
             # Nothing is lost by taking them, and the approvers' clocks and verdicts are the ones that count.
-            self._doubt = f"The makers' files in {PUBLISHED} do not verify in this pod: {error}"
+            self._doubt = f"The makers' files in {self._name} do not verify in this pod: {error}"
         else:
             if (vouched_before := self._vouched_by(present, report, now)) is not None:
                 _refuse_older(offered, read(present))
@@ -122,8 +135,8 @@ def _near_end(files: Evidence, now: Instant) -> str:
         kind = expiry.OCSP_RESPONSE if part == _OCSP else expiry.MAKERS_FILE
         if end - now.datetime < expiry.NOTICE[kind]:
             return (
-                f"In {PUBLISHED}, {part} is valid until {Instant.of(end)}. After that this pod's attestation "
-                "fails. Fetch the makers' files again."
+                f"In the makers' files, {part} is valid until {Instant.of(end)}. After that this pod's "
+                "attestation fails. Fetch them again."
             )
     return ""
 
