@@ -46,12 +46,22 @@ class SealedCheckpoint:
         self._readers = readers_of(folder, manifest, deks)
         self.tensors: dict[str, Tensor] = {}
         self._shard_of: dict[str, str] = {}
-        for shard in [SINGLE] if SINGLE in self else shards_of(self.read_json(INDEX), INDEX):
-            reader = self._reader(shard)
-            for tensor in parse_safetensors(reader.read, reader.file.plaintext_bytes, shard).tensors:
-                if (other := self._shard_of.setdefault(tensor.name, shard)) != shard:
-                    raise FormatError(f"tensor {tensor.name[:100]!r} is in both {other} and {shard}")
-                self.tensors[tensor.name] = tensor
+
+        shards = [SINGLE] if SINGLE in self else shards_of(self.read_json(INDEX), INDEX)
+        for shard in shards:
+            self._list_tensors(shard)
+
+    def _list_tensors(self, shard: str) -> None:
+        """Read a shard's header, and note its tensors. No other shard may have one of them."""
+        reader = self._reader(shard)
+        header = parse_safetensors(reader.read, reader.file.plaintext_bytes, shard)
+
+        for tensor in header.tensors:
+            first_shard = self._shard_of.setdefault(tensor.name, shard)
+            if first_shard != shard:
+                raise FormatError(f"tensor {tensor.name[:100]!r} is in both {first_shard} and {shard}")
+
+            self.tensors[tensor.name] = tensor
 
     def __contains__(self, file: str) -> bool:
         return file in self._readers
@@ -67,35 +77,41 @@ class SealedCheckpoint:
         self._readers = {}
 
     def read_tensor(self, name: str) -> memoryview:
-        """The bytes of one tensor, in new memory that the caller owns."""
+        """Return the bytes of one tensor, in new memory that the caller owns."""
         tensor = self.tensors[name]
+        reader = self._reader(self._shard_of[name])
+
         memory = allocate(tensor.size)
-        self._reader(self._shard_of[name]).read_into(tensor.offset, memory)
+        reader.read_into(tensor.offset, memory)
         return memory
 
     def read_text(self, file: str) -> str:
-        """A UTF-8 file of the folder."""
+        """Return the text of a UTF-8 file in the folder."""
         reader = self._reader(file)
         if reader.file.plaintext_bytes > TEXT_LIMIT:
             raise FormatError(f"{file} is too large", expected=f"at most {TEXT_LIMIT} bytes")
+
         try:
             return reader.read(0, TEXT_LIMIT).decode("utf-8-sig")
         except UnicodeDecodeError:
             raise FormatError(f"{file} is not UTF-8") from None
 
     def read_json(self, file: str, *, optional: bool = False) -> dict[str, Any]:
-        """A JSON object of the folder; an empty one if the file is `optional` and absent."""
+        """Return the JSON object in a file, or an empty one if the file is `optional` and absent."""
         if optional and file not in self:
             return {}
-        text = self.read_text(file)
-        document = strict_json.loads(text, where=file, duplicates=True)
+
+        document = strict_json.loads(self.read_text(file), where=file, duplicates=True)
         if not isinstance(document, dict):
             raise FormatError(f"{file} is not a JSON object")
+
         return cast("dict[str, Any]", document)
 
     def _reader(self, file: str) -> SealedReader:
+        """Return the reader of a file, if the folder has the file and the checkpoint is still open."""
         if not self._readers:
             raise InputError("the sealed checkpoint is closed")
         if file not in self._readers:
             raise WeightsError(f"the sealed folder has no {file[:200]}")
+
         return self._readers[file]

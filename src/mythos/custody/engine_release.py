@@ -29,7 +29,7 @@ from mythos.units import Digest
 
 
 def boot_seconds() -> float:
-    """CLOCK_BOOTTIME: seconds since boot, suspend included."""
+    """Return CLOCK_BOOTTIME: the seconds since boot, suspend included."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
@@ -40,9 +40,12 @@ class EngineRelease:
 
     def __init__(self, boot: Callable[[], float] = boot_seconds) -> None:
         self._made_at = boot()
-        self.hub = self.purpose = ""
-        self.trust_root = Digest(bytes(32))
         self._key: HpkePrivateKey | None = HpkePrivateKey.generate()
+
+        # `combine` sets these from the shares.
+        self.hub = ""
+        self.purpose = ""
+        self.trust_root = Digest(bytes(32))
 
     @property
     def public(self) -> str:
@@ -50,6 +53,7 @@ class EngineRelease:
         return str(self._unused_key().public)
 
     def _unused_key(self) -> HpkePrivateKey:
+        """Return the private key, unless a release has used it up."""
         if self._key is None:
             raise CustodyError("the engine's key was already used", advice="Start a new engine.")
         return self._key
@@ -63,7 +67,7 @@ class EngineRelease:
         purpose: str = "serve",
         recipe: Digest | None = None,
     ) -> tuple[dict[str, bytearray], Lease]:
-        """Decrypt the shares, rebuild the key, unwrap the data keys of this manifest.
+        """Decrypt the shares, rebuild the key, and unwrap the data keys of this manifest.
 
         Args:
             answers: the signed `ReleaseAnswer` of each approver.
@@ -82,60 +86,128 @@ class EngineRelease:
             QuorumSplitError: too few organisations, or shares of another split or epoch.
             SealError: the keyring is for another manifest or hub.
         """
-        key, digest = self._unused_key(), Digest.of(request)
-        opened = [_open_answer(data, digest, key) for data in answers]
-        claims = {(s.grant, keyring, s.hub, s.purpose, s.trust_root) for s, keyring in opened}
-        renewers = {share.renewers for share, _ in opened}
-        if len(claims) != 1 or len(renewers - {None}) > 1:
-            raise QuorumSplitError(
-                "the approvers' responses do not belong to exactly one grant",
-                expected="one grant, one keyring",
-            )
-        grant, data, self.hub, self.purpose, self.trust_root = claims.pop()
-        if self.purpose.partition(":")[0] != purpose:
-            raise GrantError(
-                "the grant is for another purpose", expected=purpose, found=self.purpose, code="other_purpose"
-            )
-        if others := {share.recipe for share, _ in opened} - {recipe}:
-            granted, offered = (str(digest or "Mythos's own engine") for digest in (others.pop(), recipe))
-            raise GrantError(
-                "the grant is for another recipe", expected=granted, found=offered, code="other_recipe"
-            )
-        keyring, seal = Keyring.parse(data), SealManifest.parse(manifest)
-        hubs = {keyring.hub, seal.hub} - {ANY_HUB}
-        if keyring.manifest != Digest.of(manifest) or hubs != {self.hub}:
-            raise SealError(
-                "the keyring is for another seal or hub",
-                expected=f"{Digest.of(manifest)} at {seal.hub}",
-                found=f"{keyring.manifest} at {keyring.hub}, granted at {self.hub}",
-            )
-        if missing := {file.dek_id for file in seal.files} - {dek_id for dek_id, _ in keyring.wrapped}:
-            raise SealError("the keyring lacks a key of this seal", found=min(missing), code="seal_key")
-        kek = combine(share.mnemonic for share, _ in opened)
+        key = self._unused_key()
+        release_request = Digest.of(request)
+
+        # Protocol 10, Opening, step 1: each answer decrypts, and is signed by the approver in its share.
+        opened = [_open_answer(answer, release_request, key) for answer in answers]
+        shares = [share for share, _ in opened]
+
+        # Protocol 10, Opening, step 2: the answers agree with each other, with what runs, and with the seal.
+        agreed, keyring_bytes = _require_agreement(opened)
+        self.hub = agreed.hub
+        self.purpose = agreed.purpose
+        self.trust_root = agreed.trust_root
+
+        _require_purpose(agreed.purpose, purpose)
+        _require_recipe(shares, recipe)
+        keyring = Keyring.parse(keyring_bytes)
+        _require_keyring_fits(keyring, manifest, agreed.hub)
+
+        # Protocol 10, Opening, step 3: the shares rebuild a KEK that decrypts the keyring.
+        kek = combine(share.mnemonic for share in shares)
         try:
-            deks = keyring.open(kek)
+            data_keys = keyring.open(kek)
         finally:
             wipe(kek)
+
         self._key = None
-        clock = LeaseClock(max(share.signed_at for share, _ in opened), self._made_at)
-        terms = tuple(LeaseTerm(VerifyKey.parse(share.approver), share.lease_until) for share, _ in opened)
-        not_after = min(share.not_after for share, _ in opened)
-        # An approver of an older release names no renewal quorum. Then every approver has to renew.
-        return deks, Lease(
-            grant, digest, not_after, terms, clock, None if None in renewers else renewers.pop()
-        )
+        return data_keys, _first_lease(shares, release_request, self._made_at)
 
 
-def _open_answer(data: bytes, request: Digest, key: HpkePrivateKey) -> tuple[EngineShare, bytes]:
+def _open_answer(answer: bytes, release_request: Digest, key: HpkePrivateKey) -> tuple[EngineShare, bytes]:
+    """Decrypt one approver's answer and verify its signature. Return its share and the keyring's bytes."""
     try:
-        envelope = Envelope.parse(data)
+        envelope = Envelope.parse(answer)
         message = ReleaseAnswer.of(envelope.statement())
-        info = release_info(request, message.approver, message.not_after)
-        plain = key.open(decode64(message.wrapped, what="wrapped share"), info)
-        share = EngineShare.from_dict(parse_canonical(plain))
+
+        info = release_info(release_request, message.approver, message.not_after)
+        plaintext = key.open(decode64(message.wrapped, what="wrapped share"), info)
+        share = EngineShare.from_dict(parse_canonical(plaintext))
+
         approver = VerifyKey.parse(share.approver)
         if envelope.verify([approver]) != (approver.id,):
             raise BadSignatureError("the response is not signed by its approver", found=approver.id)
+
         return share, decode64(message.keyring, what="keyring")
     except EvidenceError as error:
         raise CustodyError("the response is not for this release request", found=str(error)[:300]) from error
+
+
+def _require_agreement(opened: Sequence[tuple[EngineShare, bytes]]) -> tuple[EngineShare, bytes]:
+    """Require that all answers state the same terms and keyring. Return the first, which speaks for all."""
+    stated_terms = {(share.grant, share.hub, share.purpose, share.trust_root) for share, _ in opened}
+    keyrings = {keyring for _, keyring in opened}
+    stated_renewers = {share.renewers for share, _ in opened if share.renewers is not None}
+
+    if len(stated_terms) != 1 or len(keyrings) != 1 or len(stated_renewers) > 1:
+        raise QuorumSplitError(
+            "the approvers' responses do not belong to exactly one grant",
+            expected="one grant, one keyring",
+        )
+
+    return opened[0]
+
+
+def _require_purpose(granted_purpose: str, engine_purpose: str) -> None:
+    """Require that the grant is for what this engine will do. `export:HUB` counts as `export`."""
+    granted_kind, _, _ = granted_purpose.partition(":")
+    if granted_kind != engine_purpose:
+        raise GrantError(
+            "the grant is for another purpose",
+            expected=engine_purpose,
+            found=granted_purpose,
+            code="other_purpose",
+        )
+
+
+def _require_recipe(shares: Sequence[EngineShare], engine_recipe: Digest | None) -> None:
+    """Require that every share names the recipe that this engine runs. None means Mythos's own engine."""
+    for share in shares:
+        if share.recipe != engine_recipe:
+            raise GrantError(
+                "the grant is for another recipe",
+                expected=str(share.recipe or "Mythos's own engine"),
+                found=str(engine_recipe or "Mythos's own engine"),
+                code="other_recipe",
+            )
+
+
+def _require_keyring_fits(keyring: Keyring, manifest: bytes, granted_hub: str) -> None:
+    """Require that the keyring is for this seal.json and the granted hub, and has a key for every file."""
+    seal = SealManifest.parse(manifest)
+    manifest_digest = Digest.of(manifest)
+
+    named_hubs = {keyring.hub, seal.hub} - {ANY_HUB}
+    if keyring.manifest != manifest_digest or named_hubs != {granted_hub}:
+        raise SealError(
+            "the keyring is for another seal or hub",
+            expected=f"{manifest_digest} at {seal.hub}",
+            found=f"{keyring.manifest} at {keyring.hub}, granted at {granted_hub}",
+        )
+
+    needed_ids = {file.dek_id for file in seal.files}
+    present_ids = {dek_id for dek_id, _ in keyring.wrapped}
+    if missing_ids := needed_ids - present_ids:
+        raise SealError("the keyring lacks a key of this seal", found=min(missing_ids), code="seal_key")
+
+
+def _first_lease(shares: Sequence[EngineShare], release_request: Digest, key_made_at: float) -> Lease:
+    """Return the lease that agreeing shares state, before any renewal.
+
+    `key_made_at` is CLOCK_BOOTTIME when the engine made its key. No share can have been signed earlier.
+    """
+    terms = tuple(LeaseTerm(VerifyKey.parse(share.approver), share.lease_until) for share in shares)
+    latest_signed = max(share.signed_at for share in shares)
+
+    # An approver of an early release names no renewers. Then every approver has to renew.
+    all_name_renewers = all(share.renewers is not None for share in shares)
+
+    return Lease(
+        grant=shares[0].grant,
+        release_request=release_request,
+        not_after=min(share.not_after for share in shares),
+        terms=terms,
+        clock=LeaseClock(latest_signed, key_made_at),
+        renewers=shares[0].renewers if all_name_renewers else None,
+    )

@@ -18,18 +18,23 @@ class PendingRevocations:
 
     def __init__(self, folder: Path | None = None) -> None:
         self._folder = folder
-        self._known: dict[str, bytes] = {}
+        self._by_file_name: dict[str, bytes] = {}
 
     def keep(self, data: bytes) -> None:
         """Store a revocation durably."""
         name = f"{leaf_hash(data).hex()}.dsse"
-        self._known[name] = data
+        self._by_file_name[name] = data
+
+        # Protocol 6.4: a pending revocation is stored durably, so that it is obeyed after a restart.
         if self._folder is not None and not (self._folder / name).exists():
             write_private(private_folder(self._folder) / name, data)
 
     def all(self) -> list[bytes]:
         """Return every revocation, also those that another process has stored meanwhile."""
-        for path in self._folder.glob("*.dsse") if self._folder else ():
-            if path.name not in self._known:
-                self._known[path.name] = path.read_bytes()
-        return [data for _, data in sorted(self._known.copy().items())]
+        if self._folder is not None:
+            for path in self._folder.glob("*.dsse"):
+                if path.name not in self._by_file_name:
+                    self._by_file_name[path.name] = path.read_bytes()
+
+        snapshot = self._by_file_name.copy()  # Another thread may add to the original.
+        return [snapshot[name] for name in sorted(snapshot)]

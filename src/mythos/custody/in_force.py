@@ -18,10 +18,17 @@ GRANT_NOTICE: Final = 7 * 86_400.0
 
 def grants_in_force(record: Record, now: Instant) -> list[Granted]:
     """Return the grants that are valid now, and that no later grant replaces."""
-    leaves = [Digest(entry.leaf) for entry, grant in record.all(Grant) if now < grant.request.not_after]
-    verdicts = [check(leaf, record, now) for leaf in leaves if record.replacement(leaf) is None]
+    in_force: list[Granted] = []
+    for entry, grant in record.all(Grant):
+        leaf = Digest(entry.leaf)
+        if now >= grant.request.not_after or record.replacement(leaf) is not None:
+            continue
 
-    return [verdict for verdict in verdicts if isinstance(verdict, Granted)]
+        verdict = check(leaf, record, now)
+        if isinstance(verdict, Granted):
+            in_force.append(verdict)
+
+    return in_force
 
 
 def opens_left(granted: Granted, record: Record) -> int:
@@ -31,9 +38,11 @@ def opens_left(granted: Granted, record: Record) -> int:
 
 def renewal_seconds_left(grants: Iterable[Granted], record: Record, now: Instant) -> float | None:
     """Return for how long all these grants' leases are renewed if no newer checkpoint is witnessed."""
-    allowed_age = min((head_seconds(granted.request) for granted in grants), default=None)
+    allowed_ages = [head_seconds(granted.request) for granted in grants]
+    if not allowed_ages:
+        return None
 
-    return None if allowed_age is None else allowed_age - now.since(record.time)
+    return min(allowed_ages) - now.since(record.time)
 
 
 def without_share(grants: Iterable[Granted], folder: Path) -> list[Granted]:
@@ -42,10 +51,16 @@ def without_share(grants: Iterable[Granted], folder: Path) -> list[Granted]:
 
 
 def _lacks_share(granted: Granted, folder: Path) -> bool:
-    expected = {share.digest for share in granted.shares if share.approver.partition("+")[0] == folder.name}
-    if not expected:
+    """Tell whether a grant has a share for the approver with this folder, and the folder has no good copy."""
+    # A key ID is `NAME+HASH`, and an approver's folder has the name of its key.
+    own_digests = {
+        share.digest for share in granted.shares if share.approver.partition("+")[0] == folder.name
+    }
+    if not own_digests:
         return False
 
-    path = folder / "shares" / f"{granted.leaf.hex}.share"
-    is_present = path.exists() and path.with_suffix(".keyring").exists()
-    return not is_present or Digest.of(path.read_bytes()) not in expected
+    share_path = folder / "shares" / f"{granted.leaf.hex}.share"
+    if not share_path.exists() or not share_path.with_suffix(".keyring").exists():
+        return True
+
+    return Digest.of(share_path.read_bytes()) not in own_digests

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Self
 
-from mythos.custody.approval import ANSWERS, Refused
+from mythos.custody.approval import ANSWER_ONLY_ACTS, Refused
 from mythos.custody.grant import Quorum
 from mythos.custody.keys import KEY, HpkePublicKey, Keyring
 from mythos.custody.memory import wipe
@@ -193,7 +193,7 @@ def hub_country(request: GrantRequest) -> str:
     Raises:
         GrantError: no leg of the route moves weights.
     """
-    places = [leg.to for leg in request.legs if leg.act not in ANSWERS]
+    places = [leg.to for leg in request.legs if leg.act not in ANSWER_ONLY_ACTS]
     if not places:
         raise GrantError("the route of the grant moves no weights", expected="a leg to the hub's country")
     return places[-1]

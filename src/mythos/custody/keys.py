@@ -53,9 +53,16 @@ from mythos.units import Digest
 
 HPKE_SUITE: Final = "MLKEM768_X25519-HKDF_SHA256-AES_256_GCM"
 KEY: Final = 32
-_MLKEM_SEED, _MLKEM_PUBLIC, _X25519, _NONCE = 64, 1184, 32, 12
+"""The length in bytes of a data key, and of a KEK."""
+
+_MLKEM_SEED_BYTES: Final = 64
+_MLKEM_PUBLIC_BYTES: Final = 1184
+_X25519_BYTES: Final = 32
+_NONCE_BYTES: Final = 12
+_TAG_BYTES: Final = 16
+_MAX_KEYRING_BYTES: Final = 1 << 24
 _SUITE: Final = Suite(KEM.MLKEM768_X25519, KDF.HKDF_SHA256, AEAD.AES_256_GCM)
-_PRIVATE: Final = "PRIVATE+HPKE+"
+_PRIVATE_KEY_PREFIX: Final = "PRIVATE+HPKE+"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,12 +72,12 @@ class HpkePublicKey:
     raw: bytes
 
     def __post_init__(self) -> None:
-        if len(self.raw) != _MLKEM_PUBLIC + _X25519:
+        if len(self.raw) != _MLKEM_PUBLIC_BYTES + _X25519_BYTES:
             raise MalformedError("not an HPKE key", expected="1216 bytes", found=f"{len(self.raw)}")
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Read base64."""
+        """Read a public key from its base64."""
         return cls(decode64(text.strip(), what="HPKE key"))
 
     def __str__(self) -> str:
@@ -79,8 +86,8 @@ class HpkePublicKey:
     def wrap(self, data: bytes | bytearray, info: bytes) -> bytes:
         """Encrypt to this key. Decryption needs the same `info`."""
         try:
-            mlkem = MLKEM768PublicKey.from_public_bytes(self.raw[:_MLKEM_PUBLIC])
-            x25519 = X25519PublicKey.from_public_bytes(self.raw[_MLKEM_PUBLIC:])
+            mlkem = MLKEM768PublicKey.from_public_bytes(self.raw[:_MLKEM_PUBLIC_BYTES])
+            x25519 = X25519PublicKey.from_public_bytes(self.raw[_MLKEM_PUBLIC_BYTES:])
             return _SUITE.encrypt(data, MLKEM768X25519PublicKey(mlkem, x25519), info)
         except ValueError as error:
             raise MalformedError("not an HPKE key", found="not a valid ML-KEM key") from error
@@ -93,30 +100,34 @@ class HpkePrivateKey:
     raw: bytes = field(repr=False)
 
     def __post_init__(self) -> None:
-        if len(self.raw) != _MLKEM_SEED + _X25519:
+        if len(self.raw) != _MLKEM_SEED_BYTES + _X25519_BYTES:
             raise MalformedError("not an HPKE private key", expected="a seed of 64 and a key of 32 bytes")
 
     @classmethod
     def generate(cls) -> Self:
-        """A new key pair."""
-        mlkem = MLKEM768PrivateKey.generate().private_bytes_raw()
-        return cls(mlkem + X25519PrivateKey.generate().private_bytes_raw())
+        """Make a new random key."""
+        mlkem_seed = MLKEM768PrivateKey.generate().private_bytes_raw()
+        x25519_key = X25519PrivateKey.generate().private_bytes_raw()
+        return cls(mlkem_seed + x25519_key)
 
     @classmethod
     def parse(cls, text: str) -> Self:
         """Read `PRIVATE+HPKE+BASE64`, the text of a key file."""
-        if not text.startswith(_PRIVATE):
-            raise MalformedError("not an HPKE private key", expected=f"{_PRIVATE}BASE64")
-        return cls(decode64(text.strip().removeprefix(_PRIVATE), what="HPKE private key"))
+        if not text.startswith(_PRIVATE_KEY_PREFIX):
+            raise MalformedError("not an HPKE private key", expected=f"{_PRIVATE_KEY_PREFIX}BASE64")
+
+        encoded = text.strip().removeprefix(_PRIVATE_KEY_PREFIX)
+        return cls(decode64(encoded, what="HPKE private key"))
 
     def to_text(self) -> str:
-        """The text of the key file; keep it 0600."""
-        return _PRIVATE + encode64(self.raw)
+        """Return the text of the key file, which must have the mode 0600."""
+        return _PRIVATE_KEY_PREFIX + encode64(self.raw)
 
     def _halves(self) -> tuple[MLKEM768PrivateKey, X25519PrivateKey]:
+        """Return the post-quantum and the classical half of this key."""
         return (
-            MLKEM768PrivateKey.from_seed_bytes(self.raw[:_MLKEM_SEED]),
-            X25519PrivateKey.from_private_bytes(self.raw[_MLKEM_SEED:]),
+            MLKEM768PrivateKey.from_seed_bytes(self.raw[:_MLKEM_SEED_BYTES]),
+            X25519PrivateKey.from_private_bytes(self.raw[_MLKEM_SEED_BYTES:]),
         )
 
     @property
@@ -166,38 +177,47 @@ class Keyring:
         random: Callable[[int], bytes] = os.urandom,
     ) -> Self:
         """Wrap data keys under `kek`; each is bound to the manifest, the hub, the epoch and its id."""
-        aead = AESGCM(kek)
+        cipher = AESGCM(kek)
+
         wrapped: list[tuple[str, bytes]] = []
         for dek_id, dek in sorted(deks.items()):
-            nonce = random(_NONCE)
-            bound = _keyring_binding(manifest, hub, epoch, dek_id)
-            wrapped.append((dek_id, nonce + aead.encrypt(nonce, dek, bound)))
+            nonce = random(_NONCE_BYTES)
+            associated_data = _keyring_binding(manifest, hub, epoch, dek_id)
+            ciphertext = cipher.encrypt(nonce, dek, associated_data)
+            wrapped.append((dek_id, nonce + ciphertext))
+
         return cls(manifest, hub, epoch, tuple(wrapped))
 
     def open(self, kek: bytes | bytearray) -> dict[str, bytearray]:
-        """The data keys by id; wipe them after use.
+        """Decrypt the data keys, and return them by their IDs. The caller wipes them after use.
 
         Raises:
             QuorumSplitError: another KEK, epoch, hub or manifest, or a changed keyring.
         """
-        aead = AESGCM(kek)
+        cipher = AESGCM(kek)
+
         deks: dict[str, bytearray] = {}
         for dek_id, wrapped in self.wrapped:
-            bound = _keyring_binding(self.manifest, self.hub, self.epoch, dek_id)
+            nonce = wrapped[:_NONCE_BYTES]
+            ciphertext = wrapped[_NONCE_BYTES:]
+            associated_data = _keyring_binding(self.manifest, self.hub, self.epoch, dek_id)
+
             try:
-                dek = bytearray(len(wrapped) - _NONCE - 16)
-                aead.decrypt_into(wrapped[:_NONCE], wrapped[_NONCE:], bound, dek)
+                dek = bytearray(len(ciphertext) - _TAG_BYTES)
+                cipher.decrypt_into(nonce, ciphertext, associated_data, dek)
             except (InvalidTag, ValueError) as error:
                 raise QuorumSplitError(
                     "the key does not decrypt this keyring",
                     expected=f"the key of epoch {self.epoch}",
                     found="another key or a changed keyring",
                 ) from error
+
             deks[dek_id] = dek
+
         return deks
 
     def to_bytes(self) -> bytes:
-        """Canonical JSON."""
+        """Return the keyring's canonical JSON, as section 9 of the protocol specifies it."""
         keys = [{"dekId": dek_id, "wrapped": encode64(data)} for dek_id, data in self.wrapped]
         return canonical(
             {"v": 1, "manifest": str(self.manifest), "hub": self.hub, "epoch": self.epoch, "keys": keys}
@@ -205,33 +225,39 @@ class Keyring:
 
     @classmethod
     def parse(cls, data: bytes) -> Self:
-        """Read the canonical JSON; `MalformedError` for anything else."""
+        """Read a keyring's canonical JSON, and raise `MalformedError` for anything else."""
         try:
-            what = "the keyring"
-            document = fields(
-                parse_canonical(data, 1 << 24), "epoch", "hub", "keys", "manifest", "v", what=what
-            )
+            parsed = parse_canonical(data, _MAX_KEYRING_BYTES)
+            document = fields(parsed, "epoch", "hub", "keys", "manifest", "v", what="the keyring")
+
             if document["v"] != 1:
-                raise MalformedError(
-                    "the keyring has an unsupported version", expected="1", found=str(document["v"])[:20]
-                )
+                version = str(document["v"])[:20]
+                raise MalformedError("the keyring has an unsupported version", expected="1", found=version)
+
             manifest = Digest.parse(text(document["manifest"], what="manifest"))
         except InputError as error:
             raise MalformedError("not a keyring", found=str(error)) from error
-        wrapped = tuple(_wrapped(item) for item in items(document["keys"], what="keys"))
-        hub, epoch = text(document["hub"], what="hub"), integer(document["epoch"], what="epoch")
+
+        wrapped = tuple(_parse_wrapped_key(item) for item in items(document["keys"], what="keys"))
+        hub = text(document["hub"], what="hub")
+        epoch = integer(document["epoch"], what="epoch")
+
         return cls(manifest, hub, epoch, wrapped)
 
 
-def _wrapped(value: Any) -> tuple[str, bytes]:
-    entry = fields(value, "dekId", "wrapped", what="a wrapped key")
-    data = decode64(text(entry["wrapped"], what="wrapped"))
-    if len(data) != _NONCE + KEY + 16:
-        raise MalformedError("not a wrapped key", expected="60 bytes", found=f"{len(data)}")
-    return text(entry["dekId"], what="dekId"), data
+def _parse_wrapped_key(value: Any) -> tuple[str, bytes]:
+    """Read one item of a keyring. Return the data key's ID, and its nonce followed by its ciphertext."""
+    item = fields(value, "dekId", "wrapped", what="a wrapped key")
+
+    wrapped = decode64(text(item["wrapped"], what="wrapped"))
+    if len(wrapped) != _NONCE_BYTES + KEY + _TAG_BYTES:
+        raise MalformedError("not a wrapped key", expected="60 bytes", found=f"{len(wrapped)}")
+
+    return text(item["dekId"], what="dekId"), wrapped
 
 
 def _keyring_binding(manifest: Digest, hub: str, epoch: int, dek_id: str) -> bytes:
+    """Return the associated data that ties a wrapped data key to its place in one keyring."""
     return canonical({"manifest": str(manifest), "hub": hub, "epoch": epoch, "dekId": dek_id})
 
 

@@ -31,11 +31,14 @@ class LeaseClock:
 
     def now(self, boot: float) -> Instant:
         """Return an upper bound on the current time; `boot` is CLOCK_BOOTTIME in seconds."""
-        return self.signed.plus(max(0.0, boot - self.boot))
+        elapsed = max(0.0, boot - self.boot)
+        return self.signed.plus(elapsed)
 
     def seen(self, signed: Instant, boot: float) -> LeaseClock:
-        """This clock, or one that starts from a newer signed time when that is ahead."""
-        return LeaseClock(signed, boot) if signed > self.now(boot) else self
+        """Return the clock after a newly signed time was seen. It moves forward to that time, never back."""
+        if signed > self.now(boot):
+            return LeaseClock(signed, boot)
+        return self
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,25 +83,32 @@ class Lease:
     @property
     def until(self) -> Instant:
         """The expiry: when too few approvers' terms remain, and never after the grant ends."""
+        # Protocol 10, What the engine does: without renewers, the lease ends with the earliest term.
         if self.renewers is None:
-            return min(self.not_after, *(term.until for term in self.terms))
-        return min(self.not_after, self.renewers.until({str(t.approver): t.until for t in self.terms}))
+            ends = [term.until for term in self.terms]
+            return min(self.not_after, *ends)
+
+        ends_by_approver = {str(term.approver): term.until for term in self.terms}
+        return min(self.not_after, self.renewers.until(ends_by_approver))
 
     def now(self, boot: float) -> Instant:
-        """The current time by this lease's clock; `boot` is CLOCK_BOOTTIME in seconds."""
+        """Return the current time by this lease's clock; `boot` is CLOCK_BOOTTIME in seconds."""
         return self.clock.now(boot)
 
     def check(self, now: Instant) -> Live | Ended:
-        """Whether the lease runs at `now`."""
+        """Tell whether the lease runs at `now`, and for how long or why not."""
         if now >= self.not_after:
             return Ended("grant_ended", f"the grant ended at {self.not_after}")
-        if now >= self.until:
-            ended = sorted(term.approver.name for term in self.terms if term.until <= now)
-            return Ended("lease_ended", f"the lease ended at {self.until}: {', '.join(ended)} did not renew")
-        return Live(self.until, self.until.since(now))
+
+        until = self.until
+        if now >= until:
+            lapsed = sorted(term.approver.name for term in self.terms if term.until <= now)
+            return Ended("lease_ended", f"the lease ended at {until}: {', '.join(lapsed)} did not renew")
+
+        return Live(until, until.since(now))
 
     def renewed(self, token: bytes, boot: float) -> Lease:
-        """The lease after a renewal.
+        """Return the lease after a renewal.
 
         Args:
             token: the signed renewal (`Envelope` bytes) as an approver answered it.
@@ -108,52 +118,76 @@ class Lease:
             LeaseError: not signed by an approver of this lease, for another grant or engine, or not newer
                 than the renewal before; the lease is unchanged. Also when the lease has ended already.
         """
+        # Protocol 10, Renewing: the lease is not over.
         state = self.check(self.now(boot))
         if isinstance(state, Ended):
             raise LeaseError("an expired lease cannot be renewed", found=state.reason)
-        try:
-            envelope = Envelope.parse(token)
-            renewal = Renewal.of(envelope.statement())
-            term = self._term(renewal.approver)
-            signed = term is not None and envelope.verify([term.approver]) == (term.approver.id,)
-        except EvidenceError as error:
-            raise LeaseError("not a renewal", found=str(error)[:300]) from error
-        if term is None or not signed:
-            raise LeaseError(
-                "the renewal is not signed by an approver of this lease", found=renewal.approver[:100]
-            )
-        if (renewal.grant, renewal.release_request) != (self.grant, self.release_request):
+
+        # Protocol 10, Renewing: the signer gave a share, or is among the renewers.
+        renewal, old_term = self._verify_renewal(token)
+
+        # Protocol 10, Renewing: it names this lease's grant and release request.
+        if renewal.grant != self.grant or renewal.release_request != self.release_request:
             raise LeaseError("the renewal is for another engine", expected=str(self.release_request))
-        if renewal.renewal <= term.renewal:
+
+        # Protocol 10, Renewing: its number is above that approver's last.
+        if renewal.renewal <= old_term.renewal:
             raise LeaseError(
                 "the renewal is not newer than the last one",
-                expected=f"a number above {term.renewal}",
+                expected=f"a number above {old_term.renewal}",
                 found=f"{renewal.renewal}",
             )
-        after = LeaseTerm(term.approver, renewal.lease_until, renewal.renewal)
-        terms = tuple(after if t is term else t for t in self.terms)
-        terms = terms if after in terms else (*terms, after)
-        return replace(self, terms=terms, clock=self.clock.seen(renewal.signed_at, boot))
+
+        # Protocol 10, Renewing: it replaces that approver's term, and may move the engine's time forward.
+        new_term = LeaseTerm(old_term.approver, renewal.lease_until, renewal.renewal)
+        terms = [new_term if term is old_term else term for term in self.terms]
+        if new_term not in terms:  # The approver missed the release, and renews for the first time.
+            terms.append(new_term)
+
+        return replace(self, terms=tuple(terms), clock=self.clock.seen(renewal.signed_at, boot))
 
     def renewed_by_any(self, tokens: Iterable[bytes], boot: float) -> Lease:
-        """The lease after every valid renewal, so that one approver's bad answer cannot block a quorum.
+        """Return the lease after every valid renewal, so that one bad answer cannot block a quorum.
 
         Raises:
             LeaseError: a renewal is invalid, and the others do not move the end of the lease.
         """
-        lease, errors = self, list[LeaseError]()
+        lease = self
+        errors: list[LeaseError] = []
         for token in tokens:
             try:
                 lease = lease.renewed(token, boot)
             except LeaseError as error:
                 errors.append(error)
+
         if errors and lease.until == self.until:
             raise errors[0]
         return lease
 
-    def _term(self, approver: str) -> LeaseTerm | None:
-        """Return an approver's term; an empty one if it may renew but missed the release."""
-        known = next((term for term in self.terms if str(term.approver) == approver), None)
+    def _verify_renewal(self, token: bytes) -> tuple[Renewal, LeaseTerm]:
+        """Return a renewal that an approver of this lease signed, and that approver's present term."""
+        try:
+            envelope = Envelope.parse(token)
+            renewal = Renewal.of(envelope.statement())
+
+            term = self._term_of(renewal.approver)
+            if term is not None and envelope.verify([term.approver]) == (term.approver.id,):
+                return renewal, term
+        except EvidenceError as error:
+            raise LeaseError("not a renewal", found=str(error)[:300]) from error
+
+        raise LeaseError(
+            "the renewal is not signed by an approver of this lease", found=renewal.approver[:100]
+        )
+
+    def _term_of(self, approver: str) -> LeaseTerm | None:
+        """Return an approver's term, which is empty if it missed the release. None if it may not renew."""
+        for term in self.terms:
+            if str(term.approver) == approver:
+                return term
+
         quorums = self.renewers.voices if self.renewers else ()
-        may = any(approver in quorum.approvers for quorum in quorums)
-        return known or (LeaseTerm(VerifyKey.parse(approver), NEVER) if may else None)
+        if any(approver in quorum.approvers for quorum in quorums):
+            return LeaseTerm(VerifyKey.parse(approver), NEVER)
+
+        return None

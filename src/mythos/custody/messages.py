@@ -5,7 +5,7 @@ They are signed like the statements in the log, but they are never logged.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
@@ -101,7 +101,7 @@ class RenewalRequest(Predicate):
 
 
 NEVER: Final = Instant(0)
-
+"""The term of an approver who has signed none. It lies before every other time."""
 
 _FOREVER: Final = Instant((1 << 53) - 1)
 
@@ -128,6 +128,11 @@ class RenewalQuorum(Record):
     needed: int
     approvers: tuple[str, ...]
 
+    def until(self, terms: Mapping[str, Instant]) -> Instant:
+        """Return this organisation's term: the latest time that `needed` of its approvers' terms reach."""
+        own_terms = [terms[approver] for approver in self.approvers if approver in terms]
+        return _reached_by(self.needed, own_terms)
+
 
 @dataclass(frozen=True, slots=True)
 class Renewers(Record):
@@ -138,25 +143,36 @@ class Renewers(Record):
     voices: tuple[RenewalQuorum, ...]
 
     def until(self, terms: Mapping[str, Instant]) -> Instant:
-        """Return the latest time that a quorum of these terms allows."""
-        ends: dict[str, Instant] = {}
-        for quorum in self.voices:
-            own = sorted((terms[key] for key in quorum.approvers if key in terms), reverse=True)
-            ends[quorum.organisation] = own[quorum.needed - 1] if len(own) >= quorum.needed else NEVER
-        ranked = [*sorted(ends.values(), reverse=True), *[NEVER] * self.organisations]
-        return min(
-            ranked[self.organisations - 1], *(ends.get(name, NEVER) for name in self.required), _FOREVER
-        )
+        """Return the latest time that a quorum allows, given each approver's term by its verifier key."""
+        organisation_terms = {quorum.organisation: quorum.until(terms) for quorum in self.voices}
+
+        # Protocol 10, What the engine does: enough organisations' terms run, and all required ones' do.
+        enough_until = _reached_by(self.organisations, organisation_terms.values())
+        required_terms = [organisation_terms.get(name, NEVER) for name in self.required]
+
+        return min(enough_until, *required_terms, _FOREVER)
+
+
+def _reached_by(count: int, terms: Collection[Instant]) -> Instant:
+    """Return the latest time that `count` of these terms reach, or `NEVER` if there are too few."""
+    if len(terms) < count:
+        return NEVER
+
+    latest_first = sorted(terms, reverse=True)
+    return latest_first[count - 1]
 
 
 def sign_message(message: Predicate, about: Digest, key: SigningKey) -> bytes:
-    """A message between two parties, signed like a log statement but never logged."""
-    return Envelope.sign(message.statement(Subject(message.NAME, about)), key).to_bytes()
+    """Sign a message between two parties like a log statement, with `about` as its subject's digest."""
+    statement = message.statement(Subject(message.NAME, about))
+    return Envelope.sign(statement, key).to_bytes()
 
 
 def with_evidence(message: bytes, evidence: bytes) -> bytes:
     """Append evidence, if any, to a signed message on a separate line."""
-    return message + b"\n" + evidence if evidence else message
+    if not evidence:
+        return message
+    return message + b"\n" + evidence
 
 
 def without_evidence(data: bytes) -> tuple[bytes, bytes]:
@@ -166,12 +182,12 @@ def without_evidence(data: bytes) -> tuple[bytes, bytes]:
 
 
 def deposit_info(request: Digest, approver: str, epoch: int) -> bytes:
-    """What a deposited share is bound to: `share_binding`, this approver, this epoch of the key."""
+    """Return the HPKE `info` of a deposited share: `share_binding`, the approver and the key's epoch."""
     return canonical({"request": str(request), "approver": approver, "epoch": epoch})
 
 
 def release_info(release_request: Digest, approver: str, not_after: Instant) -> bytes:
-    """The context that a released share is bound to: the request, the approver and the grant's end."""
+    """Return the HPKE `info` of a released share: the request, the approver and the grant's end."""
     return canonical(
         {"releaseRequest": str(release_request), "approver": approver, "notAfter": str(not_after)}
     )

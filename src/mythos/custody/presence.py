@@ -71,9 +71,21 @@ class PresenceRegistry:
     def conflicts(self, new: PresenceMessage, replicas: int) -> bool:
         """Tell whether another connected hub already uses this grant and replica number."""
         with self._lock:
-            others = [hub for hub in self._connected if (hub.grant, hub.replica) == (new.grant, new.replica)]
-        return any(
-            hub.boot != new.boot
-            or (hub.session != new.session and (replicas > 1 or hub.instance == new.instance))
-            for hub in others
-        )
+            connected = list(self._connected)
+
+        return any(_conflict(hub, new, replicas) for hub in connected)
+
+
+def _conflict(present: PresenceMessage, new: PresenceMessage, replicas: int) -> bool:
+    """Tell whether two hubs cannot both run under a grant that allows so many replicas."""
+    # Protocol 11, Presence, step b: only hubs with the same grant and replica number can conflict.
+    if present.grant != new.grant or present.replica != new.replica:
+        return False
+
+    if present.boot != new.boot:
+        return True  # They run on different machines.
+
+    if present.session == new.session:
+        return False  # They are the same running hub.
+
+    return replicas > 1 or present.instance == new.instance

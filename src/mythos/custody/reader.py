@@ -7,10 +7,9 @@ GHASH and decryption would get unauthenticated plaintext accepted.
 from __future__ import annotations
 
 import io
-import itertools
 import os
 import threading
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -33,20 +32,22 @@ from mythos.custody.stream import (
 )
 from mythos.errors import InputError, SealError
 
-_CHUNK: Final = 128 << 10
-"""Ciphertext read at a time: it is still in the CPU's cache when it is decrypted."""
+_CHUNK_BYTES: Final = 128 << 10
+"""So much ciphertext is read at a time, so that it is still in the CPU's cache when it is decrypted."""
 
 
 class ThreadBuffers(threading.local):
     """Each thread's buffers. The readers of a model's shards share them.
 
     Attributes:
+        sealed: takes one chunk of ciphertext.
+        plain: takes the plaintext of a segment that the caller did not ask for.
         cached: the file and index of the last segment that was opened. `plain` holds its bytes from
             `cached_from` on, which is usually where the next tensor begins.
     """
 
     def __init__(self, size: int) -> None:
-        self.sealed = allocate(min(size, _CHUNK))
+        self.sealed = allocate(min(size, _CHUNK_BYTES))
         self.plain = allocate(size)
         self.cached: tuple[SealedFile, int] | None = None
         self.cached_from = 0
@@ -71,16 +72,22 @@ class SealedReader:
         self.file = file
         self._path = path
         self._layout = file.layout
+
         with self._open() as descriptor:
             header = os.pread(descriptor, HEADER, 0)
         check_header(header, file.path)
+
+        # Protocol 10, Opening, step 5: nothing is decrypted with a key that the manifest does not commit to.
         check_commitment(dek, file.associated_data, header, file.key_commitment, file.path)
+
         self._cipher = SegmentCipher(dek, file.associated_data, header, self._layout)
         self._scratch = scratch or ThreadBuffers(min(file.segment_bytes, file.sealed_bytes))
 
     def read(self, offset: int, length: int) -> bytes:
-        """Up to `length` bytes of plaintext from `offset`; fewer at the end of the file."""
-        buffer = bytearray(max(0, min(length, self._layout.plaintext - offset)))
+        """Return `length` bytes of plaintext from `offset`, or fewer at the end of the file."""
+        available = min(length, self._layout.plaintext - offset)
+        buffer = bytearray(max(0, available))
+
         self.read_into(offset, memoryview(buffer))
         return bytes(buffer)
 
@@ -90,48 +97,61 @@ class SealedReader:
         Raises:
             SealError: a segment failed authentication; `target` was wiped.
         """
-        layout, end = self._layout, offset + len(target)
-        if offset < 0 or end > layout.plaintext:
+        end = offset + len(target)
+        if offset < 0 or end > self._layout.plaintext:
             raise InputError(f"{self.file.path} has no bytes {offset} to {end}")
+
         try:
             with self._open() as descriptor:
-                for index in layout.covering(offset, end):
-                    start, length = layout.plain(index)
-                    first, last = max(start, offset), min(start + length, end)
-                    self._read_part(descriptor, index, first - start, target[first - offset : last - offset])
+                for index in self._layout.covering(offset, end):
+                    segment_start, segment_length = self._layout.plain(index)
+
+                    # These are the positions in the plain file where the segment and the target overlap.
+                    overlap_start = max(segment_start, offset)
+                    overlap_end = min(segment_start + segment_length, end)
+
+                    part = target[overlap_start - offset : overlap_end - offset]
+                    self._read_part(descriptor, index, overlap_start - segment_start, part)
         except BaseException:
             wipe(target)
             raise
 
     def _read_part(self, descriptor: int, index: int, start: int, target: memoryview) -> None:
         """Fill `target` from byte `start` of one segment."""
-        scratch, end = self._scratch, start + len(target)
-        plain = scratch.plain[: self._layout.plain(index)[1]]
+        scratch = self._scratch
+        end = start + len(target)
+        _, segment_length = self._layout.plain(index)
+        plain = scratch.plain[:segment_length]
+
         if scratch.cached == (self.file, index) and start >= scratch.cached_from:
             target[:] = plain[start:end]
             return
-        scratch.cached = None  # a failed decryption leaves unauthenticated bytes in the buffer
+
+        # A failed decryption leaves unauthenticated bytes in the buffer, so it counts as empty meanwhile.
+        scratch.cached = None
+
+        # The tag covers the whole segment. What lies before and after the target goes to the thread's buffer.
         self._decrypt(descriptor, index, plain[:start], target, plain[end:])
-        scratch.cached, scratch.cached_from = (self.file, index), end
+
+        scratch.cached = (self.file, index)
+        scratch.cached_from = end
 
     def _decrypt(self, descriptor: int, index: int, *targets: memoryview) -> None:
         """Decrypt and authenticate a whole segment into consecutive buffers."""
-        position, buffer = self._layout.cipher(index)[0], self._scratch.sealed
+        position, _ = self._layout.cipher(index)
         decryptor = self._cipher.decryptor(index)
-
-        def read(length: int) -> memoryview:
-            nonlocal position
-            if os.preadv(descriptor, [buffer[:length]], position) != length:
-                raise InvalidTag
-            position += length
-            return buffer[:length]
+        buffer = self._scratch.sealed
 
         try:
             for target in targets:
-                for start in range(0, len(target), _CHUNK):
-                    piece = target[start : start + _CHUNK]
-                    decryptor.update_into(read(len(piece)), piece)
-            decryptor.finalize_with_tag(bytes(read(TAG)))
+                for start in range(0, len(target), _CHUNK_BYTES):
+                    plain_chunk = target[start : start + _CHUNK_BYTES]
+                    sealed_chunk = _read_exactly(descriptor, position, buffer[: len(plain_chunk)])
+                    decryptor.update_into(sealed_chunk, plain_chunk)
+                    position += len(plain_chunk)
+
+            tag = _read_exactly(descriptor, position, buffer[:TAG])
+            decryptor.finalize_with_tag(bytes(tag))
         except InvalidTag:
             raise SealError(
                 f"{self.file.path}: segment {index} of {self._layout.segments} cannot be decrypted",
@@ -143,15 +163,17 @@ class SealedReader:
 
     @contextmanager
     def _open(self) -> Generator[int]:
-        """A descriptor for one read: a model can have more shards than a process may keep open."""
+        """Open the sealed file for one read. A model can have more shards than a process may keep open."""
         try:
             descriptor = os.open(self._path, os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_NONBLOCK)
         except OSError as error:
             raise SealError(
                 f"{self.file.path}: no sealed file", found=error.strerror or str(error), code="seal_missing"
             ) from error
+
         try:
-            if (size := os.fstat(descriptor).st_size) != self._layout.sealed:
+            size = os.fstat(descriptor).st_size
+            if size != self._layout.sealed:
                 raise SealError(
                     f"{self.file.path}: the sealed file was truncated or extended",
                     expected=f"{self._layout.sealed} bytes",
@@ -159,9 +181,17 @@ class SealedReader:
                     advice="Repair the folder with `mythos custody copy`.",
                     code="seal_size",
                 )
+
             yield descriptor
         finally:
             os.close(descriptor)
+
+
+def _read_exactly(descriptor: int, position: int, buffer: memoryview) -> memoryview:
+    """Fill and return a buffer. A file that was cut short meanwhile fails like any other changed segment."""
+    if os.preadv(descriptor, [buffer], position) != len(buffer):
+        raise InvalidTag
+    return buffer
 
 
 def readers_of(
@@ -179,7 +209,8 @@ class PlainStream(io.RawIOBase):
     """A sealed file as a stream of its plaintext, for parsers of headers."""
 
     def __init__(self, reader: SealedReader) -> None:
-        self._reader, self._position = reader, 0
+        self._reader = reader
+        self._position = 0
 
     def readable(self) -> bool:
         """Say that it can be read."""
@@ -207,37 +238,88 @@ def decrypt_files(
     """
     for reader, descriptor in targets.items():
         os.ftruncate(descriptor, reader.file.plaintext_bytes)
-    # A file takes one write at a time, so neighbouring jobs are of different files.
-    rows = itertools.zip_longest(*(zip(itertools.repeat(r), range(r.file.layout.segments)) for r in targets))
-    jobs, lock = filter(None, itertools.chain.from_iterable(rows)), threading.Lock()
-    done, total = 0, sum(reader.file.plaintext_bytes for reader in targets)
-    failed = threading.Event()
 
-    def work(_: int) -> None:
-        nonlocal done
-        buffer, length = allocate(max(reader.file.segment_bytes for reader in targets)), 0
-        try:
-            while not failed.is_set():
-                with lock:
-                    done, job = done + length, next(jobs, None)
-                if progress is not None:
-                    progress(done, total)
-                if job is None:
-                    return
-                start, length = job[0].file.layout.plain(job[1])
-                job[0].read_into(start, buffer[:length])
-                written = 0
-                while written < length:
-                    written += os.pwrite(targets[job[0]], buffer[written:length], start + written)
-        except BaseException:
-            failed.set()
-            raise
-        finally:
-            wipe(buffer)
+    queue = _SegmentQueue(targets.keys(), progress)
+    segment_count = sum(reader.file.layout.segments for reader in targets)
+    thread_count = min(cores(), segment_count)
 
-    threads = min(cores(), sum(reader.file.layout.segments for reader in targets))
-    with ThreadPoolExecutor(threads) as pool:
-        list(pool.map(work, range(threads)))
+    with ThreadPoolExecutor(thread_count) as pool:
+        workers = [pool.submit(_decrypt_segments, queue, targets) for _ in range(thread_count)]
+        for worker in workers:
+            worker.result()
+
+
+class _SegmentQueue:
+    """Hands the segments of some files to threads, and reports how much they have written."""
+
+    def __init__(
+        self, readers: Collection[SealedReader], progress: Callable[[int, int], None] | None
+    ) -> None:
+        self._segments = _interleaved_segments(readers)
+        self._progress = progress
+        self._lock = threading.Lock()
+        self._stopped = threading.Event()
+        self._written_bytes = 0
+        self._total_bytes = sum(reader.file.plaintext_bytes for reader in readers)
+
+    def take(self, written_bytes: int) -> tuple[SealedReader, int] | None:
+        """Count the bytes of a thread's last segment, and return the reader and index of its next, if any."""
+        if self._stopped.is_set():
+            return None
+
+        with self._lock:
+            self._written_bytes += written_bytes
+            segment = next(self._segments, None)
+
+        if self._progress is not None:
+            self._progress(self._written_bytes, self._total_bytes)
+        return segment
+
+    def stop(self) -> None:
+        """Hand out no more segments, because one has failed."""
+        self._stopped.set()
+
+
+def _interleaved_segments(readers: Collection[SealedReader]) -> Iterator[tuple[SealedReader, int]]:
+    """Yield segment 0 of every file, then segment 1 of every file, and so on.
+
+    A file takes one write at a time, so threads that run together should work on different files.
+    """
+    unfinished = list(readers)
+    index = 0
+    while unfinished:
+        for reader in unfinished:
+            yield reader, index
+
+        index += 1
+        unfinished = [reader for reader in unfinished if index < reader.file.layout.segments]
+
+
+def _decrypt_segments(queue: _SegmentQueue, targets: Mapping[SealedReader, int]) -> None:
+    """Decrypt segments from the queue in this thread, and write each to its file once it is authentic."""
+    buffer = allocate(max(reader.file.segment_bytes for reader in targets))
+    length = 0
+
+    try:
+        while segment := queue.take(written_bytes=length):
+            reader, index = segment
+            start, length = reader.file.layout.plain(index)
+
+            plaintext = buffer[:length]
+            reader.read_into(start, plaintext)
+            _write_all(targets[reader], start, plaintext)
+    except BaseException:
+        queue.stop()
+        raise
+    finally:
+        wipe(buffer)
+
+
+def _write_all(descriptor: int, position: int, data: memoryview) -> None:
+    """Write all of `data` at a position, also if the kernel takes only a part at a time."""
+    written = 0
+    while written < len(data):
+        written += os.pwrite(descriptor, data[written:], position + written)
 
 
 def open_into_memfd(
@@ -262,13 +344,16 @@ def open_into_memfd(
         SealError: names the file and the segment; nothing was handed out.
     """
     descriptor = memory_file("weights")
+
     try:
-        decrypt_files({SealedReader(sealed, file, dek): descriptor}, progress)
+        reader = SealedReader(sealed, file, dek)
+        decrypt_files({reader: descriptor}, progress)
         freeze(descriptor)
     except BaseException:
         os.ftruncate(descriptor, 0)
         os.close(descriptor)
         raise
+
     return descriptor
 
 
@@ -286,6 +371,7 @@ def open_into(sealed: Path, file: SealedFile, dek: bytes | bytearray, buffer: me
     """
     if len(buffer) != file.plaintext_bytes or buffer.readonly:
         raise InputError("the buffer has the wrong size", expected=f"{file.plaintext_bytes} writable bytes")
+
     try:
         SealedReader(sealed, file, dek).read_into(0, buffer)
     except BaseException:

@@ -10,7 +10,9 @@ from mythos.evidence.predicates import Recipe
 from mythos.evidence.statement import canonical
 from mythos.units import Digest
 
-FULL, SHARED_USER, NO_NAMESPACES = "full", "shared-user", "no-namespaces"
+FULL: Final = "full"
+SHARED_USER: Final = "shared-user"
+NO_NAMESPACES: Final = "no-namespaces"
 WALLS: Final = (FULL, SHARED_USER, NO_NAMESPACES)
 """The isolation levels of a sandbox, strongest first."""
 
@@ -31,26 +33,56 @@ def isolation_suffices(walls: str, allowed: str) -> bool:
 
 
 def recipe_problem(recipe: Recipe) -> str | None:
-    """Say why a recipe cannot run, or could mislead whoever reads it; None if it is sound."""
-    program, environment = "".join(recipe.command[:1]), recipe.environment
-    texts = (*recipe.command, *environment.values(), *recipe.files, recipe.model)
-    pinned = recipe.image or any(f"{program}/".startswith(f"{path}/") for path in recipe.files)
-    rules = {
-        f"needs walls of {', '.join(WALLS)}": recipe.walls in WALLS,
-        f"needs a server of {', '.join(SERVERS)}": recipe.server in SERVERS,
-        "holds a character that cannot be shown": all(map(str.isprintable, texts)),
-        "needs absolute paths for its program and files": all(map(_is_plain, (program, *recipe.files))),
-        "needs a program among its files": pinned and "=" not in program,
-        "names more than one image, or none": not recipe.image or len(recipe.files) == 1,
-        "needs namespaces for its image": not recipe.image or recipe.walls != NO_NAMESPACES,
-        "has an invalid environment variable name": all(map(_VARIABLE.fullmatch, environment)),
-        "needs devices by CDI name, like nvidia.com/gpu=all": all(map(_DEVICE.fullmatch, recipe.devices)),
-        f"needs 1 to {MAX_SLOTS} slots": 1 <= recipe.slots <= MAX_SLOTS,
-        "needs scratch space and a timeout above zero": recipe.scratch_bytes > 0
-        and recipe.patience_seconds > 0,
-    }
-    return next((fault for fault, holds in rules.items() if not holds), None)
+    """Say why a recipe cannot run, or could mislead whoever reads it. Return None if it is sound.
+
+    Section 7.1 of the protocol defines a sound recipe.
+    """
+    if recipe.walls not in WALLS:
+        return f"needs walls of {', '.join(WALLS)}"
+    if recipe.server not in SERVERS:
+        return f"needs a server of {', '.join(SERVERS)}"
+
+    shown_texts = (*recipe.command, *recipe.environment.values(), *recipe.files, recipe.model)
+    if not all(text.isprintable() for text in shown_texts):
+        return "holds a character that cannot be shown"
+
+    return _problem_with_files(recipe) or _problem_with_resources(recipe)
 
 
-def _is_plain(path: str) -> bool:
-    return re.match("/[^/]", path) is not None and posixpath.normpath(path) == path
+def _problem_with_files(recipe: Recipe) -> str | None:
+    """Say why the recipe's files do not pin down the program that runs, if they do not."""
+    program = recipe.command[0] if recipe.command else ""
+    if not all(_is_plain_absolute_path(path) for path in (program, *recipe.files)):
+        return "needs absolute paths for its program and files"
+
+    is_pinned = recipe.image or any(f"{program}/".startswith(f"{path}/") for path in recipe.files)
+    if not is_pinned or "=" in program:
+        return "needs a program among its files"
+
+    if recipe.image and len(recipe.files) != 1:
+        return "names more than one image, or none"
+    if recipe.image and recipe.walls == NO_NAMESPACES:
+        return "needs namespaces for its image"
+
+    return None
+
+
+def _problem_with_resources(recipe: Recipe) -> str | None:
+    """Say what is wrong with the recipe's environment, devices or limits, if anything is."""
+    if not all(_VARIABLE.fullmatch(name) for name in recipe.environment):
+        return "has an invalid environment variable name"
+    if not all(_DEVICE.fullmatch(device) for device in recipe.devices):
+        return "needs devices by CDI name, like nvidia.com/gpu=all"
+
+    if not 1 <= recipe.slots <= MAX_SLOTS:
+        return f"needs 1 to {MAX_SLOTS} slots"
+    if recipe.scratch_bytes <= 0 or recipe.patience_seconds <= 0:
+        return "needs scratch space and a timeout above zero"
+
+    return None
+
+
+def _is_plain_absolute_path(path: str) -> bool:
+    """Tell whether a path lies below `/`, and has no final slash and no empty, `.` or `..` component."""
+    is_below_root = re.match("/[^/]", path) is not None
+    return is_below_root and posixpath.normpath(path) == path

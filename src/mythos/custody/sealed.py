@@ -3,6 +3,7 @@
 The manifest names the weights, every file with its sizes, the root of a hash tree over its ciphertext
 segments (RFC 6962, so a host, a cache or an auditor finds and repairs a bad segment without any key), and
 the commitment to its data key. Its digest is what approvers approve. It is canonical JSON.
+docs/reference/seal-format.md specifies it.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import Any, Final, Self
 from mythos.custody.stream import SEGMENT, SUITE, Layout
 from mythos.errors import FormatError, InputError, MalformedError, SealError, WeightsError
 from mythos.evidence import predicates
-from mythos.evidence.statement import canonical, fields, integer, items, parse_canonical, text
+from mythos.evidence.statement import Json, canonical, fields, integer, items, parse_canonical, text
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import Manifest, check_names
 from mythos.weights.manifest import LOGGED_LIST_BYTES
@@ -29,15 +30,20 @@ LEAF: Final = 32
 
 SUFFIX: Final = ".sealed"
 VERSION: Final = 1
+
 LIMIT: Final = 64 << 20
+"""The size limit for seal.json, in bytes."""
+
 ANY_HUB: Final = "*"
+"""The `hub` of a seal that is not bound to one hub."""
+
 DATA_KEYS: Final = 220
 """Files beyond this number use the data keys again, so that the keyring fits into a signed message.
 
 Each file still has its own AES key, which is derived from the data key, the file's salt and its path.
 """
 
-_FILE: Final = (
+_FILE_FIELDS: Final = (
     "ciphertextRoot",
     "dekId",
     "format",
@@ -46,7 +52,7 @@ _FILE: Final = (
     "plaintextBytes",
     "sealedBytes",
 )
-_MANIFEST: Final = (
+_MANIFEST_FIELDS: Final = (
     "files",
     "hub",
     "identity",
@@ -101,7 +107,7 @@ class SealManifest:
     segment_bytes: int = SEGMENT
 
     def to_bytes(self) -> bytes:
-        """Canonical JSON."""
+        """Return the bytes of seal.json, which are canonical JSON."""
         return canonical(
             {
                 "v": VERSION,
@@ -113,18 +119,7 @@ class SealManifest:
                 "release": self.release,
                 "hub": self.hub,
                 "sealedAt": str(self.sealed_at),
-                "files": [
-                    {
-                        "path": f.path,
-                        "format": f.format,
-                        "dekId": f.dek_id,
-                        "plaintextBytes": int(f.plaintext_bytes),
-                        "sealedBytes": int(f.sealed_bytes),
-                        "ciphertextRoot": str(f.ciphertext_root),
-                        "keyCommitment": str(f.key_commitment),
-                    }
-                    for f in self.files
-                ],
+                "files": [_file_to_dict(file) for file in self.files],
             }
         )
 
@@ -136,7 +131,7 @@ class SealManifest:
     @property
     def sealed_bytes(self) -> Bytes:
         """The total size of the ciphertext."""
-        return Bytes(sum(f.sealed_bytes for f in self.files))
+        return Bytes(sum(file.sealed_bytes for file in self.files))
 
     @property
     def formats(self) -> dict[str, str]:
@@ -144,32 +139,27 @@ class SealManifest:
         return {file.path: file.format for file in self.files}
 
     def file(self, path: str) -> SealedFile:
-        """The entry of one file, or `SealError`."""
-        entry = next((f for f in self.files if f.path == path), None)
-        if entry is None:
-            raise SealError(
-                f"the manifest does not list {path!r}", found=", ".join(f.path for f in self.files)[:200]
-            )
-        return entry
+        """Return the entry of one file, or raise `SealError` if there is none."""
+        for file in self.files:
+            if file.path == path:
+                return file
+
+        listed_paths = ", ".join(file.path for file in self.files)
+        raise SealError(f"the manifest does not list {path!r}", found=listed_paths[:200])
 
     def predicate(self) -> predicates.Seal:
         """Build the seal's statement for the log. It lists the files only if the list fits into an entry."""
-        files = tuple(
-            predicates.SealedFile(
-                path=f.path,
-                plaintext_bytes=int(f.plaintext_bytes),
-                sealed_bytes=int(f.sealed_bytes),
-                ciphertext_root=f.ciphertext_root,
-                key_commitment=f.key_commitment,
-            )
-            for f in self.files
-        )
-        fits = len(canonical([file.to_dict() for file in files])) <= LOGGED_LIST_BYTES
+        files = tuple(_file_for_log(file) for file in self.files)
+
+        encoded_list = canonical([file.to_dict() for file in files])
+        if len(encoded_list) > LOGGED_LIST_BYTES:
+            files = ()
+
         return predicates.Seal(
             manifest=self.digest,
             suite=SUITE,
             release=self.release,
-            files=files if fits else (),
+            files=files,
             sealed_at=self.sealed_at,
         )
 
@@ -182,43 +172,59 @@ class SealManifest:
                 sizes are inconsistent, or the files do not match the weights' manifest.
         """
         try:
-            document = fields(parse_canonical(data, LIMIT), *_MANIFEST, what=MANIFEST)
-            if (document["v"], document["suite"]) != (VERSION, SUITE):
-                raise SealError(
-                    "the seal has an unsupported version",
-                    expected=f"version {VERSION}, {SUITE}",
-                    found=f"{document['v']}, {document['suite']}"[:80],
-                )
-            root = Digest.parse(text(document["weights"], what="weights"))
-            weights = Manifest.from_predicate(
-                text(document["model"], what="model"), document["identity"], root=root
-            )
-            segment = integer(document["segmentBytes"], what="segmentBytes")
-            release = integer(document["release"], what="release")
-            hub = text(document["hub"], what="hub")
-            files = tuple(
-                _file(item, weights=root, release=release, hub=hub, segment=segment)
-                for item in items(document["files"], what="files")
-            )
-            sealed_at = Instant.parse(text(document["sealedAt"], what="sealedAt"))
+            manifest = cls._from_document(parse_canonical(data, LIMIT))
         except (MalformedError, InputError, WeightsError) as error:
             raise SealError(f"{MANIFEST} is not a seal", found=str(error)[:300]) from error
-        manifest = cls(weights, release, hub, files, sealed_at, segment)
-        manifest._check_whole()
+
+        _check_files(manifest)
+
         if manifest.to_bytes() != data:
             raise SealError(f"{MANIFEST} is not in canonical form", advice="Seal again.")
+
         return manifest
 
-    def _check_whole(self) -> None:
-        if [f.path for f in self.files] != [r.name for r in self.weights.resources]:
+    @classmethod
+    def _from_document(cls, value: Any) -> Self:
+        """Read the fields of a parsed seal.json, and check the type of each."""
+        document = fields(value, *_MANIFEST_FIELDS, what=MANIFEST)
+        if document["v"] != VERSION or document["suite"] != SUITE:
             raise SealError(
-                "the sealed files do not match the weights' manifest", expected="one for each resource"
+                "the seal has an unsupported version",
+                expected=f"version {VERSION}, {SUITE}",
+                found=f"{document['v']}, {document['suite']}"[:80],
             )
-        keys = [f.dek_id for f in self.files[:DATA_KEYS]]
-        if len(set(keys)) != len(keys):
-            raise SealError(
-                "two files share a data key", expected=f"a separate key for each of the first {DATA_KEYS}"
-            )
+
+        weights_digest = Digest.parse(text(document["weights"], what="weights"))
+        model = text(document["model"], what="model")
+        weights = Manifest.from_predicate(model, document["identity"], root=weights_digest)
+
+        segment_bytes = integer(document["segmentBytes"], what="segmentBytes")
+        release = integer(document["release"], what="release")
+        hub = text(document["hub"], what="hub")
+
+        files = tuple(
+            _parse_file(item, weights=weights_digest, release=release, hub=hub, segment=segment_bytes)
+            for item in items(document["files"], what="files")
+        )
+        sealed_at = Instant.parse(text(document["sealedAt"], what="sealedAt"))
+
+        return cls(weights, release, hub, files, sealed_at, segment_bytes)
+
+
+def _check_files(manifest: SealManifest) -> None:
+    """Require the same files as the weights have, and different data keys for the first ones."""
+    sealed_paths = [file.path for file in manifest.files]
+    plain_paths = [resource.name for resource in manifest.weights.resources]
+    if sealed_paths != plain_paths:
+        raise SealError(
+            "the sealed files do not match the weights' manifest", expected="one for each resource"
+        )
+
+    dek_ids = [file.dek_id for file in manifest.files[:DATA_KEYS]]
+    if len(set(dek_ids)) != len(dek_ids):
+        raise SealError(
+            "two files share a data key", expected=f"a separate key for each of the first {DATA_KEYS}"
+        )
 
 
 def binding(
@@ -253,47 +259,80 @@ def binding(
 
 
 def segment_hash(segment: bytes | memoryview) -> bytes:
-    """The RFC 6962 leaf hash of a ciphertext segment, without copying it."""
+    """Return the RFC 6962 leaf hash of a ciphertext segment, without copying the segment."""
     hasher = hashlib.sha256(b"\x00")
     hasher.update(segment)
     return hasher.digest()
 
 
-def _file(value: Any, *, weights: Digest, release: int, hub: str, segment: int) -> SealedFile:
-    entry = fields(value, *_FILE, what="a sealed file")
-    path, form = text(entry["path"], what="path"), text(entry["format"], what="format")
+def _parse_file(value: Any, *, weights: Digest, release: int, hub: str, segment: int) -> SealedFile:
+    """Read one item of `files`. The other arguments are the manifest's values, to which its key is bound."""
+    item = fields(value, *_FILE_FIELDS, what="a sealed file")
+
+    path = text(item["path"], what="path")
+    file_format = text(item["format"], what="format")
     check_names([path])
-    plaintext = integer(entry["plaintextBytes"], what="plaintextBytes")
-    sealed = integer(entry["sealedBytes"], what="sealedBytes")
-    dek_id = text(entry["dekId"], what="dekId")
-    if sealed != Layout(plaintext, segment).sealed:
-        raise FormatError(
-            f"{path}: impossible sizes", expected=f"{Layout(plaintext, segment).sealed}", found=f"{sealed}"
-        )
+
+    plaintext_bytes = integer(item["plaintextBytes"], what="plaintextBytes")
+    sealed_bytes = integer(item["sealedBytes"], what="sealedBytes")
+    dek_id = text(item["dekId"], what="dekId")
+
+    expected_bytes = Layout(plaintext_bytes, segment).sealed
+    if sealed_bytes != expected_bytes:
+        raise FormatError(f"{path}: impossible sizes", expected=f"{expected_bytes}", found=f"{sealed_bytes}")
+
+    ciphertext_root = Digest.parse(text(item["ciphertextRoot"], what="ciphertextRoot"))
+    key_commitment = Digest.parse(text(item["keyCommitment"], what="keyCommitment"))
+    associated_data = binding(
+        weights=weights,
+        release=release,
+        hub=hub,
+        path=path,
+        form=file_format,
+        plaintext=plaintext_bytes,
+        segment=segment,
+        dek_id=dek_id,
+    )
+
     return SealedFile(
         path=path,
-        format=form,
+        format=file_format,
         dek_id=dek_id,
-        plaintext_bytes=Bytes(plaintext),
-        sealed_bytes=Bytes(sealed),
-        ciphertext_root=Digest.parse(text(entry["ciphertextRoot"], what="ciphertextRoot")),
-        key_commitment=Digest.parse(text(entry["keyCommitment"], what="keyCommitment")),
+        plaintext_bytes=Bytes(plaintext_bytes),
+        sealed_bytes=Bytes(sealed_bytes),
+        ciphertext_root=ciphertext_root,
+        key_commitment=key_commitment,
         segment_bytes=segment,
-        associated_data=binding(
-            weights=weights,
-            release=release,
-            hub=hub,
-            path=path,
-            form=form,
-            plaintext=plaintext,
-            segment=segment,
-            dek_id=dek_id,
-        ),
+        associated_data=associated_data,
+    )
+
+
+def _file_to_dict(file: SealedFile) -> Json:
+    """Return a file as an item of `files` in seal.json."""
+    return {
+        "path": file.path,
+        "format": file.format,
+        "dekId": file.dek_id,
+        "plaintextBytes": int(file.plaintext_bytes),
+        "sealedBytes": int(file.sealed_bytes),
+        "ciphertextRoot": str(file.ciphertext_root),
+        "keyCommitment": str(file.key_commitment),
+    }
+
+
+def _file_for_log(file: SealedFile) -> predicates.SealedFile:
+    """Return a file as the `seal` statement lists it."""
+    return predicates.SealedFile(
+        path=file.path,
+        plaintext_bytes=int(file.plaintext_bytes),
+        sealed_bytes=int(file.sealed_bytes),
+        ciphertext_root=file.ciphertext_root,
+        key_commitment=file.key_commitment,
     )
 
 
 def read_manifest(folder: Path) -> SealManifest:
-    """Read and check seal.json of a sealed folder; `SealError` when it is missing or wrong."""
+    """Read and check the seal.json of a sealed folder. Raise `SealError` if it is missing or wrong."""
     path = folder / MANIFEST
     try:
         with open(path, "rb") as file:
@@ -305,4 +344,5 @@ def read_manifest(folder: Path) -> SealManifest:
             found=error.strerror or str(error),
             advice="Run `mythos seal` again; a seal that was stopped leaves no manifest.",
         ) from error
+
     return SealManifest.parse(data)

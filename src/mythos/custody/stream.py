@@ -31,13 +31,17 @@ from mythos.errors import InputError, SealError
 from mythos.units import Digest
 
 SUITE: Final = "AES256_GCM_HKDF_4MB"
+
+# These are lengths in bytes.
 SEGMENT: Final = 4 << 20
 HEADER: Final = 40
 SALT: Final = 32
 PREFIX: Final = 7
 TAG: Final = 16
 KEY: Final = 32
-_COMMIT: Final = b"mythos-commit/v1\x00"
+
+_MAX_SEGMENTS: Final = 1 << 32
+_COMMITMENT_LABEL: Final = b"mythos-commit/v1\x00"
 
 Buffer = bytes | bytearray | memoryview
 
@@ -55,48 +59,58 @@ class Layout:
     segment: int = SEGMENT
 
     def __post_init__(self) -> None:
-        if self.segment <= HEADER + TAG or self.plaintext < 0 or self.segments > 1 << 32:
+        has_room_for_plaintext = self.segment > HEADER + TAG
+        if not has_room_for_plaintext or self.plaintext < 0 or self.segments > _MAX_SEGMENTS:
             raise InputError(
                 "no such stream", expected="at most 2^32 segments", found=f"{self.plaintext} bytes"
             )
 
     @property
     def first(self) -> int:
-        """Plain bytes in the first segment when it is full."""
+        """The bytes of plaintext in the first segment when it is full."""
         return self.segment - HEADER - TAG
 
     @property
     def full(self) -> int:
-        """Plain bytes in every later full segment."""
+        """The bytes of plaintext in every later segment that is full."""
         return self.segment - TAG
 
     @property
     def segments(self) -> int:
-        """How many segments; an empty file has one."""
-        return 1 + max(0, -(-(self.plaintext - self.first) // self.full))
+        """The number of segments. An empty file has one."""
+        after_first = max(0, self.plaintext - self.first)
+        later_segments = (after_first + self.full - 1) // self.full  # rounded up
+        return 1 + later_segments
 
     @property
     def sealed(self) -> int:
-        """Length of the sealed file."""
+        """The length of the sealed file."""
         return HEADER + self.plaintext + TAG * self.segments
 
     def plain(self, index: int) -> tuple[int, int]:
-        """First plain byte and plain length of a segment."""
-        start = 0 if index == 0 else self.first + (index - 1) * self.full
-        return start, min(self.first if index == 0 else self.full, self.plaintext - start)
+        """Return where a segment's plaintext begins in the plain file, and its length."""
+        if index == 0:
+            return 0, min(self.first, self.plaintext)
+
+        start = self.first + (index - 1) * self.full
+        return start, min(self.full, self.plaintext - start)
 
     def covering(self, start: int, end: int) -> range:
-        """The segments that hold the plaintext bytes from `start` up to `end`."""
-        return range((start + HEADER) // self.full, (end - 1 + HEADER) // self.full + 1)
+        """Return the indices of the segments that hold the plaintext from `start` up to `end`."""
+        # If the header is counted as plaintext, all segments hold the same amount.
+        first_index = (start + HEADER) // self.full
+        last_index = (end - 1 + HEADER) // self.full
+        return range(first_index, last_index + 1)
 
     def cipher(self, index: int) -> tuple[int, int]:
-        """First byte in the sealed file and length of a segment, without the header."""
+        """Return where a segment begins in the sealed file, and its length, both without the header."""
         start = HEADER if index == 0 else index * self.segment
-        return start, self.plain(index)[1] + TAG
+        _, plain_length = self.plain(index)
+        return start, plain_length + TAG
 
 
 def new_header(random: Callable[[int], bytes]) -> bytes:
-    """A header with a fresh salt and nonce prefix."""
+    """Return a header with a fresh salt and nonce prefix."""
     return bytes([HEADER]) + random(SALT) + random(PREFIX)
 
 
@@ -113,7 +127,7 @@ def check_header(header: Buffer, where: str) -> None:
 
 def commitment(dek: Buffer, associated_data: bytes, header: Buffer) -> Digest:
     """Return the key commitment for the manifest, which only this key matches."""
-    return Digest(_hkdf(dek, header, _COMMIT + associated_data))
+    return Digest(_derive_key(dek, header, _COMMITMENT_LABEL + associated_data))
 
 
 def check_commitment(
@@ -124,7 +138,9 @@ def check_commitment(
     Raises:
         SealError: the key, the salt or the associated data differs.
     """
-    if not hmac.compare_digest(commitment(dek, associated_data, header).value, expected.value):
+    # Protocol 10, Opening, step 5: the file's data key matches its `keyCommitment`.
+    actual = commitment(dek, associated_data, header)
+    if not hmac.compare_digest(actual.value, expected.value):
         raise SealError(
             f"{where}: the key is not the one that the manifest commits to",
             expected=str(expected),
@@ -140,18 +156,21 @@ class SegmentCipher:
     when `open_into` raises, what it wrote must be wiped and never used.
     """
 
-    __slots__ = ("_aead", "_key", "_last", "_prefix")
+    __slots__ = ("_aead", "_key", "_last_index", "_nonce_prefix")
 
     def __init__(self, dek: Buffer, associated_data: bytes, header: Buffer, layout: Layout) -> None:
         if len(dek) != KEY:
             raise InputError("not a data key", expected="32 bytes", found=f"{len(dek)} bytes")
-        self._key = _hkdf(dek, header, associated_data)
+
+        self._key = _derive_key(dek, header, associated_data)
         self._aead = AESGCM(self._key)
-        self._prefix = bytes(header[1 + SALT :])
-        self._last = layout.segments - 1
+        self._nonce_prefix = bytes(header[1 + SALT :])
+        self._last_index = layout.segments - 1
 
     def _nonce(self, index: int) -> bytes:
-        return self._prefix + index.to_bytes(4, "big") + bytes([index == self._last])
+        """Return a segment's nonce, which fixes its place in the file and says whether it is the last."""
+        last_flag = b"\x01" if index == self._last_index else b"\x00"
+        return self._nonce_prefix + index.to_bytes(4, "big") + last_flag
 
     def seal_into(self, index: int, plain: Buffer, target: Buffer) -> None:
         """Encrypt one segment; `target` takes 16 bytes more than `plain` has."""
@@ -166,12 +185,15 @@ class SegmentCipher:
         self._aead.decrypt_into(self._nonce(index), sealed, None, target)
 
     def decryptor(self, index: int) -> AEADDecryptionContext:
-        """Decrypts one segment in pieces. None of them is authentic until `finalize_with_tag` returns."""
-        return Cipher(algorithms.AES(self._key), modes.GCM(self._nonce(index))).decryptor()
+        """Begin to decrypt a segment in pieces. None is authentic until `finalize_with_tag` returns."""
+        mode = modes.GCM(self._nonce(index))
+        return Cipher(algorithms.AES(self._key), mode).decryptor()
 
 
-def _hkdf(dek: Buffer, header: Buffer, info: bytes) -> bytes:
-    return HKDF(SHA256(), KEY, bytes(header[1 : 1 + SALT]), info).derive(dek)
+def _derive_key(dek: Buffer, header: Buffer, info: bytes) -> bytes:
+    """Derive 32 bytes from a data key with HKDF-SHA256, salted by the file's header."""
+    salt = bytes(header[1 : 1 + SALT])
+    return HKDF(algorithm=SHA256(), length=KEY, salt=salt, info=info).derive(dek)
 
 
 __all__ = [
