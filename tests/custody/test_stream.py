@@ -194,7 +194,7 @@ def test_another_key_or_binding_does_not_open_or_commit() -> None:
 def test_commitment_is_not_the_stream_key() -> None:
     header = new_header(os.urandom)
     assert commitment(DEK, AD, header) != commitment(DEK, AD[1:], header)
-    assert commitment(DEK, AD, header).value != SegmentCipher(DEK, AD, header, Layout(1))._prefix
+    assert commitment(DEK, AD, header).value != SegmentCipher(DEK, AD, header, Layout(1))._key
 
 
 def test_layout_has_limits() -> None:
