@@ -15,9 +15,11 @@ from mythos.cli import cli
 from mythos.errors import MythosError
 from mythos.evidence.log import Log
 from mythos.evidence.note import SigningKey
+from mythos.home.backup import back_up
 from mythos.home.layout import Home, state_folder
 from mythos.home.party import Party
 from mythos.home.replicas import writable_replica
+from mythos.home.restore import restore
 from mythos.hub import open_store
 from mythos.hub.storage.replica import Replica, note_replica
 from mythos.operations.keys import own_witness
@@ -101,6 +103,35 @@ def test_what_is_unchanged_takes_no_space_again_and_old_backups_go(
     newest = Path(document("backup", tmp_path / "b", "--home", home.path)["backup"])
     assert (newest / "host/sealed/weights").read_bytes() == b"x" * 99_999
     assert (tmp_path / "b" / left[1] / "host/sealed/weights").read_bytes() == b"w" * 99_999
+
+
+def test_a_backup_and_a_restore_report_their_progress_within_a_large_file(home, tmp_path):
+    (home.party("host") / "sealed" / "weights").write_bytes(bytes(8 << 20))
+    first, unchanged, restored = [], [], []
+
+    back_up(home, tmp_path / "b", progress=lambda *report: first.append(report))
+    back_up(home, tmp_path / "b", progress=lambda *report: unchanged.append(report))
+    restore(
+        tmp_path / "b",
+        Home(tmp_path / "again"),
+        accept_loss=True,
+        progress=lambda *report: restored.append(report),
+    )
+
+    for reports in (first, unchanged, restored):
+        done, total = reports[-1]
+        assert done == total > 8 << 20
+    for reports in (first, restored):
+        assert {done >> 20 for done, _ in reports} == set(range(9))
+
+
+def test_a_slow_backup_says_how_far_it_is(home, tmp_path, monkeypatch):
+    monkeypatch.setattr("mythos.cli._progress.LINE_EVERY", 0)
+
+    done = run("backup", tmp_path / "b", "--home", home.path, "--json")
+
+    assert "(100 %)" in done.stderr
+    assert json.loads(done.stdout)["entries"] == 1
 
 
 def test_a_backup_that_was_cut_short_is_none(

@@ -8,6 +8,7 @@ import click
 
 from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
+from mythos.cli._progress import progress
 from mythos.home.backup import back_up
 from mythos.home.layout import Home
 
@@ -28,7 +29,9 @@ def command(folder: Path, keep: int | None, home: Home) -> None:
     mythos backup /mnt/backup/mythos --keep 30
     mythos restore /mnt/backup/mythos --home /srv/mythos
     """
-    backup, expired = back_up(home, folder, keep=keep)
+    with progress("backing up") as show:
+        backup, expired = back_up(home, folder, keep=keep, progress=show)
+
     size = backup.size
     document = {
         "backup": str(backup.folder),

@@ -8,6 +8,7 @@ import click
 
 from mythos.cli._options import home_option, json_option, replica_option
 from mythos.cli._output import emit, say
+from mythos.cli._progress import progress
 from mythos.evidence.clock import span
 from mythos.home.layout import Home
 from mythos.home.restore import restore
@@ -36,7 +37,9 @@ def command(backup: Path, replica: Path | None, accept_loss: bool, home: Home) -
     mythos restore /mnt/backup/mythos --home /srv/mythos
     mythos restore /mnt/backup/mythos/2026-12-21T020000Z --home /srv/mythos
     """
-    done = restore(backup, home, replica=replica, accept_loss=accept_loss)
+    with progress("restoring") as show:
+        done = restore(backup, home, replica=replica, accept_loss=accept_loss, progress=show)
+
     chosen = done.backup
     if done.original:
         say(

@@ -10,7 +10,7 @@ import re
 import shutil
 import sqlite3
 import stat
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -34,6 +34,35 @@ _LEFT_OUT: Final = re.compile("run|[^/]+/marks/run|log/(tile|checkpoint|witnesse
 _LOCKS: Final = frozenset({"up.lock", "lock", "hub.lock"})
 _REHASH: Final = 64 << 20
 """Files up to this size are hashed at every backup. Larger ones (weights) are compared by size and mtime."""
+_CHUNK: Final = 1 << 20
+
+Progress = Callable[[int, int], None]
+"""Receives the bytes that are done, and their total."""
+
+
+@dataclass(slots=True)
+class ByteCounter:
+    """Counts the bytes of a backup or a restore, and reports them."""
+
+    total: int
+    progress: Progress | None
+    done: int = 0
+
+    @classmethod
+    def of(cls, paths: Iterable[Path], progress: Progress | None) -> Self:
+        """Begin to count the bytes of these files."""
+        total = 0
+        for path in paths:
+            with contextlib.suppress(FileNotFoundError):
+                total += path.stat().st_size
+
+        return cls(total, progress)
+
+    def add(self, count: int) -> None:
+        """Count further bytes. A file may have grown since it was measured."""
+        self.done += count
+        if self.progress:
+            self.progress(self.done, max(self.done, self.total))
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +126,9 @@ class Backup:
         )
 
 
-def back_up(home: Home, folder: Path, *, keep: int | None = None) -> tuple[Backup, list[Path]]:
+def back_up(
+    home: Home, folder: Path, *, keep: int | None = None, progress: Progress | None = None
+) -> tuple[Backup, list[Path]]:
     """Copy a home to a new backup in `folder`. Return it, and the older ones that `keep` removed.
 
     Raises:
@@ -112,7 +143,7 @@ def back_up(home: Home, folder: Path, *, keep: int | None = None) -> tuple[Backu
     with locked_folder(private_folder(folder)):
         previous = backups(folder)
         try:
-            backup = _copy(home.path, folder, Backup.read(previous[-1]) if previous else None)
+            backup = _copy(home.path, folder, Backup.read(previous[-1]) if previous else None, progress)
         except OSError as error:
             raise HomeError("no backup was made", found=str(error)) from error
         finally:
@@ -137,7 +168,7 @@ def backups(folder: Path) -> list[Path]:
     return sorted(path.parent for path in folder.glob(f"[!.]*/{_MANIFEST}"))
 
 
-def _copy(home: Path, folder: Path, previous: Backup | None) -> Backup:
+def _copy(home: Path, folder: Path, previous: Backup | None, progress: Progress | None) -> Backup:
     """Copy the home, with the log last.
 
     This order ensures that the copied log has every entry that the other copied files refer to, such as the
@@ -156,10 +187,13 @@ def _copy(home: Path, folder: Path, previous: Backup | None) -> Backup:
         _require_outside(folder, home / link)
     if previous and previous.home in {None, home.resolve()}:
         _require_mounted(home, previous)
+
+    counter = ByteCounter.of(paths, progress)
     for path in sorted(paths, key=lambda path: (path.parent == home / "log", path)):
         relative = str(path.relative_to(home))
-        if recorded := _record(path, relative, staging, previous):
+        if recorded := _record(path, relative, staging, previous, counter):
             files[relative] = recorded
+
     Backup(staging, now, _count_entries(staging), files, home.resolve()).write()
     os.sync()
     return Backup.read(staging.rename(folder / name))
@@ -220,7 +254,9 @@ def _require_mounted(home: Path, previous: Backup) -> None:
             )
 
 
-def _record(path: Path, relative: str, staging: Path, previous: Backup | None) -> BackupFile | None:
+def _record(
+    path: Path, relative: str, staging: Path, previous: Backup | None, counter: ByteCounter
+) -> BackupFile | None:
     """Put one file into a backup, as a hard link if it is unchanged. Return None if it is gone."""
     try:
         status = path.stat()
@@ -235,8 +271,35 @@ def _record(path: Path, relative: str, staging: Path, previous: Backup | None) -
             if same and (status.st_size > _REHASH or digest_of(earlier) == digest_of(path) == known.digest):
                 make_folders(target.parent)
                 os.link(earlier, target)
+                counter.add(status.st_size)
                 return known
-    return BackupFile(digest_of(target), mode, status.st_mtime_ns) if copy_file(path, target) else None
+
+    try:
+        if not is_database(path):
+            return BackupFile(copy_with_digest(path, target, counter), mode, status.st_mtime_ns)
+    except FileNotFoundError:
+        if path.exists():
+            raise
+        return None
+
+    is_copied = copy_file(path, target)
+    counter.add(status.st_size)
+    return BackupFile(digest_of(target), mode, status.st_mtime_ns) if is_copied else None
+
+
+def copy_with_digest(path: Path, target: Path, counter: ByteCounter) -> str:
+    """Copy a file to a private file, reading it once. Return its SHA-256, in hex."""
+    make_folders(target.parent)
+    digest = hashlib.sha256()
+
+    with path.open("rb") as source, target.open("wb") as copy:
+        target.chmod(0o600)
+        while chunk := source.read(_CHUNK):
+            digest.update(chunk)
+            copy.write(chunk)
+            counter.add(len(chunk))
+
+    return digest.hexdigest()
 
 
 def copy_file(path: Path, target: Path) -> bool:

@@ -11,7 +11,15 @@ from typing import Final
 
 from mythos._base.files import write_private
 from mythos.errors import FormatError, HomeError, InputError
-from mythos.home.backup import LOST_AND_FOUND, Backup, backups, digest_of, make_folders
+from mythos.home.backup import (
+    LOST_AND_FOUND,
+    Backup,
+    ByteCounter,
+    Progress,
+    backups,
+    copy_with_digest,
+    make_folders,
+)
 from mythos.home.layout import Home, state_folder
 from mythos.home.replicas import COPY_OF, original_of
 from mythos.home.services import last_starts, record_service_start
@@ -35,7 +43,12 @@ class RestoreResult:
 
 
 def restore(
-    source: Path, home: Home, *, replica: Path | None = None, accept_loss: bool = False
+    source: Path,
+    home: Home,
+    *,
+    replica: Path | None = None,
+    accept_loss: bool = False,
+    progress: Progress | None = None,
 ) -> RestoreResult:
     """Fill a new or empty folder from the backup `source`, or from the newest one in that folder.
 
@@ -52,7 +65,7 @@ def restore(
     try:
         # The home may be a mount point or a link, so it is filled and never replaced.
         make_folders(staged.path)
-        _copy(backup, staged.path)
+        _copy(backup, staged.path, progress)
         restored = _resolve_replica(backup, staged, home, replica, accept_loss)
         _require_empty(home.path)
         home.path.chmod(0o700)
@@ -81,19 +94,20 @@ def _require_empty(folder: Path) -> None:
         raise HomeError(f"{folder} already exists", advice=advice)
 
 
-def _copy(backup: Backup, target: Path) -> None:
+def _copy(backup: Backup, target: Path, progress: Progress | None) -> None:
     """Copy every file in the manifest and verify its digest.
 
     Raises:
         FormatError: a file is missing or damaged.
     """
+    counter = ByteCounter.of((backup.folder / name for name in backup.files), progress)
+
     for name, metadata in backup.files.items():
+        source = backup.folder / name
         path = target / name
-        make_folders(path.parent)
-        with contextlib.suppress(FileNotFoundError):
-            shutil.copyfile(backup.folder / name, path)
-        if not path.exists() or digest_of(path) != metadata.digest:
-            raise FormatError(f"{backup.folder / name} is damaged or missing", advice="Use another backup.")
+        if not source.exists() or copy_with_digest(source, path, counter) != metadata.digest:
+            raise FormatError(f"{source} is damaged or missing", advice="Use another backup.")
+
         path.chmod(metadata.mode)
         # A persons file that looked new would undo the Shared Signals received since it was written.
         os.utime(path, ns=(metadata.changed, metadata.changed))
