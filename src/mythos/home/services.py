@@ -3,7 +3,8 @@
     HOME/services/NAME/started.json    how the service was last started
     HOME/services/NAME/lock            held for as long as it runs
 
-NAME is `log`, `release-PARTY`, or the name of a witness's key. A hub has such files in its own folder.
+NAME is `log`, `release-PARTY`, `directives`, or the name of a witness's key. A hub has such files in its own
+folder.
 """
 
 from __future__ import annotations
@@ -33,9 +34,9 @@ class ServiceStart:
     """How a service was started.
 
     Attributes:
-        kind: `log`, `witness` or `release`.
+        kind: `log`, `witness`, `release` or `directive`.
         address: where it listens.
-        log: the address of the log that a release service reads.
+        log: the address of the log that a release service or a directive service reads.
         replica: the folder of a log's replica.
         is_restored: whether the data directory was restored from a backup since.
     """

@@ -13,6 +13,7 @@ from mythos.cli._output import say
 from mythos.home.keys import signing_key
 from mythos.home.layout import Home
 from mythos.home.party import LOG_CACHE, Party, policy_of
+from mythos.home.services import ServiceStart, running_service
 from mythos.operations import directives, revocation
 from mythos.operations.access import kept_directive
 
@@ -82,7 +83,8 @@ def command(
     signer = partial(Party, home, party, log)
     issue, revoke = (partial(_issue, signer), partial(_revoke, signer)) if sign else (None, None)
     say(f"directive service of {key.id}: {listen_address}")
-    serve(directives_app(make_board, issue, revoke), listen_address)
+    with running_service(home, "directives", ServiceStart("directive", listen_address, log=log)):
+        serve(directives_app(make_board, issue, revoke), listen_address)
 
 
 def _issue(signer: Callable[[], Party], data: bytes) -> dict[str, Any]:

@@ -23,7 +23,12 @@ from mythos.operations.status.survey import Survey
 from mythos.units import Instant
 
 _RELEASE: Final = "release-"
-_TITLES: Final = {"log": "the log", "witness": "the witness {}", "release": "the release service of {}"}
+_TITLES: Final = {
+    "log": "the log",
+    "witness": "the witness {}",
+    "release": "the release service of {}",
+    "directive": "the directive service",
+}
 
 
 def running(home: Home, starts: Mapping[str, ServiceStart], hub_folder: Path) -> list[str]:
@@ -86,7 +91,13 @@ def _own_services(survey: Survey) -> dict[str, ServiceStart]:
         for service in survey.peers.own
         if service.kind in _TITLES
     }
-    return listed | survey.starts
+    own = listed | survey.starts
+
+    # A directive service on a socket serves this home's hub, which says so itself if it needs one.
+    directives = own.get("directives")
+    if directives and directives.address.startswith("unix:") and survey.hub_start:
+        del own["directives"]
+    return own
 
 
 def _examine_tls(report: Status, survey: Survey, addresses: list[str]) -> None:
@@ -104,11 +115,17 @@ def _examine_tls(report: Status, survey: Survey, addresses: list[str]) -> None:
 
 def _stopped(name: str, start: ServiceStart, survey: Survey) -> str:
     party = name.removeprefix(_RELEASE)
-    consequence = _without_release(party, survey) if start.kind == "release" else survey.without_checkpoints()
-
     command = f"mythos {start.kind} serve"
+
     if start.kind == "release":
+        consequence = _without_release(party, survey)
         command += f" --as {party}"
+    elif start.kind == "directive":
+        consequence = "A hub that is connected to it refuses every request."
+        command += f" --address {start.address}"
+    else:
+        consequence = survey.without_checkpoints()
+
     if start.replica:
         command += f" --replica {start.replica}"
 

@@ -25,7 +25,7 @@ class Survey:
     """The facts that all parts of a status share.
 
     Attributes:
-        starts: how this home's log, witnesses and release services were last started, by name.
+        starts: how this home's services, other than its hubs, were last started, by name.
         hub_folder: the folder of the hub that is examined.
         hub_start: how that hub was last started; empty if it never was.
         log: the log's address.
