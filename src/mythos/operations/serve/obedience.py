@@ -64,6 +64,6 @@ def refuse_if_bound(home: Home, party: str, hub: str | None, size: int) -> None:
     if must_enforce(home, party, hub, size):
         raise InputError(
             f"this hub has acknowledged the directive at log entry {size - 1}, and does not serve without it",
-            advice=f"Give --directives ADDRESS and --persons FILE, set them in {FILE}, or use `mythos up`.",
+            advice=f"Give --directives ADDRESS and --persons FILE, or set them in {FILE}.",
             code="directives_dropped",
         )
