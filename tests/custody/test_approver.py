@@ -15,7 +15,7 @@ import pytest
 from tests.deployment import NAMES, SECRET, MemoryDeployment, approver, memory_deployment
 
 import mythos.custody.approver as module
-from mythos.custody import owner
+from mythos.custody import approver_files, owner
 from mythos.custody.engine_release import EngineRelease
 from mythos.custody.follower import Follower
 from mythos.custody.grant import Quorum, approvals_of, check_approvals
@@ -149,7 +149,7 @@ def test_a_killed_service_continues_with_the_same_act(
     def killed(*_: object, **__: object) -> None:
         raise Killed
 
-    real = module.write_private
+    real = approver_files.write_private
 
     def write(path: Path, content: bytes) -> None:
         if (at == "before the act" and path.suffix == ".dsse") or (
@@ -159,7 +159,7 @@ def test_a_killed_service_continues_with_the_same_act(
         real(path, content)
 
     with monkeypatch.context() as patch:
-        patch.setattr(module, "write_private", write)
+        patch.setattr(approver_files, "write_private", write)
         if at == "before the log":
             patch.setattr(built.world, "append", killed)
         if at == "after the log":

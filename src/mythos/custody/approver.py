@@ -1,27 +1,23 @@
 """The approver: stores wrapped key shares and releases them as grants allow.
 
-    shares/GRANT.share      the share, wrapped to this approver: useless without its HPKE key
-    shares/GRANT.keyring    the grant's keyring: useless without enough shares
-    releases/NONCE.dsse     the signed `release` statement for the request with this nonce
-    releases/NONCE.done     marks that the answer to that request was sent
-    releases/GRANT.ended    marks that this approver has logged that it stopped renewing the grant
+Each public method of `Approver` answers one request of sections 9 to 14 of docs/reference/protocol.md, and
+the comments name the steps. The decisions that need no disk are in `release.py`.
 
-The statement is on disk before it is logged, and witnessed before the share is sent. After a crash the
-service checks the request anew, continues with the same statement, and never signs a second. A request that
-was answered counts as a replay. The comments name the steps of docs/reference/protocol.md.
+A `release` statement is on disk before it is logged, and witnessed before the share is sent. After a crash
+the service checks the request anew, continues with the same statement, and never signs a second. A request
+that was answered counts as a replay.
 """
 
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from mythos._base.files import private_folder, write_private
 from mythos.custody.approval import Refused
+from mythos.custody.approver_files import ApproverFiles
 from mythos.custody.follower import Follower
 from mythos.custody.grant import Granted, check, has_ended
 from mythos.custody.hardware import Examiner
@@ -37,7 +33,7 @@ from mythos.custody.messages import (
     sign_message,
     without_evidence,
 )
-from mythos.custody.openings import opened_by_others
+from mythos.custody.openings import approvers_needed, opened_by_others
 from mythos.custody.presence import PresenceMessage, PresenceRegistry
 from mythos.custody.record import Record
 from mythos.custody.release import (
@@ -60,7 +56,7 @@ from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, SigningKey, decode64
 from mythos.evidence.predicates import Grant, GrantRequest, Release, Share
-from mythos.evidence.predicates import Refused as RefusedAct
+from mythos.evidence.predicates import Refused as RefusedStatement
 from mythos.evidence.statement import Envelope, Subject, canonical
 from mythos.units import Digest, Instant
 
@@ -85,14 +81,16 @@ class Approver:
     presence: PresenceRegistry = field(default_factory=PresenceRegistry)
     _signed_indexes: dict[str, str] = field(default_factory=dict[str, str], repr=False)
     examiner: Examiner = field(default_factory=Examiner)
-    _renewed: dict[Digest, Instant] = field(default_factory=dict[Digest, Instant], init=False, repr=False)
+    _last_renewed_at: dict[Digest, Instant] = field(
+        default_factory=dict[Digest, Instant], init=False, repr=False
+    )
 
     def nonce(self) -> str:
         """Return a nonce for a host's attestation evidence, valid for a few minutes."""
         return self.examiner.nonce(self._now())
 
     def deposit(self, data: bytes) -> Digest:
-        """Keep a share that the owner deposits; returns the digest of the wrapped bytes.
+        """Keep a share that the owner deposits, and return the digest of the wrapped bytes.
 
         Raises:
             GrantError: no grant in the witnessed log names this share for this approver, or the owner did not
@@ -100,21 +98,34 @@ class Approver:
             CustodyError: the share does not open with this approver's key.
         """
         envelope = Envelope.parse(data)
-        deposit, record = ShareDeposit.of(envelope.statement()), self.follower.update()
+        deposit = ShareDeposit.of(envelope.statement())
+        cite = str(deposit.grant)
+
+        # Protocol 9, step 1: refresh the view.
+        record = self.follower.update()
+
+        wrapped = decode64(deposit.wrapped)
+        keyring = decode64(deposit.keyring)
+
+        # Protocol 9, step 2: the log holds the grant, and it names this share for this approver.
         logged = record.act(deposit.grant, Grant)
-        wrapped, keyring = decode64(deposit.wrapped), decode64(deposit.keyring)
-        pair = self._holder(logged[1].shares if logged else (), wrapped)
-        if logged is None or pair is None:
-            raise refusal(Refused("no_share", "no witnessed grant names this share", str(deposit.grant)))
+        grant = logged[1] if logged else None
+        pair = self._keys_for_share(grant.shares, wrapped) if grant else None
+        if grant is None or pair is None:
+            raise refusal(Refused("no_share", "no witnessed grant names this share", cite))
+
         # The grant does not name the keyring, so only this signature keeps others from replacing it.
-        if not any(trust.may(envelope.verify(trust.keys.values()), Grant.NAME) for _, trust in record.trusts):
-            raise refusal(Refused("other_role", "the deposit's signer may not grant", str(deposit.grant)))
-        grant = logged[1]
+        if not _signers_may_grant(envelope, record):
+            raise refusal(Refused("other_role", "the deposit's signer may not grant", cite))
+
+        # Protocol 9, step 3: the keyring is well formed, and is for the request's manifest and hub.
         _check_keyring(keyring, grant.request, deposit.grant)
+
+        # Protocol 9, step 4: the share decrypts.
         _unwrap(pair, wrapped, share_binding(grant.request, grant.key_epoch), grant.key_epoch)
-        folder = private_folder(self.folder / "shares")
-        write_private(folder / f"{deposit.grant.hex}.keyring", keyring)
-        write_private(folder / f"{deposit.grant.hex}.share", wrapped)
+
+        # Protocol 9, step 5: store the share, still encrypted, and the keyring.
+        self._files.store_share(deposit.grant, wrapped, keyring)
         return Digest.of(wrapped)
 
     def release(self, data: bytes) -> bytes:
@@ -124,38 +135,94 @@ class Approver:
             GrantError: refused; code, sentence and citation say why.
             AttestationError: the host does not prove what the grant asks for.
         """
-        data, evidence = without_evidence(data)
-        request = ReleaseRequest.of(Envelope.parse(data).statement())
+        message, evidence = without_evidence(data)
+        request = ReleaseRequest.of(Envelope.parse(message).statement())
+
+        # Requests are handled one at a time, so that two cannot both take the last opening.
         with self._lock:
-            record = self.follower.update()  # step 1
-            handover = self._decide(data, record, evidence)  # steps 2 to 11
-            pair, wrapped, keyring = self._share(handover.granted, request.grant)  # step 12
+            # Protocol 10, step 1: refresh the view.
+            record = self.follower.update()
 
+            # Protocol 10, steps 2 to 11.
+            decision = self._decide(message, record, evidence)
+
+            # Protocol 10, step 12: this service has a sound share and keyring for the grant.
+            pair, wrapped, keyring = self._share(decision.granted, request.grant)
+
+            # Protocol 10, step 13: sign a release and store it durably, unless one is stored already.
             signer = self._signer(record)
-            act_path = self._act_path(request.nonce)
-            if not act_path.exists():
-                write_private(act_path, _act(handover, signer))  # step 13
+            if not self._files.has_release(request.nonce):
+                self._files.store_release(request.nonce, _sign_release(decision, signer))
 
-            entry = act_path.read_bytes()
-            [place] = self.log.append(
-                [entry], f"release:{handover.digest.hex}:{signer.verify_key.id}"
-            )  # step 14
+            # Protocol 10, steps 14 and 15: the share does not leave before the release is witnessed.
+            record = self._log_release(decision, signer)
 
-            # Step 15. The returned index proves nothing: the log could go on showing an old checkpoint.
-            record = self.follower.update(at_least=place.index + 1)
-            if record.act(Digest(leaf_hash(entry)), Release) is None:
-                raise LogError("the log acknowledged this release, but no witnessed checkpoint has it")
-            granted = check(request.grant, record, self._now())
-            if isinstance(granted, Refused):
-                raise refusal(granted)
-            self._require_running_lease(handover, record)
+            # Protocol 10, step 15: check the grant again, and that the release's lease still runs.
+            granted = _require_valid_grant(request.grant, record, self._now())
+            self._require_running_lease(decision, record)
 
             binding = share_binding(granted.request, granted.key_epoch)
             mnemonic = _unwrap(pair, wrapped, binding, granted.key_epoch)
             renewers = renewers_of(granted, record)
-            answered = answer(handover, mnemonic, keyring, signer, record.root_digest, renewers)
-            write_private(act_path.with_suffix(".done"), b"")  # step 16
-            return answered
+            signed_answer = answer(decision, mnemonic, keyring, signer, record.root_digest, renewers)
+
+            # Protocol 10, step 16: record durably that the request is answered, and send the answer.
+            self._files.mark_answered(request.nonce)
+            return signed_answer
+
+    def _decide(self, message: bytes, record: Record, evidence: bytes) -> ReleaseDecision:
+        """Check a release request. One that was interrupted is checked again, and keeps its stored times."""
+        request = ReleaseRequest.of(Envelope.parse(message).statement())
+        stored = self._files.unanswered_release(request.nonce, Digest.of(message))
+        nonce_is_used = self._files.has_release(request.nonce) and stored is None
+
+        # Protocol 10, steps 2 to 10.
+        decision = decide_release(
+            message,
+            record,
+            nonces={request.nonce} if nonce_is_used else (),
+            opens=self._answered_requests(request.grant, record),
+            now=self._now(),
+            evidence=evidence,
+            examiner=self.examiner,
+            own_keys=self._key_ids(),
+        )
+        if isinstance(decision, Refused):
+            raise refusal(decision)
+
+        # Protocol 10, step 11: the hub has a place.
+        self._require_place(_as_presence(request), decision.granted, record)
+
+        # Protocol 10, step 13: a stored release keeps its number and times, and its lease must still run.
+        if stored is not None:
+            decision = replace(
+                decision, open=stored.open, lease_until=stored.lease_until, decided_at=stored.released_at
+            )
+            self._require_running_lease(decision, record)
+
+        return decision
+
+    def _log_release(self, decision: ReleaseDecision, signer: SigningKey) -> Record:
+        """Append the stored release to the log, and return a witnessed view that holds it."""
+        entry = self._files.read_release(decision.request.nonce)
+        idempotency_key = f"release:{decision.digest.hex}:{signer.verify_key.id}"
+
+        # Protocol 10, step 14: append the release to the log, and wait until it is witnessed.
+        [appended] = self.log.append([entry], idempotency_key)
+        record = self.follower.update(at_least=appended.index + 1)
+
+        # Protocol 10, step 15: the refreshed view holds the release. The log's answers above prove nothing.
+        if record.act(Digest(leaf_hash(entry)), Release) is None:
+            raise LogError("the log acknowledged this release, but no witnessed checkpoint has it")
+
+        return record
+
+    def _require_running_lease(self, decision: ReleaseDecision, record: Record) -> None:
+        """Refuse a release that was stalled until its lease ended. A share is of use for ever."""
+        now = max(self._now(), record.time)
+        if now >= decision.lease_until:
+            reason = f"the release was delayed until its lease ended, at {decision.lease_until}"
+            raise refusal(Refused("stale_request", reason, str(decision.digest)))
 
     def readiness(self, data: bytes) -> bytes:
         """Answer a hub's presence message if a release to that hub would succeed now. This spends nothing.
@@ -165,29 +232,38 @@ class Approver:
             LogError, NetworkError: the log does not answer, or its entries are not being witnessed.
         """
         hub = PresenceMessage.of(Envelope.parse(data).statement())
-        record = self.follower.update()  # readiness, step 1
+
+        # Protocol 10, Waiting for a quorum, step 1: refresh the view.
+        record = self.follower.update()
         now = max(self._now(), record.time)
 
-        granted = check(hub.grant, record, now)  # step 2
-        if isinstance(granted, Refused):
-            raise refusal(granted)
-        if refused := require_from_hub(data, granted, hub.said_at, now):  # step 3
+        # Protocol 10, Waiting for a quorum, step 2: check the grant.
+        granted = _require_valid_grant(hub.grant, record, now)
+
+        # Protocol 10, Waiting for a quorum, step 3: the message comes from the hub.
+        if refused := require_from_hub(data, granted, hub.said_at, now):
             raise refusal(refused)
 
-        openings = opened_by_others(granted, record, self._key_ids()) | self._answered(hub.grant, record)
-        if refused := require_opening_left(granted, len(openings)):  # step 4
+        # Protocol 10, Waiting for a quorum, step 4: the grant has an opening left.
+        openings = opened_by_others(granted, record, self._key_ids())
+        openings |= self._answered_requests(hub.grant, record)
+        if refused := require_opening_left(granted, len(openings)):
             raise refusal(refused)
 
-        self._require_place(hub, granted, record)  # step 5
+        # Protocol 10, Waiting for a quorum, step 5: the hub has a place.
+        self._require_place(hub, granted, record)
 
-        pair, wrapped, _ = self._share(granted, hub.grant)  # step 6
+        # Protocol 10, Waiting for a quorum, step 6: this service has a keyring, and a share that decrypts.
+        pair, wrapped, _ = self._share(granted, hub.grant)
         _unwrap(pair, wrapped, share_binding(granted.request, granted.key_epoch), granted.key_epoch)
 
+        # Protocol 10, Waiting for a quorum, step 7: wait until all that the log acknowledged is witnessed.
         try:
-            with self.log.another() as waiting:
-                waiting.wait(self.follower.heard)  # step 7
+            with self.log.another() as connection:
+                connection.wait(self.follower.heard)
         except LogError as error:
             raise LogError("the log's newest entries are not witnessed", code=error.code) from error
+
         return b""
 
     def renew(self, data: bytes) -> bytes:
@@ -200,27 +276,36 @@ class Approver:
             GrantError: refused.
             AttestationError: the host does not prove what the grant asks for any more.
         """
-        data, evidence = without_evidence(data)
-        unverified = RenewalRequest.of(Envelope.parse(data).statement())
-        record, now = self.follower.latest(), self._now()
-        own = self._released(unverified.grant)
-        answered = own.keys() | record.opens(unverified.grant)
-        decided = decide_renewal(
-            data, record, answered=answered, now=now, evidence=evidence, examiner=self.examiner
+        message, evidence = without_evidence(data)
+        grant = RenewalRequest.of(Envelope.parse(message).statement()).grant
+
+        # Protocol 11, step 1: try to refresh the view, or else go on with the last one.
+        record = self.follower.latest()
+        now = self._now()
+
+        release_signers = self._release_signers(grant)
+        released = release_signers.keys() | record.opens(grant)
+
+        # Protocol 11, steps 2 to 7.
+        decision = decide_renewal(
+            message, record, answered=released, now=now, evidence=evidence, examiner=self.examiner
         )
-        if isinstance(decided, Refused):
-            raise refusal(decided)
-        request, until = decided
-        signer = own.get(request.release_request) or self._signer(record)
+        if isinstance(decision, Refused):
+            raise refusal(decision)
+        request, lease_until = decision
+
+        # Protocol 3: the engine knows the key that signed the release, so that key renews.
+        signer = release_signers.get(request.release_request) or self._signer(record)
         renewal = Renewal(
-            grant=unverified.grant,
+            grant=grant,
             release_request=request.release_request,
             approver=str(signer.verify_key),
             renewal=request.renewal,
-            lease_until=until,
+            lease_until=lease_until,
             signed_at=max(now, record.time),
         )
-        self._renewed[renewal.grant] = max(renewal.signed_at, self._renewed.get(renewal.grant, now))
+
+        self._last_renewed_at[grant] = max(renewal.signed_at, self._last_renewed_at.get(grant, now))
         return sign_message(renewal, request.release_request, signer)
 
     def revoke(self, data: bytes) -> bytes:
@@ -229,6 +314,7 @@ class Approver:
         Raises:
             GrantError: its signer may not revoke.
         """
+        # Protocol 12, steps 1 to 3.
         self.follower.keep(data)
         return b""
 
@@ -243,26 +329,36 @@ class Approver:
             MythosError: the log cannot accept entries now, or the view cannot be stored.
         """
         record = self.follower.update()
-        for entry in record.unlogged():
-            with contextlib.suppress(NotTrustedError):  # its key was replaced: only its signer can repeat it
-                self.log.append([entry.data])
-        for entry, grant in record.all(Grant):
-            leaf = Digest(entry.leaf)
-            mark = private_folder(self.folder / "releases") / f"{leaf.hex}.ended"
-            holds = self._organisation(record) in {share.organisation for share in grant.shares}
-            if not holds or mark.exists() or grant.request.not_after < record.time:
-                continue
-            if (
-                (status := record.status(leaf))
-                and status.end_witnessed
-                and (refused := has_ended(leaf, record))
-            ):
-                self.follower.store()  # a restart must not forget what is promised here
-                self._log_refusal(replace(refused, reason=f"renews no more: {refused.cite}"), leaf, record)
-                write_private(mark, b"")
 
-    def _organisation(self, record: Record) -> str:
-        return record.organisation(self._signer(record).id)
+        # Protocol 12: append each pending revocation to the log.
+        for entry in record.unlogged():
+            # If its key was replaced since, the log refuses it, and only its signer can repeat it.
+            with contextlib.suppress(NotTrustedError):
+                self.log.append([entry.data])
+
+        for entry, grant in record.all(Grant):
+            self._confirm_stop(Digest(entry.leaf), grant, record)
+
+    def _confirm_stop(self, leaf: Digest, grant: Grant, record: Record) -> None:
+        """Log once that this approver renews a grant no more, if section 12 of the protocol asks for that."""
+        # Protocol 12: this organisation holds a share, and the grant would otherwise still run.
+        organisation = record.organisation(self._signer(record).id)
+        holds_share = any(share.organisation == organisation for share in grant.shares)
+        if not holds_share or self._files.is_stop_confirmed(leaf) or grant.request.not_after < record.time:
+            return
+
+        # Protocol 12: the log holds what ended the grant. A pending revocation is not enough.
+        status = record.status(leaf)
+        if status is None or not status.end_witnessed:
+            return
+        ending = has_ended(leaf, record)
+        if ending is None:
+            return
+
+        # Protocol 12: the view is stored first, so that a restart cannot forget what is promised here.
+        self.follower.store()
+        self._log_refusal(replace(ending, reason=f"renews no more: {ending.cite}"), leaf, record)
+        self._files.mark_stop_confirmed(leaf)
 
     def judge(self) -> bytes:
         """Return the newest witnessed checkpoint, and this approver's signature over the log's index.
@@ -273,110 +369,44 @@ class Approver:
             GrantError: this approver knows of a revocation that is not witnessed yet.
         """
         record = self.follower.update()
-        if waiting := record.unlogged():
+
+        # Protocol 14: no index is signed while a revocation is pending, since the index would lack it.
+        if pending := record.unlogged():
             reason = "a revocation is not in the witnessed log yet"
-            raise refusal(Refused("revocation_unlogged", reason, str(Digest(waiting[0].leaf))))
-        head, index = self.follower.monitor.listed()
-        signed = self._signed_indexes.get(head.text)
-        if signed is None:
-            signed = str(index.head(Checkpoint.parse(head.text)).sign(self._signer(record)))
-            self._signed_indexes.clear()  # a log grows, and nobody asks for an older checkpoint
-            self._signed_indexes[head.text] = signed
-        return canonical({"checkpoint": str(head), "index": signed})
+            raise refusal(Refused("revocation_unlogged", reason, str(Digest(pending[0].leaf))))
 
-    def _pairs(self) -> list[KeyPair]:
-        return [*self.every(), KeyPair(self.key, self.hpke)]
+        checkpoint, index = self.follower.monitor.listed()
+        signed_index = self._signed_indexes.get(checkpoint.text)
+        if signed_index is None:
+            index_head = index.head(Checkpoint.parse(checkpoint.text))
+            signed_index = str(index_head.sign(self._signer(record)))
 
-    def _signer(self, record: Record) -> SigningKey:
-        """Return this approver's key that is in the current trust root."""
-        return next((pair.key for pair in self._pairs() if pair.key.verify_key.id in record.keys), self.key)
+            self._signed_indexes.clear()  # A log only grows, and nobody asks for an older checkpoint.
+            self._signed_indexes[checkpoint.text] = signed_index
 
-    def _holder(self, shares: Sequence[Share], wrapped: bytes) -> KeyPair | None:
-        """The keys to which a grant's share was wrapped; None when it names none of this approver's."""
-        approvers = {share.approver for share in shares if share.digest == Digest.of(wrapped)}
-        return next((pair for pair in self._pairs() if pair.key.verify_key.id in approvers), None)
-
-    def _share(self, granted: Granted, grant: Digest) -> tuple[KeyPair, bytes, bytes]:
-        """Load and verify a deposited share. Return its key pair, wrapped bytes and keyring.
-
-        Raises:
-            GrantError: the share is missing or damaged. This does not count towards the grant's `max_opens`.
-        """
-        path = private_folder(self.folder / "shares") / f"{grant.hex}.share"
-        if not path.exists() or not path.with_suffix(".keyring").exists():
-            raise refusal(
-                Refused("no_share", "the owner has not deposited a share with this approver", str(grant))
-            )
-        wrapped, keyring = path.read_bytes(), path.with_suffix(".keyring").read_bytes()
-        pair = self._holder(granted.shares, wrapped)
-        if pair is None:
-            raise refusal(
-                Refused("no_share", "the stored share is damaged, or its key is missing", str(grant))
-            )
-        _check_keyring(keyring, granted.request, grant)
-        return pair, wrapped, keyring
-
-    def _now(self) -> Instant:
-        return self.clock()
-
-    def _act_path(self, nonce: str) -> Path:
-        name = hashlib.sha256(nonce.encode()).hexdigest()
-        return private_folder(self.folder / "releases") / f"{name}.dsse"
-
-    def _key_ids(self) -> set[str]:
-        return {pair.key.verify_key.id for pair in self._pairs()}
-
-    def _decide(self, data: bytes, record: Record, evidence: bytes) -> ReleaseDecision:
-        """Check a release request. One that was interrupted is checked again, and keeps its stored times."""
-        request = ReleaseRequest.of(Envelope.parse(data).statement())
-        act_path = self._act_path(request.nonce)
-        stored = _unanswered(act_path, data)
-        nonce_is_used = act_path.exists() and stored is None
-
-        decided = decide_release(  # steps 2 to 10
-            data,
-            record,
-            nonces={request.nonce} if nonce_is_used else (),
-            opens=self._answered(request.grant, record),
-            now=self._now(),
-            evidence=evidence,
-            examiner=self.examiner,
-            own_keys=self._key_ids(),
-        )
-        if isinstance(decided, Refused):
-            raise refusal(decided)
-
-        start = (request.instance, request.session, request.requested_at, request.boot)
-        hub = PresenceMessage(request.grant, *start, replica=request.replica)
-        self._require_place(hub, decided.granted, record)  # step 11
-
-        if stored is not None:
-            decided = replace(
-                decided, open=stored.open, lease_until=stored.lease_until, decided_at=stored.released_at
-            )
-            self._require_running_lease(decided, record)
-        return decided
+        return canonical({"checkpoint": str(checkpoint), "index": signed_index})
 
     def _require_place(self, hub: PresenceMessage, granted: Granted, record: Record) -> None:
-        if refused := self._replica_conflict(hub, granted):
+        """Refuse a hub that has no place under the grant, and log that refusal."""
+        if refused := self._check_place(hub, granted):
             self._log_refusal(refused, hub.grant, record)
             raise refusal(refused)
 
-    def _require_running_lease(self, handover: ReleaseDecision, record: Record) -> None:
-        """Refuse a release that was stalled until its lease ended. A share is of use for ever."""
-        if max(self._now(), record.time) >= handover.lease_until:
-            reason = f"the release was delayed until its lease ended, at {handover.lease_until}"
-            raise refusal(Refused("stale_request", reason, str(handover.digest)))
-
-    def _replica_conflict(self, hub: PresenceMessage, granted: Granted) -> Refused | None:
+    def _check_place(self, hub: PresenceMessage, granted: Granted) -> Refused | None:
         """Refuse a replica whose number is beyond the grant's limit, or is in use by another host."""
-        name, replicas = granted.request.hub.name, granted.request.replicas
+        name = granted.request.hub.name
+        replicas = granted.request.replicas
+
+        # Protocol 11, Presence, step a: the replica's number is below the request's `replicas`.
         if hub.replica >= replicas:
             reason = f"{name} starts replica {hub.replica}, and the grant allows {replicas}, numbered from 0"
             return Refused("too_many_replicas", reason, str(hub.grant))
+
+        # Protocol 11, Presence, step b: no present hub conflicts with this one.
         if self.presence.conflicts(hub, replicas):
             reason = f"a second host is using the key of {name} while the first is still connected"
             return Refused("second_host", reason, str(hub.grant))
+
         return None
 
     def hear(self, data: bytes) -> PresenceMessage:
@@ -387,95 +417,196 @@ class Approver:
                 key. That host may have obtained shares while this hub's API server was down.
         """
         hub = PresenceMessage.of(Envelope.parse(data).statement())
-        granted = check(hub.grant, self.follower.latest(), self._now())
-        if isinstance(granted, Refused):
-            raise refusal(granted)
-        if refused := require_from_hub(data, granted, hub.said_at, self._now()) or self._replica_conflict(
-            hub, granted
-        ):
+
+        # Protocol 11, Presence: make steps 1 to 3 of a renewal, and check that the hub has a place.
+        record = self.follower.latest()
+        granted = _require_valid_grant(hub.grant, record, self._now())
+
+        if refused := require_from_hub(data, granted, hub.said_at, self._now()):
             raise refusal(refused)
+        if refused := self._check_place(hub, granted):
+            raise refusal(refused)
+
         return hub
 
     def _log_refusal(self, refused: Refused, grant: Digest, record: Record) -> None:
         """Log a refusal, at most once a day for each grant and reason."""
-        now = max(self._now(), record.time, self._renewed.get(grant, record.time))
-        act = RefusedAct(grant, refused.reason, refused.code, now)
-        logged = record.act(grant, Grant)
-        about = (
-            Subject(logged[1].request.model, logged[1].request.weights) if logged else Subject("grant", grant)
-        )
-        entry = Envelope.sign(act.statement(about), self._signer(record)).to_bytes()
+        # Protocol 12: a refusal is never dated before this service's last renewal of the grant.
+        now = max(self._now(), record.time, self._last_renewed_at.get(grant, record.time))
+
+        predicate = RefusedStatement(grant, refused.reason, refused.code, now)
+        statement = predicate.statement(_subject_of(grant, record))
+        entry = Envelope.sign(statement, self._signer(record)).to_bytes()
+
+        # The log refuses other bytes under the same idempotency key, and the key names the day.
+        day, _, _ = str(now).partition("T")
         with contextlib.suppress(KeyReusedError):
-            self.log.append([entry], f"refused:{grant.hex}:{refused.code}:{str(now)[:10]}")
+            self.log.append([entry], f"refused:{grant.hex}:{refused.code}:{day}")
 
-    def _stored(self, grant: Digest) -> Iterator[tuple[Digest, str, bool]]:
-        """Yield each stored release under a grant: its request, its signer, and whether it was answered."""
-        for path in private_folder(self.folder / "releases").glob("*.dsse"):
-            envelope = Envelope.parse(path.read_bytes())
-            act = Release.of(envelope.statement())
-            if act.grant == grant:
-                yield act.release_request, envelope.signers[0], path.with_suffix(".done").exists()
+    def _share(self, granted: Granted, grant: Digest) -> tuple[KeyPair, bytes, bytes]:
+        """Load and verify a deposited share. Return its key pair, wrapped bytes and keyring.
 
-    def _answered(self, grant: Digest, record: Record) -> set[Digest]:
-        """The requests that this approver answered under a grant, or that a restored disk has forgotten."""
-        stored = {request: answered for request, _, answered in self._stored(grant)}
-        logged = {request for key_id in self._key_ids() for request in record.opens(grant, key_id)}
-        return {request for request in logged | stored.keys() if stored.get(request, True)}
+        Raises:
+            GrantError: the share is missing or damaged. This does not count towards the grant's `max_opens`.
+        """
+        deposited = self._files.read_share(grant)
+        if deposited is None:
+            reason = "the owner has not deposited a share with this approver"
+            raise refusal(Refused("no_share", reason, str(grant)))
+        wrapped, keyring = deposited
 
-    def _released(self, grant: Digest) -> dict[Digest, SigningKey]:
-        """The release requests that this approver answered under a grant, and the key that did."""
-        keys = {pair.key.verify_key.id: pair.key for pair in self._pairs()}
-        stored = self._stored(grant)
-        return {request: keys[signer] for request, signer, answered in stored if answered and signer in keys}
+        # The disk may have been damaged since, so steps 2 and 3 of the deposit are made again.
+        pair = self._keys_for_share(granted.shares, wrapped)
+        if pair is None:
+            reason = "the stored share is damaged, or its key is missing"
+            raise refusal(Refused("no_share", reason, str(grant)))
+        _check_keyring(keyring, granted.request, grant)
 
+        return pair, wrapped, keyring
 
-def _unanswered(act_path: Path, data: bytes) -> Release | None:
-    """Return the stored release for exactly this request, if the share was never sent."""
-    if not act_path.exists() or act_path.with_suffix(".done").exists():
+    def _answered_requests(self, grant: Digest, record: Record) -> set[Digest]:
+        """Return the digests of the release requests that this approver has answered under a grant."""
+        is_answered = {release.request: release.is_answered for release in self._files.releases_under(grant)}
+
+        # Protocol 10, Counting openings: an own release that is logged and not stored counts as answered,
+        # because the disk was then restored from a backup.
+        for key_id in self._key_ids():
+            for request in record.opens(grant, key_id):
+                is_answered.setdefault(request, True)
+
+        return {request for request in is_answered if is_answered[request]}
+
+    def _release_signers(self, grant: Digest) -> dict[Digest, SigningKey]:
+        """Return, for each request that this approver answered under a grant, the key that signed."""
+        keys_by_id = {pair.key.verify_key.id: pair.key for pair in self._key_pairs()}
+
+        return {
+            release.request: keys_by_id[release.signer]
+            for release in self._files.releases_under(grant)
+            if release.is_answered and release.signer in keys_by_id
+        }
+
+    def _key_pairs(self) -> list[KeyPair]:
+        """Return all of this approver's keys, present and former."""
+        return [*self.every(), KeyPair(self.key, self.hpke)]
+
+    def _key_ids(self) -> set[str]:
+        return {pair.key.verify_key.id for pair in self._key_pairs()}
+
+    def _signer(self, record: Record) -> SigningKey:
+        """Return this approver's key that is in the current trust root, or else its default key."""
+        for pair in self._key_pairs():
+            if pair.key.verify_key.id in record.keys:
+                return pair.key
+
+        return self.key
+
+    def _keys_for_share(self, shares: Sequence[Share], wrapped: bytes) -> KeyPair | None:
+        """Return the keys of this approver for which a grant's `shares` name these bytes, if any."""
+        digest = Digest.of(wrapped)
+        holders = {share.approver for share in shares if share.digest == digest}
+
+        for pair in self._key_pairs():
+            if pair.key.verify_key.id in holders:
+                return pair
+
         return None
-    act = Release.of(Envelope.parse(act_path.read_bytes()).statement())
-    return act if act.release_request == Digest.of(data) else None
+
+    @property
+    def _files(self) -> ApproverFiles:
+        return ApproverFiles(self.folder)
+
+    def _now(self) -> Instant:
+        return self.clock()
+
+
+def _require_valid_grant(leaf: Digest, record: Record, now: Instant) -> Granted:
+    """Return a grant that passes section 7.2 of the protocol now, or raise the refusal."""
+    granted = check(leaf, record, now)
+    if isinstance(granted, Refused):
+        raise refusal(granted)
+    return granted
+
+
+def _signers_may_grant(envelope: Envelope, record: Record) -> bool:
+    """Tell whether an envelope's signers may sign a grant under some trust root of the log."""
+    for _, trust in record.trusts:
+        signers = envelope.verify(trust.keys.values())
+        if trust.may(signers, Grant.NAME):
+            return True
+
+    return False
+
+
+def _as_presence(request: ReleaseRequest) -> PresenceMessage:
+    """Return what a release request says about the hub that sends it."""
+    return PresenceMessage(
+        grant=request.grant,
+        instance=request.instance,
+        session=request.session,
+        said_at=request.requested_at,
+        boot=request.boot,
+        replica=request.replica,
+    )
+
+
+def _subject_of(leaf: Digest, record: Record) -> Subject:
+    """Return the subject of a statement about a grant: its model, or its leaf if the log lacks the grant."""
+    logged = record.act(leaf, Grant)
+    if logged is None:
+        return Subject("grant", leaf)
+
+    _, grant = logged
+    return Subject(grant.request.model, grant.request.weights)
 
 
 def renewers_of(granted: Granted, record: Record) -> Renewers:
     """Return who may renew a lease: the current approvers of the organisations that hold shares."""
-    members: dict[str, set[str]] = {}
+    holders_by_organisation: dict[str, set[str]] = {}
     for share in granted.shares:
-        members.setdefault(share.organisation, set()).add(share.approver)
+        holders_by_organisation.setdefault(share.organisation, set()).add(share.approver)
+
     quorums = tuple(
-        RenewalQuorum(name, min(2, len(key_ids)), record.approvers_of(name))
-        for name, key_ids in sorted(members.items())
+        RenewalQuorum(organisation, approvers_needed(len(holders)), record.approvers_of(organisation))
+        for organisation, holders in sorted(holders_by_organisation.items())
     )
-    request = granted.request
-    return Renewers(request.organisations_required, request.required_organisations, quorums)
+    return Renewers(granted.request.organisations_required, granted.request.required_organisations, quorums)
 
 
-def _act(handover: ReleaseDecision, signer: SigningKey) -> bytes:
-    request = handover.granted.request
-    act = Release(
-        grant=handover.granted.leaf,
-        release_request=handover.digest,
+def _sign_release(decision: ReleaseDecision, signer: SigningKey) -> bytes:
+    """Return the signed `release` statement for a decision, as an entry for the log."""
+    request = decision.granted.request
+    proven = decision.proven
+    release = Release(
+        grant=decision.granted.leaf,
+        release_request=decision.digest,
         hub=request.hub.name,
-        open=handover.open,
-        lease_until=handover.lease_until,
-        released_at=handover.decided_at,
-        platform=handover.proven and handover.proven.platform,
-        evidence=handover.proven and handover.proven.evidence,
+        open=decision.open,
+        lease_until=decision.lease_until,
+        released_at=decision.decided_at,
+        platform=proven.platform if proven else None,
+        evidence=proven.evidence if proven else None,
     )
-    return Envelope.sign(act.statement(Subject(request.model, request.weights)), signer).to_bytes()
+
+    statement = release.statement(Subject(request.model, request.weights))
+    return Envelope.sign(statement, signer).to_bytes()
 
 
 def _check_keyring(data: bytes, request: GrantRequest, grant: Digest) -> None:
+    """Refuse a keyring that is malformed, or that is for another manifest or hub than the request."""
     try:
         keyring = Keyring.parse(data)
     except MalformedError as error:
         raise refusal(Refused("other_keyring", f"the keyring is damaged: {error}", str(grant))) from error
-    if (keyring.manifest, keyring.hub) != (request.manifest, request.hub.name):
+
+    if keyring.manifest != request.manifest or keyring.hub != request.hub.name:
         raise refusal(Refused("other_keyring", "the keyring is for another seal or hub", str(grant)))
 
 
-def _unwrap(pair: KeyPair, wrapped: bytes, request: Digest, epoch: int) -> str:
-    return pair.hpke.open(wrapped, deposit_info(request, pair.key.verify_key.id, epoch)).decode()
+def _unwrap(pair: KeyPair, wrapped: bytes, binding: Digest, epoch: int) -> str:
+    """Decrypt a deposited share. `binding` is what `share_binding` returns for its grant."""
+    info = deposit_info(binding, pair.key.verify_key.id, epoch)
+    return pair.hpke.open(wrapped, info).decode()
 
 
 def refusal(refused: Refused) -> GrantError:

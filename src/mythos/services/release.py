@@ -49,6 +49,7 @@ from mythos.evidence.statement import MAX_ENTRY
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 
+_MAX_MESSAGE_BYTES: Final = MAX_ENTRY + 1 + LIMIT  # an envelope, a newline, and the evidence
 _HOLD_SECONDS: Final = 50.0
 _GRACE_SECONDS: Final = 2.0
 _CATCH_UP_SECONDS: Final = 5.0
@@ -64,66 +65,97 @@ _STATUS: Final[Statuses] = {
 
 
 def release_app(approver: Approver) -> Starlette:
-    """Create an approver's release service app."""
-
-    def endpoint_for(act: Callable[[bytes], bytes]) -> Callable[[Request], Awaitable[Response]]:
-        async def endpoint(request: Request) -> Response:
-            data = await read_body(request, MAX_ENTRY + 1 + LIMIT)
-            return Response(await run_in_threadpool(act, data), media_type=BUNDLE)
-
-        return endpoint
-
-    async def share(request: Request) -> Response:
-        digest = await run_in_threadpool(approver.deposit, await read_body(request, MAX_ENTRY))
-        return JSONResponse({"digest": str(digest)})
-
-    def state(data: bytes) -> bytes:
-        from mythos.custody.pod import state_key  # loaded only where a hub runs as a confidential pod
-
-        return state_key.answer(approver, data)
-
-    async def present(request: Request) -> Response:
-        heartbeat = await run_in_threadpool(approver.hear, await read_body(request, MAX_ENTRY))
-        with approver.presence.hold(heartbeat):
-            if await while_serving(request, _disconnected(request), otherwise=True):
-                return Response(status_code=204)
-        # The hub reconnects immediately; count it as present until then.
-        grace_tasks.add(task := asyncio.create_task(_linger(approver, heartbeat)))
-        task.add_done_callback(grace_tasks.discard)
-        return Response(status_code=204)
-
-    grace_tasks: set[asyncio.Task[None]] = set()
-
-    async def index(_request: Request) -> Response:
-        return Response(await run_in_threadpool(approver.judge), media_type="application/json")
-
-    async def nonce(_request: Request) -> Response:
-        return JSONResponse({"nonce": approver.nonce()})
-
-    async def status(_request: Request) -> Response:
-        missing = await run_in_threadpool(_missing_shares, approver)
-        return JSONResponse({"approver": approver.key.id} | ({"missingShares": missing} if missing else {}))
-
-    async def health(_request: Request) -> Response:
-        return PlainTextResponse("ok\n")
+    """Create an approver's release service, with the routes of section 8 of the protocol."""
+    endpoints = _Endpoints(approver)
 
     return Starlette(
         routes=[
-            Route("/v1/share", share, methods=["POST"]),
-            Route("/v1/ready", endpoint_for(approver.readiness), methods=["POST"]),
-            Route("/v1/release", endpoint_for(approver.release), methods=["POST"]),
-            Route("/v1/renew", endpoint_for(approver.renew), methods=["POST"]),
-            Route("/v1/revoke", endpoint_for(approver.revoke), methods=["POST"]),
-            Route("/v1/state", endpoint_for(state), methods=["POST"]),
-            Route("/v1/present", present, methods=["POST"]),
-            Route("/v1/nonce", nonce),
-            Route("/v1/index", index),
-            Route("/v1/status", status),
-            Route("/healthz", health),
+            Route("/v1/share", endpoints.share, methods=["POST"]),
+            Route("/v1/ready", _message_endpoint(approver.readiness), methods=["POST"]),
+            Route("/v1/release", _message_endpoint(approver.release), methods=["POST"]),
+            Route("/v1/renew", _message_endpoint(approver.renew), methods=["POST"]),
+            Route("/v1/revoke", _message_endpoint(approver.revoke), methods=["POST"]),
+            Route("/v1/state", _message_endpoint(endpoints.answer_state), methods=["POST"]),
+            Route("/v1/present", endpoints.present, methods=["POST"]),
+            Route("/v1/nonce", endpoints.nonce),
+            Route("/v1/index", endpoints.index),
+            Route("/v1/status", endpoints.status),
+            Route("/healthz", endpoints.health),
         ],
         exception_handlers={MythosError: error_handler(_STATUS)},
         lifespan=lambda _app: _catching_up(approver),
     )
+
+
+def _message_endpoint(answer: Callable[[bytes], bytes]) -> Callable[[Request], Awaitable[Response]]:
+    """Return an endpoint that passes a request's body to `answer` in a thread, and sends what it returns."""
+
+    async def endpoint(request: Request) -> Response:
+        body = await read_body(request, _MAX_MESSAGE_BYTES)
+        reply = await run_in_threadpool(answer, body)
+        return Response(reply, media_type=BUNDLE)
+
+    return endpoint
+
+
+class _Endpoints:
+    """The routes that do more than pass bytes to the approver and back."""
+
+    def __init__(self, approver: Approver) -> None:
+        self._approver = approver
+        self._grace_tasks: set[asyncio.Task[None]] = set()  # The event loop keeps no task alive.
+
+    async def share(self, request: Request) -> Response:
+        """Take the owner's deposit, and answer with the share's digest."""
+        body = await read_body(request, MAX_ENTRY)
+        digest = await run_in_threadpool(self._approver.deposit, body)
+        return JSONResponse({"digest": str(digest)})
+
+    def answer_state(self, data: bytes) -> bytes:
+        """Answer a pod's request for this approver's part of the key to its state."""
+        from mythos.custody.pod import state_key  # loaded only where a hub runs as a confidential pod
+
+        return state_key.answer(self._approver, data)
+
+    async def present(self, request: Request) -> Response:
+        """Count a hub as present for as long as its request is left unanswered."""
+        body = await read_body(request, MAX_ENTRY)
+        hub = await run_in_threadpool(self._approver.hear, body)
+
+        # Protocol 11, Presence: a hub that closes the connection stops being present at once.
+        with self._approver.presence.hold(hub):
+            is_gone = await while_serving(request, _disconnected(request), otherwise=True)
+
+        # Protocol 11, Presence: otherwise it counts for two more seconds, until its next message.
+        if not is_gone:
+            grace = asyncio.create_task(_hold_during_grace(self._approver, hub))
+            self._grace_tasks.add(grace)
+            grace.add_done_callback(self._grace_tasks.discard)
+
+        return Response(status_code=204)
+
+    async def index(self, _request: Request) -> Response:
+        """Answer with the witnessed checkpoint and the signed index of the log."""
+        signed_index = await run_in_threadpool(self._approver.judge)
+        return Response(signed_index, media_type="application/json")
+
+    async def nonce(self, _request: Request) -> Response:
+        """Answer with a nonce for a host's attestation."""
+        return JSONResponse({"nonce": self._approver.nonce()})
+
+    async def status(self, _request: Request) -> Response:
+        """Answer with the approver's key ID, and the grants whose share it lacks, if there are any."""
+        status: dict[str, object] = {"approver": self._approver.key.id}
+
+        missing_shares = await run_in_threadpool(_missing_shares, self._approver)
+        if missing_shares:
+            status["missingShares"] = missing_shares
+
+        return JSONResponse(status)
+
+    async def health(self, _request: Request) -> Response:
+        """Answer that the service runs."""
+        return PlainTextResponse("ok\n")
 
 
 def _missing_shares(approver: Approver) -> list[str]:
@@ -134,14 +166,16 @@ def _missing_shares(approver: Approver) -> list[str]:
 
 @contextlib.asynccontextmanager
 async def _catching_up(approver: Approver) -> AsyncGenerator[None]:
-    # A daemon thread: a log that never answers must not hold up the service's end.
+    """Call `Approver.catch_up` every few seconds, for as long as the service runs."""
     stop = threading.Event()
 
     def run() -> None:
         while not stop.wait(_CATCH_UP_SECONDS):
-            with contextlib.suppress(MythosError, OSError):  # log unreachable or disk full: retry later
+            # If the log is unreachable or the disk is full, the next round tries again.
+            with contextlib.suppress(MythosError, OSError):
                 approver.catch_up()
 
+    # It is a daemon thread, because a log that never answers must not hold up the service's end.
     threading.Thread(target=run, name="catch up", daemon=True).start()
     try:
         yield
@@ -150,16 +184,18 @@ async def _catching_up(approver: Approver) -> AsyncGenerator[None]:
 
 
 async def _disconnected(request: Request) -> bool:
-    """Wait for the client to disconnect. Return False on timeout."""
+    """Wait for the client to disconnect. Return False if it stays for `_HOLD_SECONDS`."""
     try:
         async with asyncio.timeout(_HOLD_SECONDS):
-            while (await request.receive())["type"] != "http.disconnect":
-                pass
+            while True:
+                event = await request.receive()
+                if event["type"] == "http.disconnect":
+                    return True
     except TimeoutError:
         return False
-    return True
 
 
-async def _linger(approver: Approver, heartbeat: PresenceMessage) -> None:
-    with approver.presence.hold(heartbeat):
+async def _hold_during_grace(approver: Approver, hub: PresenceMessage) -> None:
+    """Count a hub as present in the short time between two of its requests."""
+    with approver.presence.hold(hub):
         await asyncio.sleep(_GRACE_SECONDS)

@@ -12,8 +12,8 @@ import hashlib
 import itertools
 import os
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import ClassVar
+from dataclasses import dataclass, field
+from typing import ClassVar, Final
 
 from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
@@ -28,6 +28,8 @@ from mythos.evidence.approved_platforms import pod_of
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import Predicate
 from mythos.evidence.statement import Envelope, canonical, parse_canonical
+
+_KEY_NAME_CHARACTERS: Final = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +52,14 @@ class StateAnswer(Predicate):
     wrapped: str
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class _Secret:
+    """An approver's secret, and the organisation that gave it."""
+
+    value: bytes = field(repr=False)
+    organisation: str
+
+
 def answer(approver: Approver, data: bytes) -> bytes:
     """Answer a `StateRequest`, which is followed by its evidence.
 
@@ -57,24 +67,35 @@ def answer(approver: Approver, data: bytes) -> bytes:
         AttestationError: it does not come from a pod that the trust root lists for this hub and country.
     """
     message, evidence = without_evidence(data)
-    request, record = StateRequest.from_dict(parse_canonical(message)), approver.follower.update()
-    known, now = platforms.with_pods(record.root, request.hub), max(approver.clock(), record.time)
-    proven = approver.examiner.examine(evidence, request.to_dict(), known, now, countries={request.country})
-    pod = pod_of(known[proven.platform], proven.quote.registers)
-    if pod is None or (pod.hub, pod.country) != (request.hub, request.country):
+    request = StateRequest.from_dict(parse_canonical(message))
+
+    record = approver.follower.update()
+    now = max(approver.clock(), record.time)
+
+    # Protocol 13, The key to a pod's state: the evidence proves a platform that has a pod of this hub.
+    candidates = platforms.with_pods(record.root, request.hub)
+    about = request.to_dict()
+    proven = approver.examiner.examine(evidence, about, candidates, now, countries={request.country})
+
+    # Protocol 13, The key to a pod's state: the machine is a pod with this hub and country.
+    pod = pod_of(candidates[proven.platform], proven.quote.registers)
+    if pod is None or pod.hub != request.hub or pod.country != request.country:
         raise AttestationError("this is no pod of that hub", found=request.hub[:80], code="other_measurement")
-    keys = [*(pair.key for pair in approver.every()), approver.key]
+
+    # The state may have been locked before a key was replaced, so former keys give their secrets too.
+    keys = [pair.key for pair in approver.every()] + [approver.key]
     secrets = [encode64(_secret(key, request)) for key in keys]
     wrapped = HpkePublicKey.parse(request.key).wrap(canonical(secrets), message)
-    signer = next((key for key in keys if key.id in record.keys), approver.key)
+
+    trusted_keys = [key for key in keys if key.id in record.keys]
+    signer = trusted_keys[0] if trusted_keys else approver.key
     return sign_message(StateAnswer(encode64(wrapped)), pod.init_data, signer)
 
 
 def _secret(key: SigningKey, request: StateRequest) -> bytes:
     """Derive a secret from a deterministic Ed25519 signature. No other signed message has this prefix."""
-    return hashlib.sha256(
-        key.sign(b"mythos state key\0" + canonical([request.hub, request.country]))
-    ).digest()
+    signature = key.sign(b"mythos state key\0" + canonical([request.hub, request.country]))
+    return hashlib.sha256(signature).digest()
 
 
 def pair_keys(
@@ -85,17 +106,32 @@ def pair_keys(
     Raises:
         NotTrustedError: an answer is not an approver's. The host would know the secrets in it.
     """
-    held: set[tuple[bytes, str]] = set()
-    for envelope in map(Envelope.parse, answers):
-        signers = envelope.verify(record.verify_keys)
-        if len(signers) != 1 or record.trust is None or not record.trust.may(signers, "approval"):
-            raise NotTrustedError("the answer about the state's key is not an approver's")
-        wrapped = decode64(StateAnswer.of(envelope.statement()).wrapped)
-        secrets = strict_json.loads(key.open(wrapped, canonical(request.to_dict())))
-        held |= {(decode64(secret), record.organisation(signers[0])) for secret in secrets}
-    pairs = itertools.combinations(sorted(held), 2)
-    keys = [hashlib.sha256(first + second).digest() for (first, a), (second, b) in pairs if a != b]
-    return {hashlib.sha256(key).hexdigest()[:16]: key for key in keys}
+    secrets: set[_Secret] = set()
+    for signed_answer in answers:
+        secrets.update(_open_answer(signed_answer, request, key, record))
+
+    keys_by_name: dict[str, bytes] = {}
+    for first, second in itertools.combinations(sorted(secrets), 2):
+        if first.organisation != second.organisation:
+            pair_key = hashlib.sha256(first.value + second.value).digest()
+            name = hashlib.sha256(pair_key).hexdigest()[:_KEY_NAME_CHARACTERS]
+            keys_by_name[name] = pair_key
+
+    return keys_by_name
+
+
+def _open_answer(data: bytes, request: StateRequest, key: HpkePrivateKey, record: Record) -> list[_Secret]:
+    """Verify that one approver signed an answer, and decrypt the secrets in it."""
+    envelope = Envelope.parse(data)
+    signers = envelope.verify(record.verify_keys)
+    if len(signers) != 1 or record.trust is None or not record.trust.may(signers, "approval"):
+        raise NotTrustedError("the answer about the state's key is not an approver's")
+
+    wrapped = decode64(StateAnswer.of(envelope.statement()).wrapped)
+    encoded_secrets = strict_json.loads(key.open(wrapped, canonical(request.to_dict())))
+
+    organisation = record.organisation(signers[0])
+    return [_Secret(decode64(encoded), organisation) for encoded in encoded_secrets]
 
 
 def unlock(locks: Mapping[str, str], pairs: Mapping[str, bytes]) -> tuple[bytes, dict[str, str]]:
@@ -104,14 +140,20 @@ def unlock(locks: Mapping[str, str], pairs: Mapping[str, bytes]) -> tuple[bytes,
     Raises:
         CustodyError: no two of the approvers who answered have ever locked this state.
     """
-    key = None if locks else os.urandom(KEY)
+    state_key = _unwrap_state_key(locks, pairs) if locks else os.urandom(KEY)
+
+    new_locks = {name: encode64(aes_key_wrap(pair_key, state_key)) for name, pair_key in pairs.items()}
+    return state_key, new_locks
+
+
+def _unwrap_state_key(locks: Mapping[str, str], pairs: Mapping[str, bytes]) -> bytes:
+    """Return the state's key from any lock that a pair's key opens. Damaged locks are passed over."""
     for name in locks.keys() & pairs.keys():
         with contextlib.suppress(InvalidUnwrap, MalformedError):
-            key = aes_key_unwrap(pairs[name], decode64(locks[name]))
-    if key is None:
-        raise CustodyError(
-            "the approvers' secrets do not open this state",
-            advice="Check that the disk is this hub's, and that the approvers who opened it before answer.",
-            code="state_locked",
-        )
-    return key, {name: encode64(aes_key_wrap(pair, key)) for name, pair in pairs.items()}
+            return aes_key_unwrap(pairs[name], decode64(locks[name]))
+
+    raise CustodyError(
+        "the approvers' secrets do not open this state",
+        advice="Check that the disk is this hub's, and that the approvers who opened it before answer.",
+        code="state_locked",
+    )

@@ -1,0 +1,118 @@
+"""What an approver keeps on its disk: the shares that were deposited, and the releases that it signed.
+
+    shares/GRANT.share      the share, wrapped to this approver: useless without its HPKE key
+    shares/GRANT.keyring    the grant's keyring: useless without enough shares
+    releases/NONCE.dsse     the signed `release` statement for the request with this nonce
+    releases/NONCE.done     marks that the answer to that request was sent
+    releases/GRANT.ended    marks that this approver has logged that it stopped renewing the grant
+
+GRANT is the grant's leaf, and NONCE the SHA-256 of the nonce, both in hex. Every write is durable.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from pathlib import Path
+
+from mythos._base.files import private_folder, write_private
+from mythos.evidence.predicates import Release
+from mythos.evidence.statement import Envelope
+from mythos.units import Digest
+
+
+@dataclass(frozen=True, slots=True)
+class StoredRelease:
+    """A release that this approver signed.
+
+    Attributes:
+        request: the digest of the hub's release request.
+        signer: the ID of the key that signed the release.
+        is_answered: whether the share was sent.
+    """
+
+    request: Digest
+    signer: str
+    is_answered: bool
+
+
+@dataclass(frozen=True, slots=True)
+class ApproverFiles:
+    """The files in one approver's folder."""
+
+    folder: Path
+
+    def store_share(self, grant: Digest, wrapped: bytes, keyring: bytes) -> None:
+        """Store a grant's wrapped share and its keyring, in place of any earlier ones."""
+        share_path = self._share_path(grant)
+        write_private(share_path.with_suffix(".keyring"), keyring)
+        write_private(share_path, wrapped)
+
+    def read_share(self, grant: Digest) -> tuple[bytes, bytes] | None:
+        """Return a grant's wrapped share and its keyring, or None if either is missing."""
+        share_path = self._share_path(grant)
+        keyring_path = share_path.with_suffix(".keyring")
+        if not share_path.exists() or not keyring_path.exists():
+            return None
+
+        return share_path.read_bytes(), keyring_path.read_bytes()
+
+    def has_release(self, nonce: str) -> bool:
+        """Tell whether a release was signed for any request with this nonce."""
+        return self._release_path(nonce).exists()
+
+    def store_release(self, nonce: str, entry: bytes) -> None:
+        """Store the signed release for the request with this nonce."""
+        write_private(self._release_path(nonce), entry)
+
+    def read_release(self, nonce: str) -> bytes:
+        """Return the signed release for the request with this nonce."""
+        return self._release_path(nonce).read_bytes()
+
+    def mark_answered(self, nonce: str) -> None:
+        """Record that the share is sent for the request with this nonce."""
+        write_private(self._release_path(nonce).with_suffix(".done"), b"")
+
+    def unanswered_release(self, nonce: str, request: Digest) -> Release | None:
+        """Return the stored release for exactly this request, if its share was never sent."""
+        path = self._release_path(nonce)
+        if not path.exists() or path.with_suffix(".done").exists():
+            return None
+
+        release = Release.of(Envelope.parse(path.read_bytes()).statement())
+        return release if release.release_request == request else None
+
+    def releases_under(self, grant: Digest) -> list[StoredRelease]:
+        """Return the releases that were signed under a grant, whether or not they were answered."""
+        releases: list[StoredRelease] = []
+        for path in self._releases_folder().glob("*.dsse"):
+            envelope = Envelope.parse(path.read_bytes())
+            release = Release.of(envelope.statement())
+
+            if release.grant == grant:
+                is_answered = path.with_suffix(".done").exists()
+                releases.append(StoredRelease(release.release_request, envelope.signers[0], is_answered))
+
+        return releases
+
+    def is_stop_confirmed(self, grant: Digest) -> bool:
+        """Tell whether this approver has logged that it stopped renewing a grant."""
+        return self._ended_path(grant).exists()
+
+    def mark_stop_confirmed(self, grant: Digest) -> None:
+        """Record that this approver has logged that it stopped renewing a grant."""
+        write_private(self._ended_path(grant), b"")
+
+    def _share_path(self, grant: Digest) -> Path:
+        return private_folder(self.folder / "shares") / f"{grant.hex}.share"
+
+    def _release_path(self, nonce: str) -> Path:
+        # The hub chooses the nonce, so only its hash is safe as a file's name.
+        name = hashlib.sha256(nonce.encode()).hexdigest()
+        return self._releases_folder() / f"{name}.dsse"
+
+    def _ended_path(self, grant: Digest) -> Path:
+        return self._releases_folder() / f"{grant.hex}.ended"
+
+    def _releases_folder(self) -> Path:
+        return private_folder(self.folder / "releases")
