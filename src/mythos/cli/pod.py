@@ -1,4 +1,4 @@
-"""`mythos pod`: run a hub as a confidential Kubernetes pod (Confidential Containers)."""
+"""`mythos pod`: run a hub as a confidential pod, in Mythos's own guest or under Kata."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _LOG: Final = logging.getLogger(__name__)
 
 @click.group()
 def command() -> None:
-    """Run a hub as a confidential Kubernetes pod, which its host cannot inspect."""
+    """Run a hub in a confidential guest or Kubernetes pod, which its host cannot inspect."""
 
 
 @command.command("write")
@@ -32,15 +32,24 @@ def command() -> None:
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), required=True, help="The folder to write into."
 )
+@click.option("--disk", type=FILE, help="A guest's built disk, guest.raw, with its guest.efi beside it.")
 @json_option
-def write_(values: Path, recipe: Path, out: Path) -> None:
-    r"""Write the init-data, the agent's policy and the expected measurements for the Helm chart's VALUES.
+def write_(values: Path, recipe: Path, out: Path, disk: Path | None) -> None:
+    r"""Write a pod's measured configuration and its expected measurements, from VALUES.
+
+    For the Helm chart's values, it writes the init-data and the agent's policy. Values without container
+    images describe Mythos's own guest, and `make guest` runs this command before and after it builds that.
 
     \b
     mythos pod write values.yaml --recipe recipe.json --out pod
     """
-    expected = write.write(values, grants.read_recipe(recipe), out)
-    if not KINDS[expected.kind].computes_pods:
+    expected = write.write(values, grants.read_recipe(recipe), out, disk)
+    if expected is None:
+        emit({}, f"wrote {out / 'measured.env'}; `make guest` builds the guest and computes its registers")
+        return
+
+    is_guest = expected.pod.registers is not None
+    if not is_guest and not KINDS[expected.kind].computes_pods:
         _LOG.warning(
             "WEAKER: mrtd and the rtmr registers were copied from %s, and not computed. They would be the "
             "same for any other kernel or root hash in that file, so comparing them proves nothing about the "
@@ -50,6 +59,8 @@ def write_(values: Path, recipe: Path, out: Path) -> None:
 
     lines = [f"{name:12} {value}" for name, value in expected.registers.items()]
     next_step = f"next: mythos trust platform NAME --pod {out / 'expected.json'}"
+    if is_guest:
+        next_step += " --evidence FILE"
     emit(expected.to_dict(), "\n".join([*lines, next_step]))
 
 
@@ -93,14 +104,14 @@ def keys(actor: Party, hub: str, url: str) -> None:
 @click.argument("measured")
 @click.option("--grant", default="", help="The grant's digest, or the model's name.")
 def front_(measured: str, grant: str) -> None:
-    """Run the pod's API server (the front). The Helm chart runs this command."""
+    """Run the pod's API server (the front). The guest or the Helm chart runs this."""
     front.run(write.MeasuredValues.decode(measured), grant)
 
 
 @command.command("custodian")
 @click.argument("recipe")
 def custodian_(recipe: str) -> None:
-    """Run the pod's custodian, which holds the decrypted weights. The Helm chart runs this command.
+    """Run the pod's custodian, which holds the decrypted weights. The guest or the Helm chart runs this.
 
     RECIPE is the digest of the one recipe that the custodian runs.
     """

@@ -10,11 +10,15 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
+from typing import Final
 
 from mythos.evidence.predicates import InspectedMachine, Platform, Pod, TrustRoot
 
 SignedRoots = Sequence[tuple[TrustRoot, Collection[str]]]
 """Every trust root that came into force, oldest first, with the organisations that signed it."""
+
+_CHOSEN_BY_THE_HOST: Final = ("mrConfigId", "mrOwner", "mrOwnerConfig", "rtmr3")
+"""The registers of TDX that a host or its firmware may set for each instance. They measure no guest."""
 
 
 def approved_platforms(
@@ -81,7 +85,7 @@ def intersection(first: Platform, second: Platform) -> Platform | None:
         required=tuple(dict.fromkeys((*first.required, *second.required))),
         least_gpu=dict(sorted(gpu_versions, key=lambda item: gpu_version(item[1]))) or None,
         allowed=allowed,
-        pods=tuple(dict.fromkeys((*first.pods, *second.pods))),
+        pods=_common_pods(first, second),
     )
 
 
@@ -97,10 +101,35 @@ def _common(first: InspectedMachine, second: InspectedMachine) -> InspectedMachi
     )
 
 
+def _common_pods(first: Platform, second: Platform) -> tuple[Pod, ...]:
+    """Return the pods of both platforms. A guest admits more reports than its image, so both must list it."""
+    pods = dict.fromkeys((*first.pods, *second.pods))
+    return tuple(pod for pod in pods if not pod.registers or (pod in first.pods and pod in second.pods))
+
+
 def pod_of(platform: Platform, registers: Mapping[str, str]) -> Pod | None:
-    """Return the platform's pod whose init-data these registers name."""
-    named = registers.get("hostData") or registers.get("mrConfigId", "")
-    return next((pod for pod in platform.pods if named.startswith(pod.init_data.hex)), None)
+    """Return the platform's pod that reports these registers."""
+    # Guests come first, because their host can write any init-data's digest into the report.
+    for pod in platform.pods:
+        if pod.registers and pod.registers.items() <= registers.items():
+            return pod
+
+    init_data = registers.get("hostData") or registers.get("mrConfigId", "")
+    for pod in platform.pods:
+        if not pod.registers and init_data.startswith(pod.init_data.hex):
+            return pod
+
+    return None
+
+
+def image_of(pod: Pod | None, registers: Mapping[str, str]) -> dict[str, str]:
+    """Return those of a report's registers that identify its image.
+
+    A guest reads nothing from the registers that its host chooses, so they do not count for it. Any other
+    image may take its configuration from them.
+    """
+    ignored = _CHOSEN_BY_THE_HOST if pod and pod.registers else ()
+    return {name: value for name, value in registers.items() if name not in ignored}
 
 
 def gpu_version(text: str) -> tuple[int, ...]:

@@ -590,7 +590,15 @@ def _platform(name: str, value: Any) -> None:
 
 
 def _pod(what: str, value: Any) -> None:
-    pod = fields(value, "containers", "country", "hub", "initData", "recipe", what=what)
+    pod = dict(mapping(value, what=what))
+    if "registers" in pod:
+        registers = fields(pod.pop("registers"), "rtmr1", "rtmr2", what=what)
+        if not all(
+            re.fullmatch("[0-9a-f]{96}", text(register, what=what)) for register in registers.values()
+        ):
+            raise MalformedError(f"{what} has a register that is not 48 bytes in hex")
+
+    fields(pod, "containers", "country", "hub", "initData", "recipe", what=what)
     for word in (*items(pod["containers"], what=what), pod["country"], pod["hub"]):
         text(word, what=what)
     if not all(re.fullmatch("sha256:[0-9a-f]{64}", str(pod[name])) for name in ("initData", "recipe")):

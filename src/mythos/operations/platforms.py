@@ -21,7 +21,7 @@ from mythos.custody.hardware.machine import LocalProver
 from mythos.custody.hardware.quote import ANONYMOUS
 from mythos.custody.messages import LIMIT
 from mythos.errors import EvidenceError, InputError, NetworkError
-from mythos.evidence.approved_platforms import pod_of
+from mythos.evidence.approved_platforms import image_of, pod_of
 from mythos.evidence.estate import with_platform
 from mythos.evidence.hardware_kinds import KINDS
 from mythos.evidence.note import decode64
@@ -170,6 +170,8 @@ def _of_pod(pod: ExpectedMeasurement, basis: Platform | None, change: PlatformCh
             "the pod's kind of hardware is unknown", expected=", ".join(KINDS), found=pod.kind[:80]
         )
 
+    image = _guest_image(pod.pod, change.evidence) if pod.pod.registers else pod.registers
+
     if basis is None:
         parts = KINDS[pod.kind].firmware_parts
         if change.machines is None or not change.least.keys() >= {*parts}:
@@ -182,7 +184,30 @@ def _of_pod(pod: ExpectedMeasurement, basis: Platform | None, change: PlatformCh
         basis = Platform(pod.kind, (), dict.fromkeys(parts, 0))
     if basis.kind != pod.kind:
         raise InputError("the pod is for another kind of hardware", expected=basis.kind, found=pod.kind)
-    return replace(basis, images=(pod.registers,), gpus=max(basis.gpus, pod.gpus))
+    return replace(basis, images=(image,), gpus=max(basis.gpus, pod.gpus))
+
+
+def _guest_image(guest: Pod, evidence: Examined | None) -> dict[str, str]:
+    """Return a guest's computed registers, with the firmware's from a machine that has booted it."""
+    if evidence is None:
+        raise InputError(
+            "a guest's platform takes the firmware's registers from the evidence of a machine that runs it",
+            advice="Boot the guest, save its page /evidence, and add --evidence FILE.",
+        )
+
+    reported = evidence.quote.registers
+    for name, computed in (guest.registers or {}).items():
+        if reported.get(name) != computed:
+            raise InputError(
+                f"this machine has not booted the guest that was built, because its {name} differs",
+                expected=computed,
+                found=reported.get(name, "zeros"),
+                advice="Boot the disk guest.raw of this build, without Secure Boot, and give it no kernel or "
+                "command line. docs/operator/confidential-guest.md lists the other causes.",
+                code="other_measurement",
+            )
+
+    return image_of(guest, reported)
 
 
 def _with_pods(platform: Platform, new: ExpectedMeasurement | None) -> Platform:
@@ -192,7 +217,7 @@ def _with_pods(platform: Platform, new: ExpectedMeasurement | None) -> Platform:
     if new and (new.pod not in pods or platform.machines is None or platform.gpus < new.gpus):
         expected = f"a platform with --machines and --gpus {new.gpus}, and a file as it was written"
         raise InputError("the pod does not fit this platform", expected=expected)
-    if new and "guest-policy-unchecked" not in platform.allowed:
+    if new and not new.pod.registers and "guest-policy-unchecked" not in platform.allowed:
         raise InputError(
             platforms.WEAKNESSES["guest-policy-unchecked"],
             advice="When you have seen how the guest was built, add --allow guest-policy-unchecked.",

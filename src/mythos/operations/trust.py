@@ -713,6 +713,8 @@ def _platform_lines(name: str, platform: Platform) -> list[str]:
         details += [
             f"pod {pod.init_data} runs {part}" for part in (*pod.containers, f"the recipe {pod.recipe}")
         ]
+        for register, value in (pod.registers or {}).items():
+            details.append(f"compare with your own build of the guest: {register} {value}")
     for image in platform.images:
         details.append("image " + ", ".join(f"{register} {value}" for register, value in image.items()))
     summary = f"  {name} may open what is granted to it: {hardware.summary(platform).text('en')}"

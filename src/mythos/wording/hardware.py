@@ -42,12 +42,16 @@ def weaknesses(platform: Platform) -> list[Phrase]:
     """List everything that makes a platform's proof weaker than it could be."""
     kind = KINDS.get(platform.kind, _UNKNOWN_KIND)
     unlisted = platform.machines is None  # such a platform has no list of weaknesses, and allows them all
-    computed = [kind.computes_pods and pod_of(platform, image) is not None for image in platform.images]
+    pods = [pod_of(platform, image) for image in platform.images]
+    computed = [pod is not None and (kind.computes_pods or bool(pod.registers)) for pod in pods]
+    has_guest = any(pod.registers for pod in platform.pods)
 
     applies = {
         "unlisted": unlisted,
         "uninspected": any(machine.inspection is None for machine in platform.machines or ()),
         "copied-image": not all(computed),
+        "guest-rebuild": has_guest,
+        "copied-firmware": has_guest,
         "unmeasured-kernel": any(map(kind.unmeasured, platform.images)),
         "anonymous-chip": unlisted and kind.signs_anonymously,
         "broken-generation": unlisted and kind.is_broken,

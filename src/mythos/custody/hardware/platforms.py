@@ -13,7 +13,7 @@ from mythos.custody.hardware import nvidia
 from mythos.custody.hardware.nvidia import GpuReport
 from mythos.custody.hardware.quote import ANONYMOUS, Quote
 from mythos.errors import AttestationError, InputError
-from mythos.evidence.approved_platforms import gpu_version, pod_of
+from mythos.evidence.approved_platforms import gpu_version, image_of, pod_of
 from mythos.evidence.hardware_kinds import KINDS
 from mythos.evidence.predicates import InspectedMachine, Platform, TrustRoot
 
@@ -99,7 +99,8 @@ def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platfo
         refuse("gpu-measurements-not-evaluated", "gpu_unevaluated")
     if not all(device.vouched for device in devices):
         refuse("gpu-revocation-not-asked", "gpu_status_unknown")
-    if pod_of(platform, quote.registers):
+    pod = pod_of(platform, quote.registers)
+    if pod and not pod.registers:
         refuse("guest-policy-unchecked", "guest_policy_unchecked")
     if missing := [feature for feature in platform.required if feature not in quote.features]:
         raise AttestationError(
@@ -141,11 +142,12 @@ def gpu_versions(devices: Sequence[GpuReport]) -> dict[str, str]:
 
 
 def _check_software(quote: Quote, name: str, platform: Platform) -> None:
-    if dict(quote.registers) not in [dict(image) for image in platform.images]:
+    image = image_of(pod_of(platform, quote.registers), quote.registers)
+    if image not in platform.images:
         raise AttestationError(
             f"the measured image is not one that the trust root allows for {name!r}",
             expected=f"one of {len(platform.images)} images",
-            found=", ".join(f"{register} {value[:16]}…" for register, value in quote.registers.items()),
+            found=", ".join(f"{register} {value[:16]}…" for register, value in image.items()),
             code="other_measurement",
             advice="Compare: mythos custody examine",
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from typing import ClassVar
 
 from mythos.evidence.predicates.codec import Predicate, Record
@@ -113,13 +113,20 @@ class InspectedMachine(Record):
 
 @dataclass(frozen=True, slots=True)
 class Pod(Record):
-    """A confidential pod that may decrypt `hub`'s state. Its HOST_DATA or MRCONFIGID holds `init_data`."""
+    """A confidential pod that may decrypt `hub`'s state.
+
+    Attributes:
+        init_data: the digest of its configuration. Under Kata, HOST_DATA or MRCONFIGID holds it.
+        registers: for a guest that holds its configuration on its own verified disk, the registers that
+            measure that disk. They then identify the pod.
+    """
 
     init_data: Digest
     hub: str
     country: str
     containers: tuple[str, ...]
     recipe: Digest
+    registers: dict[str, str] | None = field(default=None, hash=False)
 
 
 @dataclass(frozen=True, slots=True)
