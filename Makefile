@@ -9,6 +9,7 @@
 # make growth   lines added and removed in each package since BASE (the last commit by default); shown, not judged
 # make lock     resolve the locks anew; make docs: regenerate docs/reference
 # make release  write the wheels, the verifier, the locks, the SBOM and their digests to dist
+# make guest VALUES=FILE RECIPE=FILE OUT=FOLDER   build a confidential guest for Intel TDX, and print its registers
 # make surface  write what the next release offers to tests/released/next.json
 
 SHELL := /bin/bash
@@ -27,7 +28,7 @@ PYTEST ?= --numprocesses 2 --dist loadfile --no-loadscope-reorder
 # Tests start many processes, and each would compile the package anew where no bytecode is kept.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: up test test-all vectors soak check growth lock docs site surface release clean
+.PHONY: up test test-all vectors soak check growth lock docs site surface release guest clean
 
 up: $(CORE)
 	@$(BIN)/mythos up $(UP)
@@ -45,8 +46,8 @@ soak: $(ALL)
 	@MYTHOS_TEST_ALL=1 $(BIN)/python -m pytest -m "soak or hypothesis" --hypothesis-profile soak $(filter-out --dist loadfile --no-loadscope-reorder,$(PYTEST))
 
 check: $(ALL) growth site
-	@$(BIN)/ruff format --check src tests bench examples release
-	@$(BIN)/ruff check src tests bench examples release
+	@$(BIN)/ruff format --check src tests bench examples release deploy
+	@$(BIN)/ruff check src tests bench examples release deploy
 	@$(BIN)/pyright
 	@$(BIN)/lint-imports
 	@$(BIN)/python docs/generate.py --check
@@ -66,6 +67,9 @@ surface: $(ALL)
 
 release: $(CORE)
 	@$(BIN)/python release/build.py
+
+guest: release
+	@$(BIN)/python deploy/guest/build.py --values "$(VALUES)" --recipe "$(RECIPE)" --out "$(OUT)"
 
 $(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.version_info >= (3, 11) or sys.exit("mythos needs Python 3.11 or newer; found " + sys.version.split()[0] + ". Run: make PYTHON=python3.12 up")'
