@@ -21,7 +21,7 @@ CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n1\r\nh\r\n1\r\ni\r\n"
 @pytest.fixture(params=["asyncio", "uvloop", "asyncio TLS", "uvloop TLS"])
 def fetch(request, tmp_path, monkeypatch):
     """Sends two requests; returns their bodies and the number of connections."""
-    monkeypatch.setattr("mythos._base.http_async._IDLE", EVER)
+    monkeypatch.setattr("mythos._base.http_async._IDLE_SECONDS", EVER)
     files = tmp_path / "tls.crt", tmp_path / "tls.key"
     for file, data in zip(files, certificate(1), strict=True):
         file.write_bytes(data)
@@ -111,7 +111,7 @@ def test_requests_keep_the_path_prefix_of_the_address(prefix, target):
 
 
 def test_a_request_is_repeated_once_where_a_kept_connection_ends(tmp_path, monkeypatch):
-    monkeypatch.setattr("mythos._base.http_async._IDLE", EVER)
+    monkeypatch.setattr("mythos._base.http_async._IDLE_SECONDS", EVER)
     replies = [SIZED, b"", SIZED, b"", b""]
 
     async def answer(reader, writer):

@@ -62,7 +62,7 @@ def front(log, tmp_path, monkeypatch):
 
 
 def test_the_key_is_pinned_and_a_new_one_is_attested_before_the_next_prompt(front, proxied) -> None:
-    front.monkeypatch.setattr(http_async, "_IDLE", 0)  # a restart ends the connections too
+    front.monkeypatch.setattr(http_async, "_IDLE_SECONDS", 0)  # a restart ends the connections too
     with proxied(front.line(countries=("JP",))) as proxy:
         assert (len(front.keys), front.hub.server.got) == (1, [])
         assert front.ask(proxy).status_code == 200

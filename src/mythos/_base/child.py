@@ -19,7 +19,7 @@ from typing import Any, Final, cast
 LOCALE: Final = ("HOME", "LANG", "LC_ALL", "TZ")
 """What a child inherits in order to read dates and text as its user does."""
 
-_NEEDED: Final = ("PATH", "LD_LIBRARY_PATH")
+_SEARCH_PATHS: Final = ("PATH", "LD_LIBRARY_PATH")
 _NO_STREAMS: Final[dict[str, Any]] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
 
 
@@ -48,19 +48,19 @@ def start(
     Raises:
         OSError: the system cannot create the process.
     """
-    environment = ({} if bare else _environment(inherit)) | dict(variables or {})
-    return cast(
-        "subprocess.Popen[bytes]", subprocess.Popen(command, env=environment, **(_NO_STREAMS | options))
-    )
+    environment = {} if bare else _inherited_environment(inherit)
+    environment.update(variables or {})
+
+    process = subprocess.Popen(command, env=environment, **(_NO_STREAMS | options))
+    return cast("subprocess.Popen[bytes]", process)
 
 
 async def start_async(
     command: Sequence[str], *, inherit: Iterable[str] = (), **options: Any
 ) -> asyncio.subprocess.Process:
     """Start a child as `start` does, with streams that belong to the event loop."""
-    return await asyncio.create_subprocess_exec(
-        *command, env=_environment(inherit), **(_NO_STREAMS | options)
-    )
+    environment = _inherited_environment(inherit)
+    return await asyncio.create_subprocess_exec(*command, env=environment, **(_NO_STREAMS | options))
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
@@ -71,11 +71,15 @@ def end(process: subprocess.Popen[bytes]) -> None:
     """
     with contextlib.suppress(PermissionError):
         process.kill()
-    for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
-        with contextlib.suppress(OSError):
-            pipe.close()
+
+    for pipe in (process.stdin, process.stdout, process.stderr):
+        if pipe is not None:
+            with contextlib.suppress(OSError):
+                pipe.close()
+
     process.wait()
 
 
-def _environment(inherit: Iterable[str]) -> dict[str, str]:
-    return {name: os.environ[name] for name in (*_NEEDED, *inherit) if name in os.environ}
+def _inherited_environment(inherit: Iterable[str]) -> dict[str, str]:
+    """Return this process's values of the named variables, and its paths for programs and libraries."""
+    return {name: os.environ[name] for name in (*_SEARCH_PATHS, *inherit) if name in os.environ}

@@ -18,7 +18,10 @@ from mythos import __version__
 from mythos.errors import FormatError
 
 _MAGIC: Final = b"SQLite format 3\0"
+
 _STRICT_SINCE: Final = (3, 37)
+"""The first version of SQLite that can read STRICT tables."""
+
 _MIN_FREE_BYTES: Final = 1 << 20
 """With fewer free bytes a disk counts as full, since SQLite then fails with unrelated errors."""
 
@@ -41,12 +44,13 @@ def _drop_strict(uri: str, timeout: float) -> None:
     (sqlite.org/stricttables.html).
     """
     with contextlib.closing(sqlite3.connect(uri, uri=True, timeout=timeout)) as db, db:
-        db.execute("PRAGMA writable_schema=ON")  # also makes SQLite skip schema that it cannot parse
+        # This also makes SQLite skip the parts of a schema that it cannot parse.
+        db.execute("PRAGMA writable_schema=ON")
+
         tables = db.execute("SELECT rowid, sql FROM sqlite_master WHERE type='table' AND sql GLOB '*STRICT*'")
-        for row, sql in tables.fetchall():
-            db.execute(
-                "UPDATE sqlite_master SET sql=? WHERE rowid=?", (re.sub(r"\) STRICT,?", ")", sql), row)
-            )
+        for rowid, definition in tables.fetchall():
+            without_strict = re.sub(r"\) STRICT,?", ")", definition)
+            db.execute("UPDATE sqlite_master SET sql=? WHERE rowid=?", (without_strict, rowid))
 
 
 @contextlib.contextmanager
@@ -77,19 +81,26 @@ def migrate(execute: Execute, path: Path, steps: Sequence[str]) -> None:
     Raises:
         FormatError: a newer release made it; it is unchanged.
     """
-    if _format(execute, path, len(steps)) == len(steps):
+    newest_format = len(steps)
+    if _read_format(execute, path, newest_format) == newest_format:
         return
+
     with transaction(execute):
-        for step in steps[_format(execute, path, len(steps)) :]:
-            for statement in filter(str.strip, step.split(";")):
-                execute(statement)
-        execute(f"PRAGMA user_version={len(steps)}")
+        # The format is read again under the lock, since another process may have migrated meanwhile.
+        current_format = _read_format(execute, path, newest_format)
+        for step in steps[current_format:]:
+            for statement in step.split(";"):
+                if statement.strip():
+                    execute(statement)
+
+        execute(f"PRAGMA user_version={newest_format}")
 
 
-def _format(execute: Execute, path: Path, known: int) -> int:
+def _read_format(execute: Execute, path: Path, newest_format: int) -> int:
+    """Return the format of a database, and refuse one that is newer than this release knows."""
     [(version,)] = list(execute("PRAGMA user_version"))
-    if version > known:
-        raise newer(path, known, version)
+    if version > newest_format:
+        raise newer(path, newest_format, version)
     return version
 
 
@@ -105,7 +116,7 @@ def newer(path: Path, known: int, found: object) -> FormatError:
 
 
 def is_database(path: Path) -> bool:
-    """Whether a file is an SQLite database."""
+    """Tell whether a file is an SQLite database."""
     with path.open("rb") as file:
         return file.read(len(_MAGIC)) == _MAGIC
 
@@ -118,20 +129,21 @@ def copy_database(source: Path, target: Path) -> None:
         OSError: the copy cannot be written.
     """
     target.touch(mode=0o600)
+    source_uri = f"{source.absolute().as_uri()}?mode=ro"
+
     with (
-        contextlib.closing(
-            sqlite3.connect(f"{source.absolute().as_uri()}?mode=ro", uri=True, timeout=30)
-        ) as old,
-        contextlib.closing(sqlite3.connect(target)) as new,
+        contextlib.closing(sqlite3.connect(source_uri, uri=True, timeout=30)) as original,
+        contextlib.closing(sqlite3.connect(target)) as copy,
     ):
-        old.backup(new)
+        original.backup(copy)
 
 
 def disk_is_full(error: BaseException, path: Path) -> bool:
-    """Whether a database failed because its disk, or the quota on it, is full."""
-    text = str(error).lower()
-    if "is full" in text or "disk quota" in text or "no space left" in text:
+    """Tell whether a database failed because its disk, or the quota on it, is full."""
+    message = str(error).lower()
+    if "is full" in message or "disk quota" in message or "no space left" in message:
         return True
+
     try:
         return shutil.disk_usage(path.parent).free < _MIN_FREE_BYTES
     except OSError:

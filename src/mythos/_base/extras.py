@@ -82,7 +82,8 @@ def install_command(*extras: str) -> str:
     """
     locks = [_LOCKS / f"{extra}.txt" for extra in extras]
     if locks and all(lock.exists() for lock in locks):
-        packages = "--no-deps --require-hashes " + " ".join(f"-r {shlex.quote(str(lock))}" for lock in locks)
+        requirements = " ".join(f"-r {shlex.quote(str(lock))}" for lock in locks)
+        packages = f"--no-deps --require-hashes {requirements}"
     elif is_small_wheel():
         return _FULL_WHEEL
     else:
@@ -135,8 +136,14 @@ def require(extra: str, purpose: str) -> None:
 
 def extra_for(error: BaseException | None, prefer: str = "") -> str | None:
     """Return the extra whose absence caused `error`, if any; `prefer` where several bring the module."""
+    # A library may have raised an error of its own because of the missing module.
     while error is not None and not isinstance(error, ModuleNotFoundError):
         error = error.__cause__
-    module = (error.name or "").partition(".")[0] if error else ""
+    if error is None:
+        return None
+
+    module = (error.name or "").partition(".")[0]
     candidates = [extra for extra, modules in EXTRAS.items() if module in modules]
-    return prefer if prefer in candidates else next(iter(candidates), None)
+    if prefer in candidates:
+        return prefer
+    return candidates[0] if candidates else None

@@ -14,6 +14,12 @@ from mythos.errors import FormatError, HomeError
 
 _CHUNK_BYTES: Final = 1 << 16
 
+_ANY_ACCESS_BY_OTHERS: Final = 0o077
+"""The permission bits of a file's group and of all other users."""
+
+_MORE_THAN_GROUP_READING: Final = 0o037
+"""The same bits without the one that lets the group read."""
+
 
 def private_folder(path: Path) -> Path:
     """Create `path` with mode 0700, and any missing parents. Refuse a folder that others can access.
@@ -22,14 +28,17 @@ def private_folder(path: Path) -> Path:
         HomeError: not writable, not a folder, or open to others.
     """
     try:
-        if not stat.S_ISDIR(mode := _mode(path)):  # nearly always it is there, and asking is cheaper
+        # The folder nearly always exists, and asking is cheaper than trying to make it.
+        mode = _mode_or_zero(path)
+        if not stat.S_ISDIR(mode):
             path.mkdir(parents=True, exist_ok=True, mode=0o700)
             mode = path.stat().st_mode
     except OSError as error:
         raise HomeError(
             f"cannot make the folder {path}", found=str(error), advice="Choose another with --home."
         ) from error
-    if mode & 0o077:
+
+    if mode & _ANY_ACCESS_BY_OTHERS:
         raise HomeError(
             f"other users can access {path}",
             expected="mode 0700",
@@ -38,10 +47,12 @@ def private_folder(path: Path) -> Path:
         )
     if not os.access(path, os.W_OK | os.X_OK):
         raise HomeError(f"cannot write into {path}", advice="Choose another folder with --home.")
+
     return path
 
 
-def _mode(path: Path) -> int:
+def _mode_or_zero(path: Path) -> int:
+    """Return a file's type and permission bits, or 0 if they cannot be read."""
     try:
         return path.stat().st_mode
     except OSError:
@@ -65,6 +76,7 @@ def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = 
     """
     temporary = path.with_name(f".{path.name}.{os.getpid()}.tmp")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode)
+
     try:
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)
@@ -76,6 +88,7 @@ def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = 
         with contextlib.suppress(OSError):
             temporary.unlink()
         raise
+
     if durable:
         sync_folder(path.parent)
 
@@ -86,15 +99,17 @@ def append(descriptor: int, data: bytes) -> None:
     Raises:
         OSError: the disk is full; the file is as it was.
     """
-    end = os.lseek(descriptor, 0, os.SEEK_END)
+    original_size = os.lseek(descriptor, 0, os.SEEK_END)
+
     try:
         remaining = memoryview(data)
         while remaining:
-            remaining = remaining[os.write(descriptor, remaining) :]
+            written = os.write(descriptor, remaining)
+            remaining = remaining[written:]
         os.fsync(descriptor)
     except BaseException:
         with contextlib.suppress(OSError):
-            os.ftruncate(descriptor, end)
+            os.ftruncate(descriptor, original_size)
         raise
 
 
@@ -117,11 +132,16 @@ def lines_to_extend(path: Path) -> Generator[int]:
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
-        size, end = os.fstat(descriptor).st_size, _end_of_lines(descriptor)
-        if end < size:
-            os.ftruncate(descriptor, end)
+
+        size = os.fstat(descriptor).st_size
+        end_of_lines = _end_of_lines(descriptor)
+        if end_of_lines < size:
+            os.ftruncate(descriptor, end_of_lines)
+
         yield descriptor
-        if not size:
+
+        # An empty file may just have been created, so its name must become durable too.
+        if size == 0:
             sync_folder(path.parent)
     finally:
         os.close(descriptor)
@@ -129,12 +149,17 @@ def lines_to_extend(path: Path) -> Generator[int]:
 
 def _end_of_lines(descriptor: int) -> int:
     """Return the offset just after the last complete line."""
-    end = os.fstat(descriptor).st_size
-    while end:
-        start = max(0, end - _CHUNK_BYTES)
-        if line_end := os.pread(descriptor, end - start, start).rfind(b"\n") + 1:
-            return start + line_end
-        end = start
+    # The file is searched backwards, one chunk at a time.
+    chunk_end = os.fstat(descriptor).st_size
+    while chunk_end > 0:
+        chunk_start = max(0, chunk_end - _CHUNK_BYTES)
+        chunk = os.pread(descriptor, chunk_end - chunk_start, chunk_start)
+
+        newline = chunk.rfind(b"\n")
+        if newline >= 0:
+            return chunk_start + newline + 1
+        chunk_end = chunk_start
+
     return 0
 
 
@@ -148,7 +173,11 @@ def lock(path: Path, *, make: bool = True) -> int:
     Raises:
         BlockingIOError: another process holds it.
     """
-    descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if make else 0), 0o600)
+    flags = os.O_RDWR | os.O_CLOEXEC
+    if make:
+        flags |= os.O_CREAT
+    descriptor = os.open(path, flags, 0o600)
+
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BaseException:
@@ -169,7 +198,7 @@ def locked_folder(folder: Path) -> Generator[None]:
 
 
 def write_private(path: Path, data: bytes) -> None:
-    """Write a secret: mode 0600, atomic, durable."""
+    """Write a secret with the mode 0600, atomically and durably."""
     write_atomic(path, data, mode=0o600)
 
 
@@ -197,15 +226,23 @@ def read_private(path: Path, *, limit: int = 1 << 20) -> bytes:
             data = file.read(limit + 1)
     except OSError as error:
         raise HomeError(f"cannot read the key {path}", found=error.strerror or str(error)) from error
-    shared_by_root = status.st_uid == 0 and os.geteuid() != 0
-    if status.st_mode & (0o037 if shared_by_root else 0o077):
-        raise HomeError(
-            f"other users can read the key {path}",
-            expected="mode 0640" if shared_by_root else "mode 0600",
-            found=f"{stat.S_IMODE(status.st_mode):04o}",
-            advice=f"Run: chmod {640 if shared_by_root else 600} {path} "
-            "(and replace the key if others had access).",
-        )
+
+    _require_private(path, status)
     if len(data) > limit:
         raise FormatError(f"{path} is too large for a key", expected=f"at most {limit} bytes")
     return data
+
+
+def _require_private(path: Path, status: os.stat_result) -> None:
+    """Refuse a key whose permissions give others access, apart from a group with which root shares it."""
+    shared_by_root = status.st_uid == 0 and os.geteuid() != 0
+    forbidden_bits = _MORE_THAN_GROUP_READING if shared_by_root else _ANY_ACCESS_BY_OTHERS
+    right_mode = "640" if shared_by_root else "600"
+
+    if status.st_mode & forbidden_bits:
+        raise HomeError(
+            f"other users can read the key {path}",
+            expected=f"mode 0{right_mode}",
+            found=f"{stat.S_IMODE(status.st_mode):04o}",
+            advice=f"Run: chmod {right_mode} {path} (and replace the key if others had access).",
+        )

@@ -16,7 +16,7 @@ import ssl
 import threading
 import time
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from types import MappingProxyType, TracebackType
 from typing import Final, Self
@@ -27,6 +27,7 @@ from mythos.errors import InputError, NetworkError
 
 MAX_ANSWER: Final = 1 << 25
 """The largest response that is read, in bytes: twice the largest page of 256 log entries."""
+
 _NO_HEADERS: Final[Mapping[str, str]] = MappingProxyType({})
 _WRONG_HOST: Final = (
     "If the trust root has a wrong host, its organisation writes a new card (`mythos keys card --host`)."
@@ -37,16 +38,20 @@ _UNTRUSTED: Final = (
     "it, or add its CA to HOME/tls/ca.crt. For any other server, name a PEM file with it in SSL_CERT_FILE."
 )
 _CERTIFICATE_ADVICE: Final = {
+    # X509_V_ERR_CERT_NOT_YET_VALID, X509_V_ERR_CERT_HAS_EXPIRED, and a mismatch of host name or IP address
     9: "Its certificate is not valid yet. Compare the clocks of both machines.",
     10: "Its certificate has expired. Its operator must renew it, unless this machine's clock is wrong.",
     62: _OTHER_NAME,
     64: _OTHER_NAME,
 }
 """The advice for each of OpenSSL's verification codes that does not mean an unknown issuer."""
+
 _LOG: Final = logging.getLogger("mythos.peer")
 
 
 class _UnixConnection(http.client.HTTPConnection):
+    """Plain HTTP over a Unix socket."""
+
     def __init__(self, path: str, timeout: float) -> None:
         super().__init__("localhost", timeout=timeout)
         self._path = path
@@ -63,26 +68,22 @@ def where(address: str) -> SplitResult:
     Raises:
         InputError: another kind of address.
     """
-    try:
-        parts = urlsplit(address)
-        valid = (
-            parts.scheme in {"http", "https"} and parts.hostname and (parts.port is None or parts.port > 0)
-        )
-    except ValueError:
-        parts, valid = urlsplit(""), None
-    if not valid:
-        # Callers that accept sockets have handled them already.
-        expected = (
-            "http://HOST:PORT or https://HOST:PORT"
-            if address.startswith("unix:")
-            else "unix:PATH or http://HOST:PORT"
-        )
-        raise InputError("not an address", expected=expected, found=repr(address[:120]))
-    return parts
+    # The parser raises `ValueError` for a malformed host, and for a port that is no number from 0 to 65535.
+    with suppress(ValueError):
+        url = urlsplit(address)
+        if url.scheme in {"http", "https"} and url.hostname and url.port != 0:
+            return url
+
+    # A caller that accepts sockets has handled them already, so it must not be told to give one.
+    if address.startswith("unix:"):
+        expected = "http://HOST:PORT or https://HOST:PORT"
+    else:
+        expected = "unix:PATH or http://HOST:PORT"
+    raise InputError("not an address", expected=expected, found=repr(address[:120]))
 
 
 def is_local(url: SplitResult) -> bool:
-    """Whether an address names this machine's loopback interface."""
+    """Tell whether an address names this machine's loopback interface."""
     try:
         return ipaddress.ip_address(url.hostname or "").is_loopback
     except ValueError:
@@ -94,7 +95,8 @@ class _ProxiedConnection(http.client.HTTPConnection):
 
     def __init__(self, proxy: Proxy, url: SplitResult, timeout: float) -> None:
         super().__init__(proxy.host, proxy.port, timeout=timeout)
-        self._proxy, self._origin = proxy, f"http://{authority(url.hostname or '', url.port)}"
+        self._proxy = proxy
+        self._origin = f"http://{authority(url.hostname or '', url.port)}"
 
     def putrequest(
         self, method: str, url: str, skip_host: bool = False, skip_accept_encoding: bool = False
@@ -118,13 +120,13 @@ class _TunnelConnection(http.client.HTTPConnection):
 
     def __init__(self, proxy: Proxy, url: SplitResult, timeout: float, tls: ssl.SSLContext | None) -> None:
         super().__init__(url.hostname or "", url.port or 443, timeout=timeout)
-        self._proxy, self._tls = proxy, tls
+        self._proxy = proxy
+        self._tls = tls
 
     def connect(self) -> None:
-        with self._proxy.tunnel(self.host, self.port, self.timeout) as plain:
-            self.sock = (self._tls or ssl.create_default_context()).wrap_socket(
-                plain, server_hostname=self.host
-            )
+        with self._proxy.tunnel(self.host, self.port, self.timeout) as tunnel:
+            tls = self._tls or ssl.create_default_context()
+            self.sock = tls.wrap_socket(tunnel, server_hostname=self.host)
 
 
 def connection(
@@ -137,17 +139,19 @@ def connection(
     """
     if address.startswith("unix:"):
         return _UnixConnection(address.removeprefix("unix:"), timeout), ""
+
     url = where(address)
-    prefix, secure = url.path.rstrip("/"), url.scheme == "https"
-    if proxy and secure:
+    host = url.hostname or ""
+    prefix = url.path.rstrip("/")
+    is_https = url.scheme == "https"
+
+    if proxy and is_https:
         return _TunnelConnection(proxy, url, timeout, tls), prefix
     if proxy:
         return _ProxiedConnection(proxy, url, timeout), prefix
-    if secure:
-        return http.client.HTTPSConnection(
-            url.hostname or "", url.port or 443, timeout=timeout, context=tls
-        ), prefix
-    return http.client.HTTPConnection(url.hostname or "", url.port or 80, timeout=timeout), prefix
+    if is_https:
+        return http.client.HTTPSConnection(host, url.port or 443, timeout=timeout, context=tls), prefix
+    return http.client.HTTPConnection(host, url.port or 80, timeout=timeout), prefix
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,10 +173,13 @@ class Peer:
     def __init__(
         self, address: str, *, timeout: float = 30.0, direct: bool = False, tls: ssl.SSLContext | None = None
     ) -> None:
-        self.address, self._tls = address, tls
+        self.address = address
+        self._tls = tls
         self._timeout = timeout
         self._lock = threading.Lock()
-        self._proxy = None if direct or address.startswith("unix:") else proxy_for(where(address))
+
+        is_direct = direct or address.startswith("unix:")
+        self._proxy = None if is_direct else proxy_for(where(address))
         self._connection, self._prefix = connection(address, timeout, self._proxy, self._tls)
 
     def request(
@@ -189,35 +196,42 @@ class Peer:
         Raises:
             NetworkError: there was no response.
         """
+        if timeout is None:
+            timeout = self._timeout
+
         with self._lock:
-            limit = self._timeout if timeout is None else timeout
-            for attempt in (0, 1):
-                fresh = self._connection.sock is None
+            # After a failure the connection is closed, so the second round is never repeated.
+            while True:
+                is_reused = self._connection.sock is not None
                 try:
-                    return self._exchange(method, path, body, headers, limit)
+                    return self._exchange(method, path, body, headers, timeout)
                 except (OSError, http.client.HTTPException) as error:
                     self._connection.close()
-                    if fresh or attempt or isinstance(error, TimeoutError):
+                    may_be_stale = is_reused and not isinstance(error, TimeoutError)
+                    if not may_be_stale:
                         raise unanswered(self.address, error, self._proxy) from error
-        raise NetworkError(f"no answer from {self.address}")
 
     def _exchange(
         self, method: str, path: str, body: bytes, headers: Mapping[str, str], timeout: float
     ) -> Reply:
+        """Send one request on the kept-alive connection, and read the whole response."""
         link = self._connection
         link.timeout = timeout
         if link.sock is not None:
             link.sock.settimeout(timeout)
+
         response = self._send(link, method, path, body, headers)
-        body = response.read(MAX_ANSWER + 1)
-        if len(body) > MAX_ANSWER:
+        content = response.read(MAX_ANSWER + 1)
+        if len(content) > MAX_ANSWER:
             link.close()
             raise NetworkError(
                 f"the response from {self.address} is too large", expected=f"at most {MAX_ANSWER} bytes"
             )
-        if response.length:  # the server closed the connection early, which `read` does not report
-            raise http.client.IncompleteRead(body, response.length)
-        return Reply(response.status, response.headers.get_content_type(), body)
+
+        # If bytes are still due, the server closed the connection early, which `read` does not report.
+        if response.length:
+            raise http.client.IncompleteRead(content, response.length)
+        return Reply(response.status, response.headers.get_content_type(), content)
 
     @contextmanager
     def stream(
@@ -245,7 +259,9 @@ class Peer:
         headers: Mapping[str, str],
     ) -> http.client.HTTPResponse:
         """Send a request and log its outcome, without what may be secret: prefix, query, headers and body."""
-        began, outcome = time.monotonic(), "no answer"
+        started_at = time.monotonic()
+        outcome = "no answer"
+
         try:
             link.request(method, self._prefix + path, body=body or None, headers=dict(headers))
             response = link.getresponse()
@@ -253,8 +269,9 @@ class Peer:
             return response
         finally:
             party = self.address if isinstance(link, _UnixConnection) else f"{link.host}:{link.port}"
-            took = 1000 * (time.monotonic() - began)
-            _LOG.debug("%s %s %s: %s after %.0f ms", method, party, path.partition("?")[0], outcome, took)
+            route = path.partition("?")[0]
+            milliseconds = 1000 * (time.monotonic() - started_at)
+            _LOG.debug("%s %s %s: %s after %.0f ms", method, party, route, outcome, milliseconds)
 
     def another(self) -> Self:
         """Return a second connection to the same party, for long polls."""
@@ -276,26 +293,33 @@ class Peer:
 
 def unanswered(address: str, error: Exception, proxy: Proxy | None = None) -> NetworkError:
     """Return the error for a request that got no response, with advice that fits the cause."""
-    advice = "Check that the service runs and that the address is right."
+    through = f" through the proxy {proxy}" if proxy else ""
+    return NetworkError(
+        f"no answer from {address}{through}",
+        found=str(error) or type(error).__name__,
+        advice=_advice_for(address, error, proxy),
+    )
+
+
+def _advice_for(address: str, error: Exception, proxy: Proxy | None) -> str:
+    """Say what to check after a request to this address failed with this error."""
     if isinstance(error, FileNotFoundError):
-        advice = (
+        return (
             "No such service runs from this data directory. Start it (`mythos up` starts all of them), check "
             "--home, or give the address of the machine that runs it, as with --log."
         )
-    elif isinstance(error, socket.gaierror) and not proxy:
-        advice = f"This machine cannot resolve that name. Check DNS or /etc/hosts. {_WRONG_HOST}"
-    elif isinstance(error, ssl.SSLCertVerificationError):
-        advice = _CERTIFICATE_ADVICE.get(getattr(error, "verify_code", 0), _UNTRUSTED)
-    elif address.startswith("https:") and isinstance(
-        error, ssl.SSLError | ConnectionResetError | BrokenPipeError
-    ):
+    if isinstance(error, socket.gaierror) and not proxy:
+        return f"This machine cannot resolve that name. Check DNS or /etc/hosts. {_WRONG_HOST}"
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return _CERTIFICATE_ADVICE.get(getattr(error, "verify_code", 0), _UNTRUSTED)
+
+    advice = "Check that the service runs and that the address is right."
+    was_cut_off = isinstance(error, ssl.SSLError | ConnectionResetError | BrokenPipeError)
+    if address.startswith("https:") and was_cut_off:
         advice += (
             " A party's service admits only clients with a valid HOME/tls/tls.crt whose issuer is in the "
             "trust root or in its own ca.crt. `mythos doctor` examines this machine's certificate."
         )
     elif proxy:
         advice += " Check the proxy's address and password, or put the host into NO_PROXY."
-    through = f" through the proxy {proxy}" if proxy else ""
-    return NetworkError(
-        f"no answer from {address}{through}", found=str(error) or type(error).__name__, advice=advice
-    )
+    return advice

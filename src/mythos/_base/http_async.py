@@ -19,13 +19,17 @@ import httptools
 
 from mythos import __version__
 from mythos._base.http import unanswered, where
-from mythos._base.proxy import ProxyRefusedError, authority, proxy_for
+from mythos._base.proxy import ProxyRefusedError, authority, header_lines, proxy_for
 from mythos.errors import NetworkError
 
-_CONNECT: Final = 30.0
-_IDLE: Final = 2.0  # servers close idle connections after 5 s, and a POST on one that is closing would fail
-_BUFFER: Final = 64 << 10
-_LENGTHS: Final = frozenset({"content-length", "transfer-encoding"})
+_CONNECT_SECONDS: Final = 30.0
+_IDLE_SECONDS: Final = 2.0
+"""How long a connection is reused. Servers close idle ones after 5 s, and a POST on one of those fails."""
+
+_BUFFER_BYTES: Final = 64 << 10
+"""The limit on a response's headers, and on the unread part of its body before reading pauses."""
+
+_LENGTH_HEADERS: Final = frozenset({"content-length", "transfer-encoding"})
 _MAX_BODY: Final = 256 << 20
 
 
@@ -35,19 +39,26 @@ class Response:
     def __init__(self, transport: asyncio.Transport) -> None:
         self.status = 0
         self.headers: dict[str, str] = {}
-        self.complete = self.reusable = self._closed = False
+        self.complete = False
+        self.reusable = False
+
+        self._closed = False
         self._transport = transport
         self._parser = httptools.HttpResponseParser(self)
         self._body = bytearray()
-        self._unparsed = 0
+        self._bytes_since_body = 0
         self._changed: asyncio.Future[None] | None = None
 
     async def read(self) -> bytes:
         """Return the next piece of the body, or nothing at its end. Raises `OSError` if it is cut short."""
         while not self._body and not self.complete:
             await self.wait()
-        data, self._body = bytes(self._body), bytearray()
-        if len(data) > _BUFFER and not self._transport.is_closing():
+
+        data = bytes(self._body)
+        self._body = bytearray()
+
+        # A piece of this size has made `feed` pause the connection.
+        if len(data) > _BUFFER_BYTES and not self._transport.is_closing():
             self._transport.resume_reading()
         return data
 
@@ -69,19 +80,23 @@ class Response:
 
     def feed(self, data: bytes) -> None:
         """Parse bytes from the server; empty ones mean that it has closed the connection."""
-        self._unparsed += len(data)
+        self._bytes_since_body += len(data)
         try:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             self._transport.abort()
+
+        # A response that states no length ends when the connection does.
         self._closed = not data
-        if self._closed and self.status and _LENGTHS.isdisjoint(self.headers):
+        if self._closed and self.status and _LENGTH_HEADERS.isdisjoint(self.headers):
             self.complete = True
-        elif self._unparsed > _BUFFER:
+        elif self._bytes_since_body > _BUFFER_BYTES:
             self._transport.abort()
+
+        # Wake the reader, and let the server wait if the reader is behind.
         if self._changed is not None and not self._changed.done():
             self._changed.set_result(None)
-        if len(self._body) > _BUFFER and not self.complete and not self._transport.is_closing():
+        if len(self._body) > _BUFFER_BYTES and not self.complete and not self._transport.is_closing():
             self._transport.pause_reading()
 
     def on_message_begin(self) -> None:
@@ -95,18 +110,20 @@ class Response:
 
     def on_headers_complete(self) -> None:
         """Take the status, unless it is an interim one."""
-        if (status := self._parser.get_status_code()) >= 200:
+        status = self._parser.get_status_code()
+        if status >= 200:
             self.status = status
 
     def on_body(self, body: bytes) -> None:
         """Keep a piece for `read`."""
         self._body += body
-        self._unparsed = 0
+        self._bytes_since_body = 0
 
     def on_message_complete(self) -> None:
         """End the body."""
         if self.status:
-            self.complete, self.reusable = True, self._parser.should_keep_alive()
+            self.complete = True
+            self.reusable = self._parser.should_keep_alive()
 
     def close(self) -> None:
         """Drop the parser. It refers to this object, so only a garbage collection would free either."""
@@ -114,6 +131,8 @@ class Response:
 
 
 class _Connection(asyncio.Protocol):
+    """Passes a server's bytes to the response that is awaited. Bytes at any other time end the connection."""
+
     transport: asyncio.Transport
     response: Response | None = None
 
@@ -150,22 +169,34 @@ class AsyncPeer:
         tls: ssl.SSLContext | None = None,
     ) -> None:
         self.address = address
-        self._url = url = where("http://localhost" if address.startswith("unix:") else address)
-        self._tls = (tls or ssl.create_default_context()) if url.scheme == "https" else None
+        is_unix = address.startswith("unix:")
+        url = where("http://localhost" if is_unix else address)
+        host = authority(url.hostname or "", url.port)
+
+        self._url = url
+        self._tls: ssl.SSLContext | None = None
+        if url.scheme == "https":
+            self._tls = tls or ssl.create_default_context()
+        self._proxy = None if direct or is_unix else proxy_for(url)
+
         self._prefix = quote(url.path.rstrip("/"), safe="/%:+,;=")
-        self._proxy = None if direct or address.startswith("unix:") else proxy_for(url)
-        self._forwarded = self._proxy is not None and not self._tls  # else it is direct, or a tunnel
-        if self._forwarded:
-            self._prefix = f"http://{authority(url.hostname or '', url.port)}{self._prefix}"
-        fields = {
-            "host": authority(url.hostname or "", url.port),
+        common_headers = {
+            "host": host,
             "user-agent": f"mythos/{__version__}",
             "accept": "*/*",
             "accept-encoding": "identity",
             **(headers or {}),
-            **(self._proxy.headers if self._proxy and self._forwarded else {}),
         }
-        self._headers = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+
+        # A proxy tunnels HTTPS. It forwards plain HTTP, and for that it needs the whole URL and its login.
+        self._forwarded = False
+        if self._proxy and not self._tls:
+            self._forwarded = True
+            self._prefix = f"http://{host}{self._prefix}"
+            common_headers |= self._proxy.headers
+        self._headers = header_lines(common_headers)
+
+        # Each idle connection stands beside the time since which it is idle.
         self._idle: list[tuple[_Connection, float]] = []
 
     async def post(self, path: str, body: bytes, *, seconds: float) -> tuple[int, bytes]:
@@ -206,55 +237,78 @@ class AsyncPeer:
             OSError: the server cannot be reached, or does not answer in HTTP.
         """
         connection = await self._connect()
-        response = connection.response = Response(connection.transport)
-        fields = self._headers
-        if headers:
-            fields += "".join(f"{name}: {value}\r\n" for name, value in headers.items())
-        head = f"{method} {self._prefix}{path} HTTP/1.1\r\n{fields}content-length: {len(body)}\r\n\r\n"
+        response = Response(connection.transport)
+        connection.response = response
+        head = self._request_head(method, path, len(body), headers)
+
         try:
             if connection.transport.is_closing():
                 raise ConnectionError("the server closed the connection")
             connection.transport.writelines([head.encode(), body] if body else [head.encode()])
+
             while not response.status:
                 await response.wait()
             if self._forwarded and response.status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
                 raise ProxyRefusedError(response.status)
+
             yield response
         finally:
             connection.response = None
             response.close()
-            # llama-server closes the connection after a stream, though it has announced keep-alive.
-            lasts = response.reusable and response.headers.get("server") != "llama.cpp"
-            if lasts and response.status < 300:  # a refused request may not have been read
+            if _allows_reuse(response):
                 self._idle.append((connection, time.monotonic()))
             else:
                 connection.transport.abort()
 
+    def _request_head(self, method: str, path: str, length: int, headers: Mapping[str, str] | None) -> str:
+        """Write the request line and the headers of a request whose body has this length."""
+        all_headers = self._headers
+        if headers:
+            all_headers += header_lines(headers)
+        return f"{method} {self._prefix}{path} HTTP/1.1\r\n{all_headers}content-length: {length}\r\n\r\n"
+
     async def _connect(self) -> _Connection:
+        """Return an idle connection that is still fresh, or else a new one."""
         while self._idle:
-            connection, since = self._idle.pop()
-            if time.monotonic() - since < _IDLE and not connection.transport.is_closing():
+            connection, idle_since = self._idle.pop()
+            if time.monotonic() - idle_since < _IDLE_SECONDS and not connection.transport.is_closing():
                 return connection
             connection.transport.abort()
-        loop, url = asyncio.get_running_loop(), self._url
-        async with asyncio.timeout(_CONNECT):
-            if self.address.startswith("unix:"):
-                _, connection = await loop.create_unix_connection(
-                    _Connection, self.address.removeprefix("unix:")
-                )
-            else:
-                host, port = url.hostname or "", url.port or (443 if self._tls else 80)
-                if self._proxy and self._tls:
-                    with await asyncio.to_thread(self._proxy.tunnel, host, port, _CONNECT) as sock:
-                        _, connection = await loop.create_connection(
-                            _Connection, sock=sock.dup(), ssl=self._tls, server_hostname=host
-                        )
-                else:
-                    host, port = (self._proxy.host, self._proxy.port) if self._proxy else (host, port)
-                    _, connection = await loop.create_connection(_Connection, host, port, ssl=self._tls)
+
+        async with asyncio.timeout(_CONNECT_SECONDS):
+            _, connection = await self._open_connection()
         return connection
+
+    async def _open_connection(self) -> tuple[asyncio.Transport, _Connection]:
+        """Connect to the server's socket, to its port, or to the proxy that stands before it."""
+        loop = asyncio.get_running_loop()
+        if self.address.startswith("unix:"):
+            return await loop.create_unix_connection(_Connection, self.address.removeprefix("unix:"))
+
+        host = self._url.hostname or ""
+        port = self._url.port or (443 if self._tls else 80)
+        if not self._proxy:
+            return await loop.create_connection(_Connection, host, port, ssl=self._tls)
+        if self._forwarded:
+            return await loop.create_connection(_Connection, self._proxy.host, self._proxy.port)
+
+        tunnel = await asyncio.to_thread(self._proxy.tunnel, host, port, _CONNECT_SECONDS)
+        with tunnel:
+            return await loop.create_connection(
+                _Connection, sock=tunnel.dup(), ssl=self._tls, server_hostname=host
+            )
 
     async def close(self) -> None:
         """Close the idle connections; the next request opens another."""
         while self._idle:
-            self._idle.pop()[0].transport.abort()
+            connection, _ = self._idle.pop()
+            connection.transport.abort()
+
+
+def _allows_reuse(response: Response) -> bool:
+    """Tell whether another request may follow on the connection of this response."""
+    # llama-server closes the connection after a stream, though it has announced keep-alive.
+    stays_open = response.reusable and response.headers.get("server") != "llama.cpp"
+
+    # A server that refused a request may not have read all of it.
+    return stays_open and response.status < 300

@@ -22,15 +22,17 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
 
 CONNECTIONS: Final = 4096
-_FILES: Final = 2 * CONNECTIONS
+_MAX_OPEN_FILES: Final = 2 * CONNECTIONS
 """The limit on file descriptors: one for each connection, and as many again for everything else."""
 
-_HEADER_BYTES: Final = 64 << 10
+_MAX_HEADER_BYTES: Final = 64 << 10
 _HEADER_SECONDS: Final = 10.0
 """The time from a connection, or from the first byte of a later request, until its headers are complete."""
 
 _STALL_SECONDS: Final = 60.0
-_PIPELINED: Final = 32
+"""A client is dropped if what is waiting to be sent to it has not changed for this long."""
+
+_MAX_PIPELINED_REQUESTS: Final = 32
 _IDLE_SECONDS: Final = 75
 """An idle connection stays open for longer than clients and load balancers reuse one."""
 
@@ -48,14 +50,17 @@ class LimitedProtocol(HttpToolsProtocol):
         """Start the deadline of the first request."""
         super().connection_made(transport)
         self._unanswered: list[RequestResponseCycle] = []
-        self._header_bytes, self._in_body = 0, False
+        self._header_bytes = 0
+        self._in_body = False
+
         self._deadline: asyncio.TimerHandle | None = None
         self._start_deadline()
         self._stall_check = self.loop.call_later(_STALL_SECONDS, self._abort_if_stalled, 0)
 
     def _abort_if_stalled(self, unsent_before: int) -> None:
         """Drop a client that does not read. Closing would wait for it to read what is buffered."""
-        if (unsent := self.transport.get_write_buffer_size()) and unsent == unsent_before:
+        unsent = self.transport.get_write_buffer_size()
+        if unsent > 0 and unsent == unsent_before:
             self.transport.abort()
         else:
             self._stall_check = self.loop.call_later(_STALL_SECONDS, self._abort_if_stalled, unsent)
@@ -64,33 +69,40 @@ class LimitedProtocol(HttpToolsProtocol):
         """Parse bytes. Any bytes on an idle connection start the deadline for the next request's headers."""
         self._unset_keepalive_if_required()
         self._header_bytes += len(data)
+
         try:
-            while data:
-                try:
-                    self.parser.feed_data(data)
-                    break
-                except httptools.HttpParserUpgrade as upgrade:
-                    data = self._head_without_upgrade() + data[upgrade.args[0] :]
+            self._parse(data)
         except httptools.HttpParserError:
             self.send_400_response("Invalid HTTP request received.")
             return
-        if self._header_bytes > _HEADER_BYTES:
+
+        if self._header_bytes > _MAX_HEADER_BYTES:
             self.send_400_response("The request's headers are too large.")
         elif self._deadline is None and self.cycle.response_complete:
             self._start_deadline()
 
+    def _parse(self, data: bytes) -> None:
+        """Feed bytes to the parser. A request that offers an upgrade is parsed again without that offer."""
+        while data:
+            try:
+                self.parser.feed_data(data)
+                return
+            except httptools.HttpParserUpgrade as upgrade:
+                end_of_head = upgrade.args[0]
+                data = self._head_without_upgrade() + data[end_of_head:]
+
     def _head_without_upgrade(self) -> bytes:
         """Decline an upgrade, which Java and `curl --http2` offer. The parser would skip the body."""
-        headers = [b"%s: %s" % header for header in self.headers if header[0] != b"upgrade"]
-        if len(headers) == len(self.headers):
+        header_lines = [b"%s: %s" % (name, value) for name, value in self.headers if name != b"upgrade"]
+        if len(header_lines) == len(self.headers):
             raise httptools.HttpParserError("a tunnel was asked for")
-        line = b"%s %s HTTP/%s" % (
-            self.parser.get_method(),
-            self.url,
-            self.parser.get_http_version().encode(),
-        )
+
+        method = self.parser.get_method()
+        version = self.parser.get_http_version().encode()
+        request_line = b"%s %s HTTP/%s" % (method, self.url, version)
+
         self.parser = httptools.HttpRequestParser(self)
-        return b"\r\n".join([line, *headers, b"\r\n"])
+        return b"\r\n".join([request_line, *header_lines, b"\r\n"])
 
     def on_header(self, name: bytes, value: bytes) -> None:
         """Keep a header, but not a trailer: a proxy in front has checked only the headers."""
@@ -100,15 +112,23 @@ class LimitedProtocol(HttpToolsProtocol):
     def on_headers_complete(self) -> None:
         """Start or queue the request, unless it has to be parsed again."""
         self._unanswered = [cycle for cycle in self._unanswered if not cycle.response_complete]
-        if len(self._unanswered) > _PIPELINED or [name for name, _ in self.headers].count(b"host") > 1:
+        header_names = [name for name, _ in self.headers]
+        if len(self._unanswered) > _MAX_PIPELINED_REQUESTS or header_names.count(b"host") > 1:
             raise ValueError("too many requests or hosts")
-        if len(self.url) + sum(len(name) + len(value) + 4 for name, value in self.headers) > _HEADER_BYTES:
+
+        # Each header also takes a colon, a space and a line end of two bytes.
+        header_bytes = sum(len(name) + len(value) + 4 for name, value in self.headers)
+        if len(self.url) + header_bytes > _MAX_HEADER_BYTES:
             raise ValueError("the headers are too large")
-        if not self.parser.should_upgrade():
-            super().on_headers_complete()
-            self._unanswered.append(self.cycle)
-            self._header_bytes, self._in_body = 0, True
-            self._cancel_deadline()
+
+        if self.parser.should_upgrade():
+            return
+
+        super().on_headers_complete()
+        self._unanswered.append(self.cycle)
+        self._header_bytes = 0
+        self._in_body = True
+        self._cancel_deadline()
 
     def on_body(self, body: bytes) -> None:
         """Pass on a piece of the body, whose limits are the application's."""
@@ -125,12 +145,15 @@ class LimitedProtocol(HttpToolsProtocol):
         """Tell every unanswered request that its client has left. Uvicorn tells only the last one."""
         self._cancel_deadline()
         self._stall_check.cancel()
+
         for cycle in self._unanswered:
             cycle.disconnected = True
             cycle.message_event.set()
+
         super().connection_lost(exc)
 
     def _start_deadline(self) -> None:
+        """Close the connection unless the next request's headers are complete in time."""
         self._deadline = self.loop.call_later(_HEADER_SECONDS, self.transport.close)
 
     def _cancel_deadline(self) -> None:
@@ -169,11 +192,10 @@ class HttpServer(uvicorn.Server):
         )
         config.load()
         config.ssl = tls
+
         super().__init__(config)
         self.stopping = asyncio.Event()
-        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)  # unlimited is -1
-        if 0 <= soft < _FILES:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (_FILES if hard < 0 else min(_FILES, hard), hard))
+        _raise_open_file_limit()
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Take no more connections, and give the open ones a few seconds to end."""
@@ -181,7 +203,19 @@ class HttpServer(uvicorn.Server):
         await super().shutdown(sockets)
 
 
+def _raise_open_file_limit() -> None:
+    """Let this process open `_MAX_OPEN_FILES` files, as far as its hard limit allows."""
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if soft_limit == resource.RLIM_INFINITY or soft_limit >= _MAX_OPEN_FILES:
+        return
+
+    new_limit = _MAX_OPEN_FILES if hard_limit == resource.RLIM_INFINITY else min(_MAX_OPEN_FILES, hard_limit)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (new_limit, hard_limit))
+
+
 class _EmbeddedServer(HttpServer):
+    """A server that runs beside other work in its process."""
+
     @contextlib.contextmanager
     def capture_signals(self) -> Generator[None]:
         """Leave the signals to the caller, who has work to finish after the server has ended."""
@@ -196,6 +230,7 @@ async def serving(
     server = _EmbeddedServer(app, tls)
     running = asyncio.create_task(server.serve([sock]))
     running.add_done_callback(lambda _: stop.set())
+
     try:
         yield
     finally:
@@ -206,10 +241,13 @@ async def serving(
 def describe_error(error: BaseException) -> str:
     """Name an unexpected exception and its place. Its message is left out, because it may quote a request."""
     places = [f"{frame.f_code.co_qualname}:{line}" for frame, line in traceback.walk_tb(error.__traceback__)]
-    return f"{type(error).__name__} at {places[-1] if places else '?'}"
+    innermost = places[-1] if places else "?"
+    return f"{type(error).__name__} at {innermost}"
 
 
 def _guarded(app: ASGIApp) -> ASGIApp:
+    """Wrap an application, so that an unexpected exception is logged without its message."""
+
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
         try:
             await app(scope, receive, send)

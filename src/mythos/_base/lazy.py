@@ -37,8 +37,10 @@ def lazy_imports(package: str, *, extra: str = "") -> tuple[Callable[[str], obje
     """
 
     def load(name: str) -> object:
-        if module := _modules_by_name(package).get(name):
-            return getattr(_import(module, extra, purpose=f"{package}.{name}"), name)
+        module_name = _modules_by_name(package).get(name)
+        if module_name:
+            module = _import(module_name, extra, purpose=f"{package}.{name}")
+            return getattr(module, name)
 
         if name.isidentifier() and not name.startswith("_") and find_spec(f"{package}.{name}"):
             return importlib.import_module(f"{package}.{name}")
@@ -64,10 +66,14 @@ def _modules_by_name(package: str) -> dict[str, str]:
     loader: Any = sys.modules[package].__loader__
     source = ast.parse(loader.get_source(package))
 
-    blocks = [statement for statement in source.body if isinstance(statement, ast.If)]
-    imports = [line for block in blocks for line in block.body if isinstance(line, ast.ImportFrom)]
+    if_blocks = [statement for statement in source.body if isinstance(statement, ast.If)]
+    modules: dict[str, str] = {}
+    for block in if_blocks:
+        for statement in block.body:
+            if isinstance(statement, ast.ImportFrom) and statement.module:
+                modules |= {alias.name: statement.module for alias in statement.names}
 
-    return {alias.name: line.module for line in imports if line.module for alias in line.names}
+    return modules
 
 
 def _import(module: str, extra: str, *, purpose: str) -> object:
@@ -77,11 +83,13 @@ def _import(module: str, extra: str, *, purpose: str) -> object:
     except ModuleNotFoundError as error:
         from mythos._base.extras import extra_for, install_command
 
-        needed = extra and extra_for(error, prefer=extra)
-        if not needed:
+        needed_extra = extra_for(error, prefer=extra) if extra else None
+        if not needed_extra:
             raise
 
         library = str(error.name).partition(".")[0]
-        missing = _MissingExtraError(f"{purpose} needs {library}", advice=f"Run: {install_command(needed)}")
+        missing = _MissingExtraError(
+            f"{purpose} needs {library}", advice=f"Run: {install_command(needed_extra)}"
+        )
         missing.name = error.name
         raise missing from error

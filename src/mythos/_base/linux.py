@@ -31,10 +31,13 @@ def call(name: str, *arguments: object) -> int:
     Raises:
         OSError: the kernel refused.
     """
-    passed = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
-    result = _LIBC.syscall(ctypes.c_long(numbers()[name]), *passed)
+    number = ctypes.c_long(numbers()[name])
+    c_arguments = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
+
+    result = _LIBC.syscall(number, *c_arguments)
     if result < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        error_number = ctypes.get_errno()
+        raise OSError(error_number, os.strerror(error_number))
     return result
 
 

@@ -21,19 +21,23 @@ class FailureLog:
     def __init__(
         self, log: logging.Logger, message: str, *errors: type[Exception], level: int = logging.WARNING
     ) -> None:
-        self._log, self._message, self._errors, self._level = log, message, errors, level
-        self._last: str | None = None
+        self._log = log
+        self._message = message
+        self._errors = errors
+        self._level = level
+        self._last_error: str | None = None
 
     def __enter__(self) -> None:
         pass
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
         if not isinstance(error, self._errors):
-            self._last = None
+            self._last_error = None
             return False
-        if str(error) != self._last:
+
+        if str(error) != self._last_error:
             self._log.log(self._level, "%s: %s", self._message, error)
-        self._last = str(error)
+        self._last_error = str(error)
         return True
 
 
@@ -50,6 +54,7 @@ async def repeat(
     """
     if wait_first:
         await asyncio.sleep(seconds)
+
     while True:
         with failures or contextlib.nullcontext():
             await work()

@@ -14,12 +14,12 @@ import dataclasses
 import types
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches
-from typing import Any, Final, Literal, Union, cast, get_args, get_origin, get_type_hints
+from functools import cached_property
+from typing import Any, Literal, Union, cast, get_args, get_origin, get_type_hints
 
 from mythos.errors import InputError, MythosError
 
 Read = Callable[[Any], Any]
-_MISSING: Final = dataclasses.MISSING
 
 
 class MisreadError(ValueError):
@@ -39,6 +39,10 @@ class MisreadError(ValueError):
         self.advice = advice
         self.why = why
         self.path = ""
+
+    def add_to_path(self, step: str) -> None:
+        """Put the step of an enclosing value, such as `.name` or `[0]`, before the path so far."""
+        self.path = step + self.path
 
 
 def misread(expected: str, found: object) -> MisreadError:
@@ -78,100 +82,185 @@ class Reader:
     """
 
     def __init__(
-        self, scalars: Mapping[Any, Read], error: type[MythosError], *, alone: str = "", sparse: bool = False,
-        name: Callable[[str], str] = lambda field: field.removesuffix("_"), unknown: str = "",
-    ) -> None:  # fmt: skip
+        self,
+        scalars: Mapping[Any, Read],
+        error: type[MythosError],
+        *,
+        alone: str = "",
+        sparse: bool = False,
+        name: Callable[[str], str] = lambda field: field.removesuffix("_"),
+        unknown: str = "",
+    ) -> None:
         self._scalars = scalars
         self._error = error
         self._name = name
         self._alone = alone
         self._sparse = sparse
         self._unknown = unknown
-        self._made: dict[Any, Read] = {}
+        self._readers: dict[Any, Read] = {}
 
     def read(self, kind: Any, value: Any, where: str) -> Any:
-        """The value as `kind`.
+        """Read a parsed value as `kind`. `where` names the document in an error.
 
-        That is a dataclass, a scalar, `Literal`, `Any`, `tuple[X, ...]`, `dict[str, X]` or `X | None`.
+        `kind` is a dataclass, a scalar, `Literal`, `Any`, `tuple[X, ...]`, `dict[str, X]` or `X | None`.
 
         Raises:
             MythosError: the reader's own error: where, what was expected and what was found.
         """
         try:
             return self.reads(kind)(value)
-        except MisreadError as wrong:
+        except MisreadError as error:
             raise self._error(
-                f"{where}{wrong.path} {wrong.why}",
-                expected=wrong.expected,
-                found=wrong.found[:160],
-                advice=wrong.advice,
-            ) from wrong
+                f"{where}{error.path} {error.why}",
+                expected=error.expected,
+                found=error.found[:160],
+                advice=error.advice,
+            ) from error
 
     def reads(self, kind: Any) -> Read:
         """Return the cached function that reads a value as `kind`."""
-        made = self._made.get(kind)
-        if made is None:
-            made = self._made[kind] = self._make(kind)
-        return made
+        reader = self._readers.get(kind)
+        if reader is None:
+            reader = self._make_reader(kind)
+            self._readers[kind] = reader
+        return reader
 
-    def _make(self, kind: Any) -> Read:
-        origin, arguments = get_origin(kind), get_args(kind)
+    def _make_reader(self, kind: Any) -> Read:
+        """Build the function that reads a value of the type that this annotation names."""
         if kind is Any:
             return lambda value: value
         if kind in self._scalars:
             return self._scalars[kind]
+
+        origin = get_origin(kind)
+        arguments = get_args(kind)
         if origin in {Union, types.UnionType}:
-            inner = self.reads(next(one for one in arguments if one is not types.NoneType))
-            return lambda value: None if value is None else inner(value)
+            present_type = next(argument for argument in arguments if argument is not types.NoneType)
+            return _optional_reader(self.reads(present_type))
         if origin is Literal:
-            return _one_of(arguments)
+            return _literal_reader(arguments)
         if origin is tuple:
-            return _listed(self.reads(arguments[0]))
+            return _list_reader(self.reads(arguments[0]))
         if origin is dict:
-            return _mapped(self.reads(arguments[1]))
+            return _mapping_reader(self.reads(arguments[1]))
+
         if not dataclasses.is_dataclass(kind):
             raise TypeError(f"no document holds a {kind}")
-        return self._record(cast("type[Any]", kind))
-
-    def _record(self, kind: type[Any]) -> Read:
-        hints = get_type_hints(kind)
-        written = [field for field in dataclasses.fields(kind) if field.metadata.get("written", True)]
-        named = {self._name(field.name): field for field in written}
-        needed = {n for n, f in named.items() if f.default is _MISSING and f.default_factory is _MISSING}
-        known: dict[str, tuple[str, Read]] = {}  # filled below: a record may hold others of its own kind
-        is_open = getattr(kind, "OPEN", False)
-        alone = self._alone if self._alone in named else None
-
-        def read(value: Any) -> Any:
-            if not isinstance(value, dict):
-                if alone is None or not isinstance(value, str):
-                    raise misread("a mapping", value)
-                value = {alone: value}
-            given = cast("dict[str, Any]", value)
-            if not known:  # all at once: another thread must not see it half filled
-                known.update({name: (f.name, self.reads(hints[f.name])) for name, f in named.items()})
-            if needed - given.keys() or (not is_open and given.keys() - known.keys()):
-                raise _other_fields(named, needed, given, self._unknown, is_open=is_open)
-            values: dict[str, Any] = {}
-            for name, one in given.items():
-                if name not in known:
-                    continue
-                field, reads = known[name]
-                try:
-                    values[field] = reads(one)
-                except MisreadError as wrong:
-                    wrong.path = f".{name}{wrong.path}"
-                    raise
-                if self._sparse and name not in needed and values[field] == named[name].default:
-                    wrong = misread("the field to be left out, since this is its default", one)
-                    wrong.path = f".{name}"
-                    raise wrong
-            return kind(**values)
-
-        return read
+        return _RecordReader(
+            cast("type[Any]", kind),
+            self.reads,
+            key_of=self._name,
+            alone=self._alone,
+            sparse=self._sparse,
+            unknown=self._unknown,
+        ).read
 
 
-def _one_of(words: tuple[Any, ...]) -> Read:
+class _RecordReader:
+    """Reads a mapping as one dataclass. The options are those of `Reader`.
+
+    A field with the metadata `written=False` is not part of the document. A class with `OPEN = True` passes
+    over unknown keys.
+    """
+
+    def __init__(
+        self,
+        record: type[Any],
+        reader_for: Callable[[Any], Read],
+        *,
+        key_of: Callable[[str], str],
+        alone: str,
+        sparse: bool,
+        unknown: str,
+    ) -> None:
+        self._record = record
+        self._reader_for = reader_for
+        self._alone = alone
+        self._sparse = sparse
+        self._unknown_advice = unknown
+
+        self._is_open = getattr(record, "OPEN", False)
+        self._types = get_type_hints(record)
+        written_fields = [
+            field for field in dataclasses.fields(record) if field.metadata.get("written", True)
+        ]
+        self._fields = {key_of(field.name): field for field in written_fields}
+        self._required_keys = {key for key, field in self._fields.items() if _is_required(field)}
+
+    @cached_property
+    def _readers(self) -> dict[str, Read]:
+        """The reader of each key. They are made on first use, because a record may hold its own kind."""
+        return {key: self._reader_for(self._types[field.name]) for key, field in self._fields.items()}
+
+    def read(self, value: Any) -> Any:
+        """Build the dataclass from a mapping that has all required keys and no unknown one."""
+        document = self._as_mapping(value)
+        readers = self._readers
+
+        lacks_keys = not self._required_keys <= document.keys()
+        has_unknown_keys = not self._is_open and not document.keys() <= readers.keys()
+        if lacks_keys or has_unknown_keys:
+            raise self._other_fields(document)
+
+        arguments: dict[str, Any] = {}
+        for key, item in document.items():
+            field = self._fields.get(key)
+            if field is None:
+                continue
+
+            try:
+                field_value = readers[key](item)
+                if self._sparse and key not in self._required_keys and field_value == field.default:
+                    raise misread("the field to be left out, since this is its default", item)
+            except MisreadError as error:
+                error.add_to_path(f".{key}")
+                raise
+            arguments[field.name] = field_value
+
+        return self._record(**arguments)
+
+    def _as_mapping(self, value: Any) -> dict[str, Any]:
+        """Return a mapping as it is, and a plain string as the value of the field `alone`."""
+        if isinstance(value, dict):
+            return cast("dict[str, Any]", value)
+        if isinstance(value, str) and self._alone in self._fields:
+            return {self._alone: value}
+        raise misread("a mapping", value)
+
+    def _other_fields(self, document: dict[str, Any]) -> MisreadError:
+        """Build the error for a mapping with missing or unknown keys."""
+        missing = [key for key in self._fields if key in self._required_keys and key not in document]
+        unknown = [] if self._is_open else [key for key in document if key not in self._fields]
+
+        if not unknown:
+            advice = f"The key {missing[0]} is missing."
+        elif self._unknown_advice:
+            advice = self._unknown_advice
+        else:
+            similar = get_close_matches(str(unknown[0])[:80], self._fields, n=1)
+            advice = f"Did you mean {similar[0]}?" if similar else "Remove the unknown key."
+
+        return MisreadError(
+            expected=f"the fields {', '.join(self._fields)}",
+            found=f"missing {missing}, unknown {unknown}",
+            advice=advice,
+            why="has other fields",
+        )
+
+
+def _is_required(field: dataclasses.Field[Any]) -> bool:
+    """Tell whether a field has no default of either kind."""
+    return field.default is dataclasses.MISSING and field.default_factory is dataclasses.MISSING
+
+
+def _optional_reader(read_present: Read) -> Read:
+    """Return a reader that also accepts None."""
+    return lambda value: None if value is None else read_present(value)
+
+
+def _literal_reader(words: tuple[Any, ...]) -> Read:
+    """Return a reader that accepts only these words."""
+
     def read(value: Any) -> Any:
         if not isinstance(value, str) or value not in words:
             raise misread(f"one of {', '.join(map(str, words))}", value)
@@ -180,47 +269,39 @@ def _one_of(words: tuple[Any, ...]) -> Read:
     return read
 
 
-def _listed(inner: Read) -> Read:
+def _list_reader(read_item: Read) -> Read:
+    """Return a reader that turns a list into a tuple, and reads each of its items."""
+
     def read(value: Any) -> Any:
         if not isinstance(value, list):
             raise misread("a list", value)
-        found: list[Any] = []
-        for number, one in enumerate(cast("list[Any]", value)):
+
+        items: list[Any] = []
+        for position, item in enumerate(cast("list[Any]", value)):
             try:
-                found.append(inner(one))
-            except MisreadError as wrong:
-                wrong.path = f"[{number}]{wrong.path}"
+                items.append(read_item(item))
+            except MisreadError as error:
+                error.add_to_path(f"[{position}]")
                 raise
-        return tuple(found)
+        return tuple(items)
 
     return read
 
 
-def _mapped(inner: Read) -> Read:
+def _mapping_reader(read_item: Read) -> Read:
+    """Return a reader for a mapping with any keys, which reads each of its values."""
+
     def read(value: Any) -> Any:
         if not isinstance(value, dict):
             raise misread("a mapping", value)
-        found: dict[str, Any] = {}
-        for name, one in cast("dict[str, Any]", value).items():
+
+        items: dict[str, Any] = {}
+        for key, item in cast("dict[str, Any]", value).items():
             try:
-                found[name] = inner(one)
-            except MisreadError as wrong:
-                wrong.path = f".{name}{wrong.path}"
+                items[key] = read_item(item)
+            except MisreadError as error:
+                error.add_to_path(f".{key}")
                 raise
-        return found
+        return items
 
     return read
-
-
-def _other_fields(
-    known: Mapping[str, Any], needed: set[str], given: dict[str, Any], advice: str, *, is_open: bool
-) -> MisreadError:
-    missing = [name for name in known if name in needed and name not in given]
-    unknown = [] if is_open else [name for name in given if name not in known]
-    found = f"missing {missing}, unknown {unknown}"
-    if not unknown:
-        advice = f"The key {missing[0]} is missing."
-    elif not advice:
-        near = get_close_matches(str(unknown[0])[:80], known, n=1)
-        advice = f"Did you mean {near[0]}?" if near else "Remove the unknown key."
-    return MisreadError(f"the fields {', '.join(known)}", found, advice, "has other fields")

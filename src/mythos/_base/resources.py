@@ -5,42 +5,74 @@ from __future__ import annotations
 import math
 import os
 from pathlib import Path
+from typing import Final
 
 from mythos.units import Bytes
 
+_VERSION_2: Final = ""
+"""In version 2 of control groups all controllers share one hierarchy, which has no name."""
+
 
 def cores(root: Path = Path("/")) -> int:
-    """The default number of computing threads: the least of the CPU affinity, quota and `OMP_NUM_THREADS`.
+    """Return how many threads should compute: the least of the CPU affinity, quotas and `OMP_NUM_THREADS`.
 
     Threads beyond a quota are throttled in turn, and the others wait for them at every barrier.
     """
-    quotas = [read_setting(folder / "cpu.max").split() for folder in _control_groups(root, "")]
+    limits = [len(os.sched_getaffinity(0))]
+
+    for quota, period in _cpu_quotas(root):
+        if _is_positive_number(quota) and _is_positive_number(period):
+            limits.append(math.ceil(int(quota) / int(period)))
+
+    # OpenMP takes a list, with one number for each level of nesting.
+    threads = os.environ.get("OMP_NUM_THREADS", "").partition(",")[0].strip()
+    if _is_positive_number(threads):
+        limits.append(int(threads))
+
+    return min(limits)
+
+
+def _cpu_quotas(root: Path) -> list[tuple[str, str]]:
+    """Read how much CPU time each of this process's control groups may use, and in what period."""
+    quotas: list[tuple[str, str]] = []
+
+    for folder in _control_groups(root, _VERSION_2):
+        words = read_setting(folder / "cpu.max").split()
+        if len(words) == 2:
+            quota, period = words
+            quotas.append((quota, period))
+
     for folder in _control_groups(root, "cpu"):
-        quotas.append([read_setting(folder / f"cpu.cfs_{name}_us") for name in ("quota", "period")])
-    quotas.append([os.environ.get("OMP_NUM_THREADS", "").partition(",")[0].strip(), "1"])
-    limits = [
-        math.ceil(int(quota[0]) / int(quota[1]))
-        for quota in quotas
-        if len(quota) == 2 and all(number.isdecimal() and int(number) for number in quota)
-    ]
-    return min([len(os.sched_getaffinity(0)), *limits])
+        quota = read_setting(folder / "cpu.cfs_quota_us")
+        period = read_setting(folder / "cpu.cfs_period_us")
+        quotas.append((quota, period))
+
+    return quotas
+
+
+def _is_positive_number(text: str) -> bool:
+    """Tell whether a setting is a limit. The kernel writes `max` or -1 where there is none."""
+    return text.isdecimal() and int(text) > 0
 
 
 def memory_limits(root: Path = Path("/")) -> list[int]:
-    """The memory limits, in bytes, of this process's control group and its ancestors."""
-    files = [folder / "memory.max" for folder in _control_groups(root, "")]
+    """Return the memory limits, in bytes, of this process's control group and its ancestors."""
+    files = [folder / "memory.max" for folder in _control_groups(root, _VERSION_2)]
     files += [folder / "memory.limit_in_bytes" for folder in _control_groups(root, "memory")]
     return [int(limit) for limit in map(read_setting, files) if limit.isdecimal()]
 
 
 def memory_kills() -> int:
     """Count the processes that the kernel has killed for memory since boot."""
-    count = read_setting(Path("/proc/vmstat")).partition("\noom_kill ")[2].partition("\n")[0]
-    return int(count) if count.isdecimal() else 0
+    for line in read_setting(Path("/proc/vmstat")).splitlines():
+        name, _, count = line.partition(" ")
+        if name == "oom_kill" and count.isdecimal():
+            return int(count)
+    return 0
 
 
 def read_setting(path: Path) -> str:
-    """The text of a file of the kernel; empty where there is none."""
+    """Return the text of a file of the kernel, or "" where there is none."""
     try:
         return path.read_text(encoding="utf-8", errors="replace").strip()
     except OSError:
@@ -48,29 +80,42 @@ def read_setting(path: Path) -> str:
 
 
 def _control_groups(root: Path, controller: str) -> list[Path]:
-    """The folders of this process's groups and their ancestors; `controller` is empty for version 2."""
+    """List the folders of this process's control group for a controller, and of that group's ancestors."""
+    hierarchy = root / "sys/fs/cgroup" / controller
     folders: list[Path] = []
+
+    # Each line has the form NUMBER:CONTROLLERS:PATH.
     for line in read_setting(root / "proc/self/cgroup").splitlines():
-        controllers, _, name = line.partition(":")[2].partition(":")
+        _, _, after_number = line.partition(":")
+        controllers, _, group_path = after_number.partition(":")
         if controller in controllers.split(","):
-            group = Path(name.lstrip("/"))
-            folders += [root / "sys/fs/cgroup" / controller / folder for folder in (group, *group.parents)]
+            group = Path(group_path.lstrip("/"))
+            folders += [hierarchy / folder for folder in (group, *group.parents)]
+
     return folders
 
 
 def _meminfo() -> dict[str, int]:
+    """Read the kernel's figures on memory by name, in bytes. The result is empty where there are none."""
     try:
         lines = Path("/proc/meminfo").read_text(encoding="ascii").splitlines()
     except OSError:
         return {}
-    return {name: int(rest.split()[0]) * 1024 for name, _, rest in (line.partition(":") for line in lines)}
+
+    figures: dict[str, int] = {}
+    for line in lines:
+        name, _, amount = line.partition(":")
+        kibibytes = int(amount.split()[0])
+        figures[name] = kibibytes * 1024
+    return figures
 
 
 def free_memory() -> Bytes:
     """Return the memory that is free, within a container's limit; 0 where the kernel does not say."""
-    return Bytes(min([_meminfo().get("MemAvailable", 0), *memory_limits()]))
+    available = _meminfo().get("MemAvailable", 0)
+    return Bytes(min([available, *memory_limits()]))
 
 
 def swap() -> Bytes:
-    """The size of this machine's swap."""
+    """Return the size of this machine's swap."""
     return Bytes(_meminfo().get("SwapTotal", 0))

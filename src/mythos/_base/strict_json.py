@@ -49,15 +49,19 @@ def loads(
         raise JsonError(
             f"{where} is too large", expected=f"at most {limit} bytes", found=f"{len(data)}", code="format"
         )
+
+    decode = _decoder(duplicates, finite, parse_float)
     try:
         text = data if isinstance(data, str) else data.decode(json.detect_encoding(data))
-        value = _decoder(duplicates, finite, parse_float)(text)
+        value = decode(text)
     except UnicodeDecodeError as error:
         raise JsonError(f"{where} is not UTF-8", found=f"byte {error.start}", code="format") from None
     except ValueError as error:
         raise JsonError(f"{where} is not JSON", found=str(error)[:160], code="format") from None
     except RecursionError:
         raise _too_deep(where) from None
+
+    # Each level takes two brackets, so a short text need not be examined.
     if len(text) > 2 * DEPTH and _is_too_deep(value):
         raise _too_deep(where)
     return value
@@ -67,14 +71,16 @@ def loads(
 def _decoder(
     duplicates: bool, finite: bool, parse_float: Callable[[str], Any] | None
 ) -> Callable[[str], Any]:
+    """Return the function that parses text with these options of `loads`."""
     return json.JSONDecoder(
-        object_pairs_hook=None if duplicates else _unique,
+        object_pairs_hook=None if duplicates else _without_duplicate_keys,
         parse_constant=_refuse_constant if finite else None,
         parse_float=parse_float,
     ).decode
 
 
-def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _without_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    """Build a JSON object, and raise `ValueError` if a key appears twice."""
     members = dict(pairs)
     if len(members) < len(pairs):
         seen: set[str] = set()
@@ -90,17 +96,24 @@ def _refuse_constant(constant: str) -> NoReturn:
 
 
 def _is_too_deep(value: Any) -> bool:
-    level: list[Any] = [[value]]
+    """Tell whether lists and objects are nested more than `DEPTH` levels deep, without using recursion."""
+    containers: list[Any] = [[value]]
     for _ in range(DEPTH + 1):
-        level = [
-            child
-            for parent in level
-            for child in (cast("dict[str, Any]", parent).values() if type(parent) is dict else parent)
-            if type(child) is dict or type(child) is list
-        ]
-        if not level:
+        containers = _containers_within(containers)
+        if not containers:
             return False
     return True
+
+
+def _containers_within(parents: list[Any]) -> list[Any]:
+    """Return the lists and objects that lie directly in these lists and objects."""
+    containers: list[Any] = []
+    for parent in parents:
+        children = cast("dict[str, Any]", parent).values() if type(parent) is dict else parent
+        for child in children:
+            if type(child) is dict or type(child) is list:
+                containers.append(child)
+    return containers
 
 
 def _too_deep(where: str) -> JsonError:

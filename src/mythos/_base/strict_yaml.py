@@ -19,7 +19,7 @@ LIMIT: Final = 4 << 20
 DEPTH: Final = 40
 NODES: Final = 1_000_000
 
-_PLAIN: Final = {"null": None, "~": None, "": None, "true": True, "false": False}
+_UNQUOTED_WORDS: Final = {"null": None, "~": None, "": None, "true": True, "false": False}
 
 
 def loads(text: str | bytes, *, where: str = "YAML", limit: int = LIMIT, anchors: bool = False) -> Any:
@@ -36,11 +36,12 @@ def loads(text: str | bytes, *, where: str = "YAML", limit: int = LIMIT, anchors
     """
     if len(text) > limit:
         raise FormatError(f"{where} is too large", expected=f"at most {limit} bytes", found=f"{len(text)}")
+
     try:
         decoded = text.decode("utf-8") if isinstance(text, bytes) else text
-        loader = _Anchored if anchors else _Plain
+        loader = _LoaderWithAnchors if anchors else _StrictLoader
         node: yaml.Node | None = yaml.compose(decoded, Loader=loader)  # pyright: ignore[reportUnknownMemberType]
-        return None if node is None else _Reader(where).value(node, 0)
+        return None if node is None else _Reader(where).value(node, depth=0)
     except UnicodeDecodeError as error:
         raise FormatError(f"{where} is not UTF-8", found=f"byte {error.start}") from error
     except yaml.YAMLError as error:
@@ -49,7 +50,7 @@ def loads(text: str | bytes, *, where: str = "YAML", limit: int = LIMIT, anchors
         raise FormatError(f"{where} is nested too deeply", expected=f"at most {DEPTH} levels") from error
 
 
-class _Plain(yaml.SafeLoader):
+class _StrictLoader(yaml.SafeLoader):
     """Refuses aliases, anchors and explicit tags where the parser meets them."""
 
     refused = ("anchor", "tag")
@@ -67,7 +68,7 @@ class _Plain(yaml.SafeLoader):
         return super().compose_node(parent, index)  # pyright: ignore[reportUnknownMemberType]
 
 
-class _Anchored(_Plain):
+class _LoaderWithAnchors(_StrictLoader):
     """Refuses only explicit tags."""
 
     refused = ("tag",)
@@ -78,35 +79,43 @@ class _Reader:
 
     def __init__(self, where: str) -> None:
         self._where = where
-        self._left = NODES
+        self._nodes_left = NODES
 
     def value(self, node: yaml.Node, depth: int) -> Any:
-        where, line = self._where, node.start_mark.line + 1
-        self._left -= 1
-        if depth > DEPTH or self._left < 0:
+        """Convert a node that is nested `depth` levels deep."""
+        self._nodes_left -= 1
+        if depth > DEPTH or self._nodes_left < 0:
             raise FormatError(
-                f"{where} line {line} is nested too deeply or too large",
+                f"{self._location(node)} is nested too deeply or too large",
                 expected=f"at most {DEPTH} levels and {NODES} nodes",
             )
+
         match node:
             case yaml.ScalarNode():
                 text: str = node.value
-                return _PLAIN.get(text, text) if node.style is None else text
+                is_unquoted = node.style is None
+                return _UNQUOTED_WORDS.get(text, text) if is_unquoted else text
             case yaml.SequenceNode():
                 return [self.value(child, depth + 1) for child in node.value]
             case yaml.MappingNode():
                 return self._mapping(node, depth)
             case _:
-                raise FormatError(f"{where} line {line}: not a scalar, list or mapping")
+                raise FormatError(f"{self._location(node)}: not a scalar, list or mapping")
 
     def _mapping(self, node: yaml.MappingNode, depth: int) -> dict[str, Any]:
+        """Convert a mapping, whose keys must be text and must all differ."""
         mapping: dict[str, Any] = {}
+
         for key_node, value_node in node.value:
-            where = f"{self._where} line {key_node.start_mark.line + 1}"
             if not isinstance(key_node, yaml.ScalarNode):
-                raise FormatError(f"{where}: a key must be plain text")
+                raise FormatError(f"{self._location(key_node)}: a key must be plain text")
             key: str = key_node.value
             if key in mapping:
-                raise FormatError(f"{where}: the key {key!r} appears twice")
+                raise FormatError(f"{self._location(key_node)}: the key {key!r} appears twice")
             mapping[key] = self.value(value_node, depth + 1)
+
         return mapping
+
+    def _location(self, node: yaml.Node) -> str:
+        """Name the document and the line of a node, for an error message."""
+        return f"{self._where} line {node.start_mark.line + 1}"

@@ -12,6 +12,7 @@ from typing import Final
 from mythos.errors import MachineError
 
 UNIFIED: Final = 424
+"""From this number on, a call has the same number on both architectures."""
 
 AUDIT_ARCHITECTURE: Final = {"x86_64": 0xC000003E, "aarch64": 0xC00000B7}
 
@@ -132,7 +133,7 @@ _NUMBERS: Final[dict[str, tuple[int | None, int | None]]] = {
 
 
 def numbers(machine: str | None = None) -> dict[str, int]:
-    """The calls that this machine has, by name.
+    """Return the number of each call that this machine has, by the call's name.
 
     Raises:
         MachineError: neither x86-64 nor 64-bit Arm.
@@ -145,5 +146,10 @@ def numbers(machine: str | None = None) -> dict[str, int]:
             found=machine,
             advice="Run the hub on one of these.",
         )
-    column = 0 if machine == "x86_64" else 1
-    return {name: pair[column] for name, pair in _NUMBERS.items() if pair[column] is not None}  # type: ignore[misc]
+
+    available: dict[str, int] = {}
+    for name, (on_x86, on_arm) in _NUMBERS.items():
+        number = on_x86 if machine == "x86_64" else on_arm
+        if number is not None:
+            available[name] = number
+    return available

@@ -11,7 +11,6 @@ a model's source.
 
 from __future__ import annotations
 
-import contextlib
 import logging
 import os
 import ssl
@@ -40,6 +39,7 @@ class FolderContext(ssl.SSLContext):
     renew: Callable[[Path], None] | None = None
 
     def __init__(self, _protocol: int) -> None:
+        # For each folder and host, this has the version of what was loaded, and the resulting context.
         self._loaded: dict[tuple[Path | None, str | None], tuple[object, ssl.SSLContext]] = {}
 
     def wrap_socket(self, *arguments: Any, **options: Any) -> ssl.SSLSocket:
@@ -65,24 +65,41 @@ class FolderContext(ssl.SSLContext):
         if folder and self.renew:
             self.renew(folder)
 
-        listed: Mapping[str, bytes] = self.issuers(folder) if folder and self.issuers else {}
-        issuers = b"".join(issuer for name, issuer in listed.items() if is_server or name == host)
-        purpose = (folder, host if issuers else None)
-        files = [_version(folder / name) for name in _FILES if folder]
-        version = (os.environ.get("SSL_CERT_FILE"), issuers, files)
+        # All hosts for which the trust root lists no issuer share one context.
+        issuers = self._trusted_issuers(folder, host, is_server=is_server)
+        cache_key = (folder, host if issuers else None)
 
-        loaded_version, context = self._loaded.get(purpose, (None, None))
-        if context is None or loaded_version != version:
-            try:
-                context = _load(folder, self.password, issuers, server=is_server)
-            except (HomeError, MachineError) as error:
-                if context is None:
-                    raise
-                _LOG.warning("keeping the previous TLS certificates: %s", error)
-                if isinstance(error, MachineError):
-                    return context  # do not cache: the token may return while the files stay the same
-            self._loaded[purpose] = (version, context)
+        file_versions = [_file_version(folder / name) for name in _FILES] if folder else []
+        version = (os.environ.get("SSL_CERT_FILE"), issuers, file_versions)
+        loaded_version, context = self._loaded.get(cache_key, (None, None))
+        if context is not None and loaded_version == version:
+            return context
+
+        try:
+            context = _load_context(folder, self.password, issuers, server=is_server)
+        except (HomeError, MachineError) as error:
+            if context is None:
+                raise
+            _LOG.warning("keeping the previous TLS certificates: %s", error)
+
+            # A missing token may return while the files stay the same, so the next call tries again.
+            if isinstance(error, MachineError):
+                return context
+
+        self._loaded[cache_key] = (version, context)
         return context
+
+    def _trusted_issuers(self, folder: Path | None, host: str | None, *, is_server: bool) -> bytes:
+        """Return the issuers from the trust root that may vouch for the other end, as joined DER."""
+        if not folder or not self.issuers:
+            return b""
+
+        issuers_by_host = self.issuers(folder)
+        if is_server:
+            return b"".join(issuers_by_host.values())
+
+        # Protocol 5.2, `Host`: a client accepts an issuer only for the name beside it.
+        return b"" if host is None else issuers_by_host.get(host, b"")
 
 
 PARTIES: Final = FolderContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -96,36 +113,49 @@ def listening() -> ssl.SSLContext:
     context.password = PARTIES.password
     context.issuers = PARTIES.issuers
     context.renew = PARTIES.renew
-    context.current()
+
+    context.current()  # This fails now, and not at the first connection, if the files do not load.
     return context
 
 
-def _version(path: Path) -> tuple[int, int, int] | None:
-    with contextlib.suppress(OSError):
+def _file_version(path: Path) -> tuple[int, int, int] | None:
+    """Return a value that changes when a file is written or replaced, or None if it is missing."""
+    try:
         status = path.stat()
-        return status.st_ino, status.st_ctime_ns, status.st_size
-    return None
+    except OSError:
+        return None
+    return status.st_ino, status.st_ctime_ns, status.st_size
 
 
-def _load(
+def _load_context(
     folder: Path | None, password: Callable[[Path], bytes] | None, issuers: bytes, *, server: bool
 ) -> ssl.SSLContext:
+    """Build a context that shows the folder's certificate, and trusts `issuers` and the folder's `ca.crt`."""
     # A client also trusts the system's authorities, since a log may have a public certificate.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER) if server else ssl.create_default_context()
     if folder is None:
         return context
-    certificate, key, others = (folder / name for name in _FILES)
+
     if server:
-        context.verify_mode, context.minimum_version = ssl.CERT_REQUIRED, ssl.TLSVersion.TLSv1_3
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+
+    def key_password() -> bytes:
+        # Without any password, OpenSSL would prompt for one.
+        return password(folder) if password else b""
+
+    certificate_file, key_file, authorities_file = (folder / name for name in _FILES)
     try:
         if issuers:
             context.load_verify_locations(cadata=issuers)
-            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # an issuer need not be a root
-        if (server and not issuers) or os.path.lexists(others):
-            context.load_verify_locations(others)
-        if server or os.path.lexists(certificate):
-            # Without any password OpenSSL would prompt for one.
-            context.load_cert_chain(certificate, key, password=lambda: password(folder) if password else b"")
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # An issuer need not be a root.
+
+        # A server must have somebody to trust, and a certificate. For a client both are optional.
+        needs_authorities = server and not issuers
+        if needs_authorities or os.path.lexists(authorities_file):
+            context.load_verify_locations(authorities_file)
+        if server or os.path.lexists(certificate_file):
+            context.load_cert_chain(certificate_file, key_file, password=key_password)
     except OSError as error:
         raise HomeError(
             f"cannot load the TLS certificates in {folder}",
@@ -133,4 +163,5 @@ def _load(
             found=error.strerror or type(error).__name__,
             code="tls_files",
         ) from error
+
     return context

@@ -60,43 +60,57 @@ class Addresses:
     @classmethod
     def of(cls, trust: Trust) -> Self:
         """List the services whose keys belong to the organisation that runs their host."""
-        services = [
-            Service(kind, name, host["name"], port, host["issuer"])
-            for host in trust.hosts
-            for name, port in sorted(host["ports"].items())
-            if (kind := _kind(trust, host["organisation"], name))
-        ]
+        services: list[Service] = []
+
+        for host in trust.hosts:
+            for name, port in sorted(host["ports"].items()):
+                kind = _service_kind(trust, host["organisation"], name)
+                if kind is not None:
+                    services.append(Service(kind, name, host["name"], port, host["issuer"]))
+
         return cls(trust.version, tuple(services))
 
     @classmethod
     def parse(cls, text: str) -> Self:
         """Read the lines that `lines` wrote, and pass over all others."""
-        version = _VERSION_LINE.search(text)
+        version_line = _VERSION_LINE.search(text)
+        version = int(version_line[1]) if version_line else 0
+
         services = [
             Service(kind, name, host, int(port), issuer)
             for kind, name, host, port, issuer in _SERVICE_LINE.findall(text)
         ]
-        return cls(int(version[1]) if version else 0, tuple(services))
+        return cls(version, tuple(services))
 
     def lines(self) -> list[str]:
         """Format the services as comments of a policy."""
-        services = (f"# service {s.kind} {s.name} {s.address} {s.issuer}" for s in self.services)
-        return [f"# trust-root {self.version}", *services]
+        lines = [f"# trust-root {self.version}"]
+        for service in self.services:
+            lines.append(f"# service {service.kind} {service.name} {service.address} {service.issuer}")
+        return lines
 
 
-def _kind(trust: Trust, organisation: str, name: str) -> str | None:
+def _service_kind(trust: Trust, organisation: str, name: str) -> str | None:
     """Return what an organisation's key of this name serves, or None if it has no such key."""
-    own_keys = {keyid for keyid, holder in trust.organisations.items() if holder == organisation}
+    # Protocol 5.2, `Host`: `log` counts only if the host's organisation has any key.
+    own_keyids = {keyid for keyid, holder in trust.organisations.items() if holder == organisation}
     if name == LOG:
-        return LOG if own_keys else None
+        return LOG if own_keyids else None
 
+    # Protocol 5.2, `Host`: another service counts only if it has a witness or a key of that name.
     if any(key.name == name and trust.witnessing.get(key.id) == organisation for key in trust.witnesses):
         return "witness"
+    named_keyids = {keyid for keyid in own_keyids if trust.keys[keyid].name == name}
+    if not named_keyids:
+        return None
 
-    named = {keyid for keyid in own_keys if trust.keys[keyid].name == name}
-    acts = {act for role in trust.roles.values() if role.keys & named for act in role.acts}
+    acts: set[str] = set()
+    for role in trust.roles.values():
+        if role.keys & named_keyids:
+            acts.update(role.acts)
+
     if "approval" in acts:
         return "release"
     if acts & {"opened", "receipt-batch"}:
         return "hub"
-    return "client" if named else None
+    return "client"

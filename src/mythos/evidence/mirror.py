@@ -10,9 +10,10 @@ is stale, and the timestamps of its cosignatures show by how much.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final, Self
+from typing import Final, NamedTuple, Self
 
 from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
@@ -22,8 +23,10 @@ from mythos.evidence.merkle import SIZE, TILE, root, tile_path, unpack
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.prover import ProofBuilder
 
-_TIMEOUT: Final = 10.0
-_HEIGHT: Final = 8
+_TIMEOUT_SECONDS: Final = 10.0
+
+_TILE_HEIGHT: Final = 8
+"""How many levels of the tree one row of tiles spans."""
 
 
 class Mirror:
@@ -31,41 +34,47 @@ class Mirror:
 
     def __init__(self, address: str) -> None:
         self.address = address
-        self._peer = (
-            Peer(address, timeout=_TIMEOUT, tls=PARTIES)
-            if address.startswith(("http://", "https://"))
-            else None
-        )
-        self._size = 0
+        self._size = 0  # This is the size of the checkpoint that was read last.
+
+        self._peer: Peer | None = None
+        if address.startswith(("http://", "https://")):
+            self._peer = Peer(address, timeout=_TIMEOUT_SECONDS, tls=PARTIES)
 
     def checkpoint(self, state: State = "witnessed") -> str:
-        """The newest checkpoint here that witnesses have cosigned.
+        """Return the newest checkpoint here that witnesses have cosigned.
 
         Raises:
             NetworkError, LogError: the mirror is unreachable or has no checkpoint.
         """
         if state != "witnessed":
             raise LogError(f"a mirror serves only witnessed checkpoints, not {state} ones")
+
         try:
-            text = self._read("witnessed").decode(errors="replace")
-        except LogError:  # a log service, or a mirror that has only the standard's files
-            text = self._read("checkpoint?state=witnessed" if self._peer else "checkpoint").decode(
-                errors="replace"
-            )
+            data = self._read("witnessed")
+        except LogError:
+            # The address is that of a log service, or of a mirror that has only the standard's files.
+            data = self._read("checkpoint?state=witnessed" if self._peer else "checkpoint")
+
+        text = data.decode(errors="replace")
         self._size = Checkpoint.parse(Note.parse(text).text).size
         return text
 
     def entries(self, start: int, end: int) -> list[bytes]:
-        """The exact bytes of entries `start` to `end` (exclusive), as far as the checkpoint goes."""
+        """Return the exact bytes of entries `start` to `end` (exclusive), as far as the checkpoint goes."""
         entries: list[bytes] = []
-        while (at := start + len(entries)) < min(end, self._size):
-            index, width = at // TILE, min(TILE, self._size - at // TILE * TILE)
-            entries += unpack(self.tile(None, index, width))[at % TILE : width]
+
+        while start + len(entries) < min(end, self._size):
+            bundle_index, offset = divmod(start + len(entries), TILE)
+            width = min(TILE, self._size - bundle_index * TILE)
+            bundle = unpack(self.tile(None, bundle_index, width))
+            entries += bundle[offset:width]
+
         return entries[: end - start]
 
     def consistency(self, size1: int, size2: int) -> list[bytes]:
-        """The proof that the log of `size2` entries only appends to that of `size1`."""
-        if size2 > self._size:  # a mirror that lags is no sign of a fork
+        """Build the proof that the log of `size2` entries only appends to that of `size1`."""
+        # A mirror that lags is no sign of a fork, so this is not an `InconsistentError`.
+        if size2 > self._size:
             raise LogError(f"the mirror {self.address} is behind", expected=f"{size2} entries")
         return _Tiles(self, self._size).consistency(size1, size2)
 
@@ -84,11 +93,13 @@ class Mirror:
             self._peer.close()
 
     def _read(self, name: str) -> bytes:
+        """Read one file of the mirror, and raise `LogError` if it has none of that name."""
         if self._peer is None:
             try:
                 return (Path(self.address) / name).read_bytes()
             except OSError as error:
                 raise LogError(f"no {name} in the mirror {self.address}", found=str(error)) from error
+
         reply = self._peer.request("GET", f"/{name}")
         if reply.status != 200:
             raise LogError(f"no {name} at the mirror {self.address}", found=f"status {reply.status}")
@@ -105,26 +116,35 @@ class _Tiles(ProofBuilder):
         self._cache: dict[tuple[int, int], bytes] = {}
 
     def _node(self, level: int, index: int) -> bytes:
-        row, height = divmod(level, _HEIGHT)
-        tile, offset = divmod(index << height, TILE)
-        if (row, tile) not in self._cache:
-            width = min(TILE, (self.size >> _HEIGHT * row) - tile * TILE)
-            self._cache[row, tile] = self._mirror.tile(row, tile, width)
-        hashes = self._cache[row, tile]
-        return root(hashes[i * SIZE : (i + 1) * SIZE] for i in range(offset, offset + (1 << height)))
+        """Compute a subtree's hash from its descendants on the nearest level below that tiles store."""
+        row, levels_above_row = divmod(level, _TILE_HEIGHT)
+        descendant_count = 1 << levels_above_row
+        tile_index, offset = divmod(index * descendant_count, TILE)
+
+        tile = self._tile(row, tile_index)
+        positions = range(offset, offset + descendant_count)
+        return root(tile[position * SIZE : (position + 1) * SIZE] for position in positions)
+
+    def _tile(self, row: int, index: int) -> bytes:
+        """Return the hashes in a tile, which is fetched the first time."""
+        if (row, index) not in self._cache:
+            row_size = self.size >> (_TILE_HEIGHT * row)
+            width = min(TILE, row_size - index * TILE)
+            self._cache[row, index] = self._mirror.tile(row, index, width)
+        return self._cache[row, index]
 
 
 class Mirrored(LogClient):
     """A log client that falls back to mirrors for reading. Appending needs the service."""
 
-    def __init__(self, address: str, mirrors: Sequence[Mirror], *, timeout: float = _TIMEOUT) -> None:
+    def __init__(self, address: str, mirrors: Sequence[Mirror], *, timeout: float = _TIMEOUT_SECONDS) -> None:
         super().__init__(address, timeout=timeout)
         self.mirrors = mirrors
-        self._active: Mirror | None = None
-        self._seen = 0
+        self._active_mirror: Mirror | None = None
+        self._largest_size_seen = 0
 
     def another(self) -> Self:
-        """A second connection to the service, with the same mirrors."""
+        """Return a second connection to the service, with the same mirrors."""
         return type(self)(self.address, self.mirrors)
 
     def checkpoint(self, state: State = "published") -> str:
@@ -133,44 +153,58 @@ class Mirrored(LogClient):
         Raises:
             NetworkError, LogError: the service is down, and every mirror is behind what was already seen.
         """
-        self._active = None
+        self._active_mirror = None
         try:
-            return self._record_size(super().checkpoint(state))
-        except (NetworkError, LogError) as error:
-            candidates = [
-                (text, mirror) for mirror in self.mirrors if (text := _try_checkpoint(mirror, state))
-            ]
-            text, mirror = max(candidates, key=lambda pair: _freshness(pair[0]), default=("", None))
-            if _freshness(text)[0] < self._seen or mirror is None:
-                raise error
-            self._active = mirror
-            return self._record_size(text)
+            text = super().checkpoint(state)
+        except (NetworkError, LogError):
+            offers = self._mirror_checkpoints(state)
+            if not offers:
+                raise
 
-    def _record_size(self, text: str) -> str:
-        self._seen = max(self._seen, _freshness(text)[0])
+            mirror = max(offers, key=lambda candidate: _freshness(offers[candidate]))
+            text = offers[mirror]
+            if _freshness(text).size < self._largest_size_seen:
+                raise
+            self._active_mirror = mirror
+
+        self._largest_size_seen = max(self._largest_size_seen, _freshness(text).size)
         return text
 
+    def _mirror_checkpoints(self, state: State) -> dict[Mirror, str]:
+        """Return the checkpoint of each mirror that has one."""
+        checkpoints: dict[Mirror, str] = {}
+        for mirror in self.mirrors:
+            with contextlib.suppress(MythosError, OSError):
+                checkpoints[mirror] = mirror.checkpoint(state)
+        return checkpoints
+
     def entries(self, start: int, end: int) -> list[bytes]:
-        """The exact bytes of entries."""
-        return super().entries(start, end) if self._active is None else self._active.entries(start, end)
+        """Return the exact bytes of entries, from the source of the last checkpoint."""
+        if self._active_mirror is not None:
+            return self._active_mirror.entries(start, end)
+        return super().entries(start, end)
 
     def consistency(self, size1: int, size2: int) -> list[bytes]:
-        """The proof that the log of `size2` entries only appends to that of `size1`."""
-        read = super().consistency if self._active is None else self._active.consistency
-        return read(size1, size2)
+        """Return a consistency proof, from the source of the last checkpoint."""
+        if self._active_mirror is not None:
+            return self._active_mirror.consistency(size1, size2)
+        return super().consistency(size1, size2)
 
 
-def _try_checkpoint(mirror: Mirror, state: State) -> str:
-    try:
-        return mirror.checkpoint(state)
-    except (MythosError, OSError):
-        return ""
+class _Freshness(NamedTuple):
+    """How new a checkpoint is. The size counts first, and then the time of the latest cosignature."""
+
+    size: int
+    cosigned_at: int
 
 
-def _freshness(text: str) -> tuple[int, int]:
-    """Return a checkpoint's size and latest cosignature time, unverified: the caller verifies later."""
+def _freshness(text: str) -> _Freshness:
+    """Read how new a checkpoint claims to be. The caller verifies it later."""
     try:
         note = Note.parse(text)
-        return Checkpoint.parse(note.text).size, max((line.time for line in note.signatures[1:]), default=0)
+        size = Checkpoint.parse(note.text).size
     except (EvidenceError, InputError):
-        return 0, 0
+        return _Freshness(0, 0)
+
+    cosignatures = note.signatures[1:]  # The first line is the log's own.
+    return _Freshness(size, max((line.time for line in cosignatures), default=0))

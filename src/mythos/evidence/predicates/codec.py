@@ -21,6 +21,8 @@ from mythos.errors import InputError, MalformedError
 from mythos.evidence.statement import UPGRADE_ADVICE, Json, Statement, Subject, canonical, predicate_type
 from mythos.units import Digest, Flop, Instant
 
+_MAX_DECIMAL_DIGITS: Final = 60
+
 
 class Count(int):
     """A whole number that may pass 2**53; JSON carries it as decimal text."""
@@ -36,12 +38,18 @@ class Record:
     """A part of a predicate."""
 
     def to_dict(self) -> Json:
-        """The JSON object of this record."""
-        optional = defaults(type(self))
-        values = ((name, getattr(self, field)) for field, name, _ in shape(type(self)))
-        return {
-            name: _write(value) for name, value in values if name not in optional or value != optional[name]
-        }
+        """Return the JSON object of this record."""
+        default_values = defaults(type(self))
+        document: Json = {}
+
+        for field_name, json_name, _ in shape(type(self)):
+            value = getattr(self, field_name)
+
+            # Protocol 2: a field is left out when it has its default value.
+            if json_name not in default_values or value != default_values[json_name]:
+                document[json_name] = _to_json(value)
+
+        return document
 
     @classmethod
     def from_dict(cls, document: Any) -> Self:
@@ -66,8 +74,9 @@ class Predicate(Record):
     def statement(self, *subjects: Subject) -> Statement:
         """Make a statement about `subjects`. If none is given, the predicate itself is the subject."""
         body = self.to_dict()
-        about = subjects or (Subject(self.NAME, Digest.of(canonical(body))),)
-        return Statement(about, predicate_type(self.NAME, self.type_version()), body)
+        if not subjects:
+            subjects = (Subject(self.NAME, Digest.of(canonical(body))),)
+        return Statement(subjects, predicate_type(self.NAME, self.type_version()), body)
 
     @classmethod
     def of(cls, statement: Statement) -> Self:
@@ -76,66 +85,84 @@ class Predicate(Record):
         Raises:
             MalformedError: the statement is of another type, or its predicate is malformed.
         """
-        kind = predicate_type(cls.NAME)
-        if statement.act == cls.NAME:
-            predicate = cls.from_dict(statement.predicate)
-            kind = predicate_type(cls.NAME, predicate.type_version())
-            if statement.predicate_type == kind:
-                return predicate
-        raise MalformedError(
-            "the statement has a different predicate type",
-            expected=kind,
-            found=statement.predicate_type[:120],
-        )
+        if statement.act != cls.NAME:
+            raise _other_type(statement, expected=predicate_type(cls.NAME))
+
+        # The version in the type must be the one that the predicate's fields call for.
+        predicate = cls.from_dict(statement.predicate)
+        expected_type = predicate_type(cls.NAME, predicate.type_version())
+        if statement.predicate_type != expected_type:
+            raise _other_type(statement, expected=expected_type)
+
+        return predicate
+
+
+def _other_type(statement: Statement, *, expected: str) -> MalformedError:
+    """Build the error for a statement that does not have the expected predicate type."""
+    return MalformedError(
+        "the statement has a different predicate type",
+        expected=expected,
+        found=statement.predicate_type[:120],
+    )
 
 
 @cache
 def shape(record: type[Record]) -> tuple[tuple[str, str, Any], ...]:
-    """(field, JSON name, type) of every field of a record."""
-    hints = get_type_hints(record)
-    return tuple((f.name, _camel(f.name), hints[f.name]) for f in dataclasses.fields(record))
+    """Return the name in Python, the name in JSON and the type of every field of a record."""
+    types = get_type_hints(record)
+    return tuple(
+        (field.name, _camel_case(field.name), types[field.name]) for field in dataclasses.fields(record)
+    )
 
 
 @cache
 def defaults(record: type[Record]) -> dict[str, Any]:
     """Return the defaults of a record's optional fields, by JSON name."""
-    missing = dataclasses.MISSING
-    return {_camel(f.name): f.default for f in dataclasses.fields(record) if f.default is not missing}
+    optional_fields = [
+        field for field in dataclasses.fields(record) if field.default is not dataclasses.MISSING
+    ]
+    return {_camel_case(field.name): field.default for field in optional_fields}
 
 
-def _camel(name: str) -> str:
+def _camel_case(name: str) -> str:
+    """Return a field's name in JSON: `not_after` gives `notAfter`, and `from_` gives `from`."""
     first, *rest = name.split("_")
     return first + "".join(part.capitalize() for part in rest)
 
 
-def _write(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
+    """Convert the value of a field to what JSON holds for it."""
     if isinstance(value, Record):
         return value.to_dict()
     if isinstance(value, Digest | Instant | Count | Flop):
         return str(value)
     if isinstance(value, tuple):
-        return [_write(item) for item in cast("tuple[Any, ...]", value)]
+        return [_to_json(item) for item in cast("tuple[Any, ...]", value)]
     if isinstance(value, dict):
-        return {key: _write(item) for key, item in cast("dict[str, Any]", value).items()}
+        return {key: _to_json(item) for key, item in cast("dict[str, Any]", value).items()}
     return value
 
 
-def _text(value: Any) -> str:
+def _read_text(value: Any) -> str:
     if not isinstance(value, str):
         raise misread("text", value)
     return value
 
 
-def _number(value: Any) -> int:
+def _read_integer(value: Any) -> int:
+    # Protocol 2: an integer is not negative, and a boolean is not an integer.
     if type(value) is not int or value < 0:
         raise misread("a whole number from 0", value)
     return value
 
 
 def _decimal(kind: type[Any]) -> Callable[[Any], Any]:
+    """Return a reader for a whole number that is written as decimal text, without leading zeros."""
+
     def read(value: Any) -> Any:
-        text = _text(value)
-        if not text.isascii() or not text.isdigit() or len(text) > 60 or str(int(text)) != text:
+        text = _read_text(value)
+        is_decimal = text.isascii() and text.isdigit() and len(text) <= _MAX_DECIMAL_DIGITS
+        if not is_decimal or str(int(text)) != text:
             raise misread("a canonical decimal", value)
         return kind(int(text))
 
@@ -146,11 +173,13 @@ def _canonical_text(parse: Callable[[str], Any], expected: str) -> Callable[[Any
     """Return a reader that accepts only a value's canonical text."""
 
     def read(value: Any) -> Any:
-        text = _text(value)
+        text = _read_text(value)
         try:
             parsed = parse(text)
         except InputError as error:
             raise misread(expected, value) from error
+
+        # Protocol 2: a value in another spelling is refused.
         if str(parsed) != text:
             raise misread(str(parsed), value)
         return parsed
@@ -158,10 +187,11 @@ def _canonical_text(parse: Callable[[str], Any], expected: str) -> Callable[[Any
     return read
 
 
+# Protocol 2: records are strict. The reader refuses an unknown field, a missing one and an explicit default.
 _READER: Final = Reader(
     {
-        str: _text,
-        int: _number,
+        str: _read_text,
+        int: _read_integer,
         bool: exactly(bool, "true or false"),
         Count: _decimal(Count),
         Flop: _decimal(Flop),
@@ -169,7 +199,7 @@ _READER: Final = Reader(
         Instant: _canonical_text(Instant.parse, "a time (RFC 3339)"),
     },
     MalformedError,
-    name=_camel,
+    name=_camel_case,
     sparse=True,
     unknown=UPGRADE_ADVICE,
 )

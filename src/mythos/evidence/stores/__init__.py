@@ -22,7 +22,10 @@ from mythos.errors import FormatError, MalformedError, MythosError
 from mythos.evidence.note import SigningKey
 
 LARGEST: Final = 1 << 24
+"""The size of the largest secret that is read, in bytes."""
+
 STORED: Final = b'{"stored": '
+"""How a file begins if it names a store."""
 
 
 def read_key(path: Path, *, unlock: bool = False) -> SigningKey:
@@ -32,7 +35,9 @@ def read_key(path: Path, *, unlock: bool = False) -> SigningKey:
         from mythos.evidence.stores.keystore import stored_key
 
         return stored_key(path, data, unlock=unlock)
-    with undamaged(path, MalformedError):  # keeps the error code that earlier releases gave
+
+    # A damaged plain key has the released error code `malformed`.
+    with undamaged(path, MalformedError):
         return SigningKey.parse(data.decode())
 
 
@@ -52,9 +57,11 @@ def secret_of(key: SigningKey) -> bytes:
 
 
 def is_signing_key(path: Path) -> bool:
-    """Whether a file holds or names a signing key: other secrets end with `.key` too."""
+    """Tell whether a file holds or names a signing key. Other secrets have the suffix `.key` too."""
     data = read_private(path)
-    return data.startswith(b"PRIVATE+KEY+") or (data.startswith(STORED) and b'"handle"' in data)
+    if data.startswith(STORED):
+        return b'"handle"' in data
+    return data.startswith(b"PRIVATE+KEY+")
 
 
 @contextlib.contextmanager

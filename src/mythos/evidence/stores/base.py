@@ -17,11 +17,19 @@ from mythos._base.files import read_private
 from mythos.errors import HomeError, InputError
 
 NONCE: Final = 12
-_ATTRIBUTES: Final = {
+"""The length of an AES-GCM nonce, in bytes."""
+
+KEY_BYTES: Final = 32
+"""The length of an AES-256 key, and of an Ed25519 key or seed."""
+
+_MAX_PIN_FILE_BYTES: Final = 4096
+_ALLOWED_ATTRIBUTES: Final = {
     "passphrase": {"pin-source"},
     "pkcs11": {"token", "serial", "model", "manufacturer", "module-path", "pin-source"},
 }
-_FORMS: Final = "passphrase[?pin-source=/FILE] or pkcs11:token=LABEL?module-path=/LIBRARY[&pin-source=/FILE]"
+_URI_FORMS: Final = (
+    "passphrase[?pin-source=/FILE] or pkcs11:token=LABEL?module-path=/LIBRARY[&pin-source=/FILE]"
+)
 
 
 class Store(Protocol):
@@ -60,14 +68,12 @@ class StoreAddress:
 
     kind: str
     attributes: dict[str, str]
-    _typed: str = field(default="", repr=False)
+    _typed_pin: str = field(default="", repr=False)
 
     @classmethod
     def parse(cls, uri: str) -> StoreAddress:
         """Read a store's URI. No error quotes it: it may contain a PIN by mistake."""
-        kind, *parts = re.split("[:?]", uri, maxsplit=1)
-        pairs = (part.partition("=") for part in re.split("[;?&]", "".join(parts)) if part)
-        attributes = {name: unquote(value) for name, _, value in pairs}
+        kind, attributes = _split_uri(uri)
         if "pin-value" in attributes:
             raise InputError(
                 "a PIN among a command's arguments is visible to other users",
@@ -76,14 +82,9 @@ class StoreAddress:
             )
         if "pin-source" in attributes:
             attributes["pin-source"] = re.sub("^file:(//)?", "", attributes["pin-source"])
-        paths = [attributes[name] for name in ("module-path", "pin-source") if name in attributes]
-        if (
-            kind not in _ATTRIBUTES
-            or attributes.keys() - _ATTRIBUTES[kind]
-            or not all(path.startswith("/") for path in paths)
-            or (kind == "pkcs11" and not (attributes.get("token") and attributes.get("module-path")))
-        ):
-            raise InputError("not the address of a key store", expected=_FORMS)
+
+        if not _is_valid_address(kind, attributes):
+            raise InputError("not the address of a key store", expected=_URI_FORMS)
         return cls(kind, attributes)
 
     def __str__(self) -> str:
@@ -91,23 +92,32 @@ class StoreAddress:
 
     def pin(self, *, new: bool = False) -> str:
         """Read the PIN or passphrase from its file, or else prompt for it (twice if it is `new`)."""
+        # Unlike `Path.exists`, this is also false where the file's folder is closed to this user.
         source = self.attributes.get("pin-source")
+        if source and os.path.exists(source):  # noqa: PTH110
+            data = read_private(Path(source), limit=_MAX_PIN_FILE_BYTES)
+            return data.decode("utf-8-sig", "replace").rstrip("\r\n")
+
+        if not self._typed_pin:
+            self._typed_pin = self._prompt(new=new)
+        return self._typed_pin
+
+    def _prompt(self, *, new: bool) -> str:
+        """Ask for the PIN or passphrase at the terminal."""
         what = f"PIN of {self}" if self.kind == "pkcs11" else "passphrase of the keys"
-        if source and os.path.exists(source):  # noqa: PTH110 (false also where its folder is closed to us)
-            return read_private(Path(source), limit=4096).decode("utf-8-sig", "replace").rstrip("\r\n")
-        if not self._typed:
-            if not _has_terminal():
-                raise HomeError(
-                    f"the {what} is needed, and there is no terminal to ask at",
-                    found=f"no file {source}" if source else "",
-                    advice="Keep it in a file of mode 0600: mythos keys store '…pin-source=/FILE'",
-                    code="pin_needed",
-                )
-            typed = getpass.getpass(f"{'New' if new else 'The'} {what}: ")
-            if new and typed != getpass.getpass("Once more: "):
-                raise InputError("the two passphrases differ")
-            self._typed = typed
-        return self._typed
+        if not _has_terminal():
+            source = self.attributes.get("pin-source")
+            raise HomeError(
+                f"the {what} is needed, and there is no terminal to ask at",
+                found=f"no file {source}" if source else "",
+                advice="Keep it in a file of mode 0600: mythos keys store '…pin-source=/FILE'",
+                code="pin_needed",
+            )
+
+        typed = getpass.getpass(f"New {what}: " if new else f"The {what}: ")
+        if new and typed != getpass.getpass("Once more: "):
+            raise InputError("the two passphrases differ")
+        return typed
 
     def refused(self, message: str) -> HomeError:
         """Return the error for a PIN or passphrase that was not accepted."""
@@ -115,8 +125,35 @@ class StoreAddress:
         return HomeError(message, advice=f"Correct {source}." if source else "", code="wrong_pin")
 
 
+def _split_uri(uri: str) -> tuple[str, dict[str, str]]:
+    """Return the scheme of a URI, and the attributes of its path and its query together."""
+    kind, *rest = re.split("[:?]", uri, maxsplit=1)
+
+    attributes: dict[str, str] = {}
+    for attribute in re.split("[;?&]", "".join(rest)):
+        if attribute:
+            name, _, value = attribute.partition("=")
+            attributes[name] = unquote(value)
+
+    return kind, attributes
+
+
+def _is_valid_address(kind: str, attributes: dict[str, str]) -> bool:
+    """Tell whether these attributes are the right ones for this kind of store, with absolute paths."""
+    if kind not in _ALLOWED_ATTRIBUTES or attributes.keys() - _ALLOWED_ATTRIBUTES[kind]:
+        return False
+
+    paths = [attributes[name] for name in ("module-path", "pin-source") if name in attributes]
+    if not all(path.startswith("/") for path in paths):
+        return False
+
+    if kind == "pkcs11":
+        return bool(attributes.get("token") and attributes.get("module-path"))
+    return True
+
+
 def _has_terminal() -> bool:
-    """Whether we can prompt at a terminal. A background job would be stopped if it read from one."""
+    """Tell whether this process may prompt. A background job would be stopped if it read from a terminal."""
     try:
         return os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
     except (OSError, ValueError, AttributeError):

@@ -16,24 +16,34 @@ from mythos._base.files import locked_folder, private_folder, read_private, writ
 from mythos.errors import HomeError, MachineError
 from mythos.evidence.note import COSIGNATURE, NOTE, SigningKey, VerifyKey, decode64, encode64
 from mythos.evidence.stores import LARGEST, STORED, is_signing_key, read_key, read_secret, undamaged
-from mythos.evidence.stores.base import Store, StoreAddress, decrypt, encrypt
+from mythos.evidence.stores.base import KEY_BYTES, Store, StoreAddress, decrypt, encrypt
 
 TLS_PASSWORD: Final = "keys/tls.password"  # noqa: S105 (a file's name)
-_SECRETS: Final = (
-    *("keys/*.key", "keys/*.hpke", "keys/oms.pem", "hubs/*/keys/transcripts.key"),
-    *("seals/*.keys", "marks/secret", "watch-*/secret", TLS_PASSWORD),
+_SECRET_FILES: Final = (
+    "keys/*.key",
+    "keys/*.hpke",
+    "keys/oms.pem",
+    "hubs/*/keys/transcripts.key",
+    "seals/*.keys",
+    "marks/secret",
+    "watch-*/secret",
+    TLS_PASSWORD,
 )
 """The files of a party that are read through this module."""
 
+_TRIAL_MESSAGE: Final = b"mythos trial\0"
+
 
 @dataclass(frozen=True, slots=True)
-class _Entry:
+class _StoreRecord:
+    """One item of `stores.json`. `kept` is the base64 of what the store needs in order to unlock."""
+
     id: str
     uri: str
     kept: str
 
 
-_OPEN: Final[dict[_Entry, Store]] = {}
+_OPEN: Final[dict[_StoreRecord, Store]] = {}
 """The stores that this process has used, so that it asks for a PIN once."""
 
 
@@ -45,8 +55,18 @@ class StoredKey(SigningKey):
     _path: Path
 
     def __init__(self, public: VerifyKey, store: Store, handle: bytes, path: Path) -> None:
-        fields = {"name": public.name, "kind": public.kind, "verify_key": public, "_private": self}
-        for name, value in (fields | {"store": store, "handle": handle, "_path": path}).items():
+        attributes = {
+            "name": public.name,
+            "kind": public.kind,
+            "verify_key": public,
+            "_private": self,
+            "store": store,
+            "handle": handle,
+            "_path": path,
+        }
+
+        # The base class is a frozen dataclass, which refuses plain assignment.
+        for name, value in attributes.items():
             object.__setattr__(self, name, value)
 
     def sign(self, message: bytes) -> bytes:
@@ -70,8 +90,10 @@ def stored_key(path: Path, data: bytes, *, unlock: bool) -> StoredKey:
     """Load the signing key that a file with these contents names."""
     with undamaged(path):
         stored = strict_json.loads(data)
-        store = _open(_entry(path, stored["stored"]))
-        public, handle = VerifyKey.parse(stored["key"]), decode64(stored["handle"])
+        store = _open_store(_find_record(path, stored["stored"]))
+        public = VerifyKey.parse(stored["key"])
+        handle = decode64(stored["handle"])
+
     if unlock:
         store.unlock()
     return StoredKey(public, store, handle, path)
@@ -80,16 +102,23 @@ def stored_key(path: Path, data: bytes, *, unlock: bool) -> StoredKey:
 def write_key(path: Path, name: str, *, cosigner: bool = False, seed: bytes | None = None) -> VerifyKey:
     """Make a signing key in the party's store, or import `seed`. Return the public key."""
     kind = COSIGNATURE if cosigner else NOTE
-    if not (entries := _entries(path)):
-        key = SigningKey(name, seed or os.urandom(32), kind)
+    record = _record_for_new_keys(path)
+
+    if record is None:
+        key = SigningKey(name, seed or os.urandom(KEY_BYTES), kind)
         write_private(path, f"{key.to_text()}\n".encode())
         return key.verify_key
-    store = _open(entries[0])
-    raw, handle = store.keep(name, seed)
-    public = VerifyKey(name, raw, kind)
-    if not public.verify(store.sign(handle, b"mythos trial\0"), b"mythos trial\0"):  # before a seed is lost
+
+    store = _open_store(record)
+    public_bytes, handle = store.keep(name, seed)
+    public = VerifyKey(name, public_bytes, kind)
+
+    # The store is tried first, because the new file may replace the only copy of the seed.
+    trial_signature = store.sign(handle, _TRIAL_MESSAGE)
+    if not public.verify(trial_signature, _TRIAL_MESSAGE):
         raise MachineError(f"the store signs wrongly with the key {name}", code="token_failed")
-    _write(path, {"stored": entries[0].id, "key": str(public), "handle": encode64(handle)})
+
+    _write(path, {"stored": record.id, "key": str(public), "handle": encode64(handle)})
     return public
 
 
@@ -97,19 +126,26 @@ def stored_secret(path: Path, data: bytes) -> bytes:
     """Decrypt the contents of a file through its store."""
     with undamaged(path):
         stored = strict_json.loads(data)
-        key = _open(_entry(path, stored["stored"])).unwrap(decode64(stored["key"]))
+        store = _open_store(_find_record(path, stored["stored"]))
+        key = store.unwrap(decode64(stored["key"]))
         return decrypt(key, decode64(stored["data"]))
 
 
 def write_secret(path: Path, data: bytes) -> None:
     """Write a secret. A store wraps only a random key for it, since tokens limit the size of their input."""
-    if not (entries := _entries(path)):
+    record = _record_for_new_keys(path)
+    if record is None:
         write_private(path, data)
         return
-    store, key = _open(entries[0]), os.urandom(32)
-    if store.unwrap(wrapped := store.wrap(key)) != key:
+
+    store = _open_store(record)
+    key = os.urandom(KEY_BYTES)
+    wrapped_key = store.wrap(key)
+    if store.unwrap(wrapped_key) != key:
         raise MachineError("the store does not unwrap what it wrapped", code="token_failed")
-    _write(path, {"stored": entries[0].id, "key": encode64(wrapped), "data": encode64(encrypt(key, data))})
+
+    ciphertext = encrypt(key, data)
+    _write(path, {"stored": record.id, "key": encode64(wrapped_key), "data": encode64(ciphertext)})
 
 
 def seed_in(path: Path) -> bytes | None:
@@ -121,18 +157,23 @@ def seed_in(path: Path) -> bytes | None:
 
 def secrets_of(party: Path) -> list[Path]:
     """List the files of a party's folder that hold or name private keys."""
-    return sorted(path for pattern in _SECRETS for path in party.glob(pattern))
+    paths: list[Path] = []
+    for pattern in _SECRET_FILES:
+        paths += party.glob(pattern)
+    return sorted(paths)
 
 
 def is_stored(path: Path) -> bool:
-    """Whether a store protects a secret."""
+    """Tell whether a store protects a secret."""
     return read_private(path, limit=LARGEST).startswith(STORED)
 
 
 def place_of(path: Path) -> str:
     """Say where a secret is kept: a plain file, a passphrase, or a token by its label."""
-    store = _store_id(path)
-    return str(StoreAddress.parse(_entry(path, store).uri)) if store else "a plain file"
+    store_id = _store_id(path)
+    if not store_id:
+        return "a plain file"
+    return str(StoreAddress.parse(_find_record(path, store_id).uri))
 
 
 def address_for(path: Path) -> StoreAddress | None:
@@ -142,8 +183,9 @@ def address_for(path: Path) -> StoreAddress | None:
 
 
 def uri_for(path: Path) -> str | None:
-    """Return the URI of that store."""
-    return next((entry.uri for entry in _entries(path)), None)
+    """Return the URI of the store that takes a new key at this path, or None if there is no store."""
+    record = _record_for_new_keys(path)
+    return None if record is None else record.uri
 
 
 def move(party: Path, uri: str) -> list[Path]:
@@ -152,54 +194,85 @@ def move(party: Path, uri: str) -> list[Path]:
     Returns:
         The signing keys that stay in an earlier token, since they cannot be read.
     """
-    file = private_folder(party / "keys") / "stores.json"
-    with locked_folder(file.parent):
-        entries = _entries(file)
-        target = _adopt(uri, entries)
-        entries = [target, *(entry for entry in entries if entry.id != target.id)]
-        # All are read first: nothing changes unless the earlier stores open too.
+    stores_file = private_folder(party / "keys") / "stores.json"
+
+    with locked_folder(stores_file.parent):
+        earlier_records = _read_records(stores_file)
+        target = _adopt(uri, earlier_records)
+        others = [record for record in earlier_records if record.id != target.id]
+
+        # Every secret is read first, so that nothing changes unless the earlier stores open too.
         paths = [path for path in secrets_of(party) if _store_id(path) != target.id]
-        held = {path: seed_in(path) if is_signing_key(path) else read_secret(path) for path in paths}
-        _write(file, [asdict(entry) for entry in entries])
-        for path, data in held.items():
-            if data and is_signing_key(path):
-                key = read_key(path).verify_key
-                write_key(path, key.name, cosigner=key.cosigns, seed=data)
-            elif data:
-                write_secret(path, data)
-        used = {path: _store_id(path) for path in secrets_of(party)}
-        _write(file, [asdict(entry) for entry in entries if entry is target or entry.id in used.values()])
-    return [path for path, store in used.items() if store != target.id]
+        contents = {path: _export(path) for path in paths}
+
+        # While the files are rewritten, all stores stay listed. The first is the one that takes new keys.
+        _write_records(stores_file, [target, *others])
+        for path, data in contents.items():
+            if data:
+                _rewrite(path, data)
+
+        # Then the stores that no file names any more are forgotten.
+        store_ids = {path: _store_id(path) for path in secrets_of(party)}
+        still_used = [record for record in others if record.id in store_ids.values()]
+        _write_records(stores_file, [target, *still_used])
+
+    return [path for path, store_id in store_ids.items() if store_id != target.id]
 
 
-def _adopt(uri: str, entries: list[_Entry]) -> _Entry:
+def _export(path: Path) -> bytes | None:
+    """Return a secret or the seed of a signing key, or None if it cannot leave its token."""
+    return seed_in(path) if is_signing_key(path) else read_secret(path)
+
+
+def _rewrite(path: Path, data: bytes) -> None:
+    """Write what `_export` returned back to its file, through the party's first store."""
+    if is_signing_key(path):
+        public = read_key(path).verify_key
+        write_key(path, public.name, cosigner=public.cosigns, seed=data)
+    else:
+        write_secret(path, data)
+
+
+def _adopt(uri: str, records: list[_StoreRecord]) -> _StoreRecord:
     """Return the known store that opens at this address, or else make a new one there."""
     address = StoreAddress.parse(uri)
     if address.kind == "passphrase":
-        address.pin(new=True)
-    for known in (entry for entry in entries if entry.uri.startswith(address.kind)):
-        store = _new(address, decode64(known.kept))
-        try:
-            store.unlock()
-        except HomeError as error:
-            if error.code != ("key_not_in_store" if address.kind == "pkcs11" else "wrong_pin"):
-                raise
-        else:
-            entry = _Entry(known.id, uri, known.kept)
-            break
-    else:
-        store = _new(address, b"")
-        entry = _Entry(secrets.token_hex(8), uri, encode64(store.create()))
-    _OPEN[entry] = store
-    return entry
+        address.pin(new=True)  # This asks twice, and the address remembers the answer.
+
+    for existing in records:
+        if not existing.uri.startswith(address.kind):
+            continue
+        store = _make_store(address, decode64(existing.kept))
+        if _unlocks(store, address):
+            record = _StoreRecord(existing.id, uri, existing.kept)
+            _OPEN[record] = store
+            return record
+
+    store = _make_store(address, b"")
+    record = _StoreRecord(secrets.token_hex(8), uri, encode64(store.create()))
+    _OPEN[record] = store
+    return record
 
 
-def _new(address: StoreAddress, kept: bytes) -> Store:
+def _unlocks(store: Store, address: StoreAddress) -> bool:
+    """Try to unlock a store. Return False if the address is of another token, or has another passphrase."""
+    code_of_other_store = "key_not_in_store" if address.kind == "pkcs11" else "wrong_pin"
+    try:
+        store.unlock()
+    except HomeError as error:
+        if error.code == code_of_other_store:
+            return False
+        raise
+    return True
+
+
+def _make_store(address: StoreAddress, kept: bytes) -> Store:
     """Create a store. Its code is imported only here, so that a process loads just the kind that it uses."""
     if address.kind == "passphrase":
         from mythos.evidence.stores.passphrase import Passphrase
 
         return Passphrase(address, kept)
+
     from mythos._base import extras
 
     extras.require("pkcs11", "a key in a token")
@@ -208,25 +281,49 @@ def _new(address: StoreAddress, kept: bytes) -> Store:
     return Token(address, kept)
 
 
-def _open(entry: _Entry) -> Store:
-    if entry not in _OPEN:
-        _OPEN[entry] = _new(StoreAddress.parse(entry.uri), decode64(entry.kept))
-    return _OPEN[entry]
+def _open_store(record: _StoreRecord) -> Store:
+    """Return this process's object for a store, which remembers whether it is unlocked."""
+    if record not in _OPEN:
+        _OPEN[record] = _make_store(StoreAddress.parse(record.uri), decode64(record.kept))
+    return _OPEN[record]
 
 
-def _entries(path: Path) -> list[_Entry]:
-    """Read the stores of the party that has the file `PARTY/FOLDER/FILE` or `PARTY/hubs/HUB/keys/FILE`."""
-    party = path.parent.parent
-    if party.parent.name == "hubs" and not (party.parent / "format").exists():  # else a home of that name
-        party = party.parent.parent
-    file = party / "keys" / "stores.json"
-    with undamaged(file):
-        return [_Entry(**entry) for entry in strict_json.loads(read_private(file))] if file.exists() else []
+def _party_folder(path: Path) -> Path:
+    """Return the folder of the party that has the file `PARTY/FOLDER/FILE` or `PARTY/hubs/HUB/keys/FILE`."""
+    party_or_hub = path.parent.parent
+    above = party_or_hub.parent
+
+    # A folder with the file `format` is a home, even if somebody named it `hubs`.
+    is_hub = above.name == "hubs" and not (above / "format").exists()
+    return above.parent if is_hub else party_or_hub
 
 
-def _entry(path: Path, store: str) -> _Entry:
-    if entry := next((entry for entry in _entries(path) if entry.id == store), None):
-        return entry
+def _read_records(path: Path) -> list[_StoreRecord]:
+    """Read the stores of the party that has this file."""
+    stores_file = _party_folder(path) / "keys" / "stores.json"
+    with undamaged(stores_file):
+        if not stores_file.exists():
+            return []
+        return [_StoreRecord(**item) for item in strict_json.loads(read_private(stores_file))]
+
+
+def _write_records(stores_file: Path, records: list[_StoreRecord]) -> None:
+    """Replace a party's list of stores."""
+    _write(stores_file, [asdict(record) for record in records])
+
+
+def _record_for_new_keys(path: Path) -> _StoreRecord | None:
+    """Return the first store of the party that has this file, or None if its keys are plain files."""
+    records = _read_records(path)
+    return records[0] if records else None
+
+
+def _find_record(path: Path, store_id: str) -> _StoreRecord:
+    """Return the store with this ID, among those of the party that has this file."""
+    for record in _read_records(path):
+        if record.id == store_id:
+            return record
+
     raise HomeError(
         f"{path} is kept by a store that its party does not name",
         advice="Restore keys/stores.json from a backup.",
@@ -235,10 +332,15 @@ def _entry(path: Path, store: str) -> _Entry:
 
 
 def _store_id(path: Path) -> str:
+    """Return the ID of the store that a file names, or "" for a plain file."""
     data = read_private(path, limit=LARGEST)
+    if not data.startswith(STORED):
+        return ""
+
     with undamaged(path):
-        return strict_json.loads(data)["stored"] if data.startswith(STORED) else ""
+        return strict_json.loads(data)["stored"]
 
 
 def _write(path: Path, document: object) -> None:
+    """Write a JSON document as a private file."""
     write_private(path, f"{json.dumps(document)}\n".encode())

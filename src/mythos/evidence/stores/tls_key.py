@@ -29,20 +29,28 @@ def password(folder: Path) -> bytes:
 def encrypt(folder: Path, party: Path) -> None:
     """Encrypt the plain keys in `folder`, for a party that has a store. Warn if one stays plain."""
     for name in ("tls.key", "issuer.key"):
-        _encrypt(folder / name, party)
+        path = folder / name
+        try:
+            _encrypt_file(path, party)
+        except (OSError, ValueError, UnsupportedAlgorithm) as error:
+            _LOG.warning("%s stays outside the store: %s", path, error)
 
 
-def _encrypt(path: Path, party: Path) -> None:
+def _encrypt_file(path: Path, party: Path) -> None:
+    """Encrypt one key in its place, unless it is absent or encrypted already."""
+    if not path.exists():
+        return
+    pem = path.read_bytes()
+    if b"ENCRYPTED" in pem:
+        return
+    if path.is_symlink():
+        raise ValueError("it is a link, and the file that it leads to would stay plain")
+    key = serialization.load_pem_private_key(pem, None)
+
     folder = path.parent
-    try:
-        if not path.exists() or b"ENCRYPTED" in (data := path.read_bytes()):
-            return
-        if path.is_symlink():
-            raise ValueError("it is a link, and the file that it leads to would stay plain")
-        key = serialization.load_pem_private_key(data, None)
-        if not password(folder):
-            keystore.write_secret(party / keystore.TLS_PASSWORD, secrets.token_hex(32).encode())
-        form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
-        write_private(path, key.private_bytes(*form, serialization.BestAvailableEncryption(password(folder))))
-    except (OSError, ValueError, UnsupportedAlgorithm) as error:
-        _LOG.warning("%s stays outside the store: %s", path, error)
+    if not password(folder):
+        keystore.write_secret(party / keystore.TLS_PASSWORD, secrets.token_hex(32).encode())
+
+    encryption = serialization.BestAvailableEncryption(password(folder))
+    encrypted = key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
+    write_private(path, encrypted)
