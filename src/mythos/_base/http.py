@@ -318,7 +318,7 @@ def _advice_for(address: str, error: Exception, proxy: Proxy | None) -> str:
     if address.startswith("https:") and was_cut_off:
         advice += (
             " A party's service admits only clients with a valid HOME/tls/tls.crt whose issuer is in the "
-            "trust root or in its own ca.crt. `mythos doctor` examines this machine's certificate."
+            "trust root or in its own ca.crt. `mythos status` examines this machine's certificate."
         )
     elif proxy:
         advice += " Check the proxy's address and password, or put the host into NO_PROXY."
