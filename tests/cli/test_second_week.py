@@ -201,7 +201,7 @@ def test_the_ministry_reads_its_console_the_law_and_a_dossier(deployment):
         (
             "release-approver-b",
             {
-                "developer": r"the release service of approver-b does not answer.* within 1 day",
+                "developer": r"the release service of approver-b does not answer.*refused.* within 1 day",
                 "ministry": r"the release service of approver-b is not running\. .* within 1 day",
                 "hub": r"the release service of approver-b does not answer.* stops in (23 hours|1 day)",
             },

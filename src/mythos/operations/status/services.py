@@ -155,7 +155,7 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
         )
         report.peers.append({"name": name, "address": address, "reachable": isinstance(reply, Reply)})
         if isinstance(reply, MythosError):
-            problems[address] = f"it does not answer ({reply.message})"
+            problems[address] = f"it does not answer ({_cause(reply)})"
 
     for address, problem in problems.items():
         if problem:
@@ -200,7 +200,7 @@ def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, 
 
         if isinstance(reply, MythosError):
             report.warnings.append(
-                f"the release service of {name} does not answer at {address} ({reply.message}). "
+                f"the release service of {name} does not answer at {address} ({_cause(reply)}). "
                 f"{_without_release(name, survey, report.lease)} Tell its organisation."
             )
             continue
@@ -209,6 +209,11 @@ def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, 
         for granted in grants:
             if str(granted.leaf) in missing:
                 report.warnings.append(duties.missing_share(name, granted, survey))
+
+
+def _cause(error: MythosError) -> str:
+    """Say why a peer gave no answer, such as a refused connection or an expired certificate."""
+    return error.found or error.message
 
 
 def _missing_shares(reply: Reply) -> list[str]:
