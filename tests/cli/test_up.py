@@ -15,6 +15,8 @@ from mythos.errors import WeightsError
 from mythos.home.layout import Home
 from mythos.home.processes import stop_home
 from mythos.home.settings import HomeSettings
+from mythos.operations.status.duties import RENEW
+from mythos.operations.status.report import Status
 from mythos.operations.up import checks, model, monitor, run
 from mythos.operations.up.journal import Journal
 from mythos.weights import identify
@@ -62,18 +64,17 @@ def test_the_exit_status_names_the_signal(tmp_path: Path) -> None:
     assert "Traceback" not in said
 
 
-def test_a_change_of_the_hubs_readiness_is_said_once(
-    journal: Journal, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    refusals = iter(["", "The disk is full", "The disk is full", "", ""])
-    monkeypatch.setattr(monitor, "refusal", lambda _: next(refusals))
-    watching = monitor.Monitor(journal, None, "")
-    for _ in range(5):
-        watching._hub()
-    assert journal.progress.lines == [
-        "the hub is refusing all requests: The disk is full",
-        "the hub is serving again",
-    ]
+def test_a_warning_of_status_is_said_once(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
+    ending = f"the grant ends in 6 days. {RENEW} 1a2b3c"
+    looks = [[], ["the disk has 900 MB left"], ["the disk has 80 MB left", ending], [ending], []]
+    reports = (Status("home", [], {}, warnings=warnings) for warnings in looks)
+    monkeypatch.setattr(monitor, "status", lambda _: next(reports))
+
+    watching = monitor.Monitor(journal, None)
+    for _ in looks:
+        watching._warnings()
+
+    assert journal.progress.lines == ["warning: the disk has 900 MB left", "all is well again"]
 
 
 @pytest.mark.parametrize(

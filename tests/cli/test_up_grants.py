@@ -18,12 +18,13 @@ from tests.watch.models import write_model
 from mythos._base.files import lock
 from mythos.cli import cli
 from mythos.cli.status import _grant_rows, _rows
-from mythos.errors import GrantError, InputError
+from mythos.errors import GrantError, InputError, MythosError, NetworkError
 from mythos.evidence.publish import Publisher
 from mythos.home.hubs import record_start
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.home.settings import HomeSettings
+from mythos.hub.backends.renewal import renewal_of
 from mythos.hub.backends.sealed import MOVED
 from mythos.hub.backends.versions import VERSION
 from mythos.hub.storage.store import open_store
@@ -37,7 +38,7 @@ from mythos.operations.up.model import preset_file, register_model
 from mythos.operations.up.monitor import Monitor
 from mythos.operations.up.parties import hub_country, prepare
 from mythos.operations.up.run import settle_country
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 pytestmark = pytest.mark.slow
 
@@ -152,6 +153,25 @@ def test_the_end_is_announced_and_the_next_grant_is_taken_in_the_last_hour(grant
     ends_in(grants, 3000)
     assert grants.renew_if_due() == ""
     assert first != noted(grants)["grant"] == grants.journal.notes["in use"]
+    assert str(renewal_of(Digest.parse(first), grants.view.update())) == noted(grants)["grant"]
+
+
+def test_a_renewal_whose_shares_did_not_arrive_is_finished(grants, monkeypatch):
+    def unreachable(*_):
+        raise NetworkError("the release service does not answer")
+
+    before = issued(grants)
+    ends_in(grants, 3000)
+    monkeypatch.setattr("mythos.operations.grants.post", unreachable)
+    with pytest.raises(MythosError, match="does not answer"):
+        grants.renew_if_due()
+
+    deposits = []
+    monkeypatch.setattr("mythos.operations.grants.post", lambda *deposit: deposits.append(deposit))
+    assert grants.renew_if_due() == ""
+    assert len(deposits) == 2
+    assert issued(grants) == before + 1
+    assert noted(grants)["grant"] == grants.journal.notes["in use"]
 
 
 @pytest.mark.parametrize("left", [20 * 86_400, 3000, -86_400, None])
@@ -176,7 +196,7 @@ def test_revoking_a_grant_in_its_last_hour_ends_its_successor_too(grants):
     grants.renew_if_due()
     revoke(grants, first)
     assert typed(grants, "grant", "show", noted(grants)["grant"])["state"] == "revoked"
-    monitor = Monitor(grants.journal, grants, "")
+    monitor = Monitor(grants.journal, grants)
     for _ in range(2):
         monitor._grant()
     assert grants.journal.progress.read().count("--new-grant") == 1

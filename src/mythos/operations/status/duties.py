@@ -19,6 +19,9 @@ from mythos.operations.status.survey import Survey
 from mythos.operations.trust_review import weaknesses
 from mythos.units import Instant
 
+RENEW: Final = "The owner renews it: mythos grant request --replaces"
+"""The remedy for a grant that is near its end."""
+
 _FEW_OPENS: Final = 0.1
 """A warning appears when only this fraction of a grant's engine starts is left."""
 
@@ -53,7 +56,7 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
 
 def nearing_end(granted: Granted, record: Record, now: Instant, title: str) -> list[str]:
     """Warn of a grant that ends soon, or whose engine starts are nearly used up."""
-    remedy = f"The owner renews it: mythos grant request --replaces {short(str(granted.leaf))}"
+    remedy = f"{RENEW} {short(str(granted.leaf))}"
     seconds = granted.not_after.since(now)
     opens = opens_left(granted, record)
 

@@ -2,19 +2,19 @@
 
 The approvers' keys are on this machine, so `up` can approve requests itself. It does so automatically only
 for a first grant or to renew its own. After a revocation, a person has to ask with --new-grant. Every new
-grant starts from the terms of the previous one.
+grant starts from the terms of the previous one, and a renewal replaces that one in the log.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.files import private_folder
-from mythos.custody import Follower, Record, Refused
+from mythos.custody import Follower, Record, Refused, read_request
 from mythos.custody.grant import check
 from mythos.custody.in_force import GRANT_NOTICE
 from mythos.errors import GrantError
@@ -22,6 +22,7 @@ from mythos.evidence.predicates import Determination, Grant, GrantRequest, Recip
 from mythos.home.hubs import grant_in_use, version_in_use
 from mythos.home.names import short
 from mythos.home.settings import FILE, read_settings
+from mythos.hub.backends.renewal import has_same_terms
 from mythos.operations import grants, inbox, sealing
 from mythos.operations.deployment import APPROVERS
 from mythos.operations.guarantees import egress_limit
@@ -107,6 +108,10 @@ class GrantManager:
     def _journal_entry(self) -> dict[str, Any]:
         return self.journal.notes.get(f"grant {self.weights}", {})
 
+    @property
+    def _request_file(self) -> Path:
+        return private_folder(self.journal.home.party("owner") / "requests") / f"{self.weights[7:23]}.json"
+
     def obtain(
         self, law: Determination, *, asked: bool, chosen: bool = False, chose_engine: bool = False
     ) -> CurrentGrant:
@@ -148,6 +153,7 @@ class GrantManager:
 
     def _continue(self, law: Determination, before: GrantRequest | None, *, chose_engine: bool) -> None:
         """Replace this model's grant if it is due, or if the engine or the limits have changed since."""
+        self._finish_renewal()
         held = self._current_grant()
         is_return = CURRENT in self.journal.notes and before and before.weights != held.request.weights
         before = before if before and is_return else held.request
@@ -157,7 +163,17 @@ class GrantManager:
                 raise self._new_grant_error(changed, "other_recipe")
             self._approve(law, before, continues=held.leaf)
         elif _limits(before) != _limits(held.request) or self._wants_successor(held):
-            self._approve(law, before, continues=held.leaf)
+            self._approve(law, before, continues=held.leaf, replaces=True)
+
+    def _finish_renewal(self) -> None:
+        """Issue a renewal again that reached the log, but whose shares may not have reached the approvers."""
+        held = self._current_grant()
+        is_noted = str(held.leaf) == self._journal_entry["grant"]
+        if is_noted or held.is_due or not self._request_file.exists():
+            return
+
+        if read_request(self._request_file.read_bytes()) == held.request:
+            self._issue(self._applied_egress)
 
     def renew_if_due(self) -> str:
         """Renew a grant in its last hour, without downtime. Return a notice if the grant ends soon.
@@ -165,11 +181,13 @@ class GrantManager:
         Raises:
             MythosError: the grant was revoked, or its successor could not be issued or activated.
         """
-        journal, held = self.journal, self._current_grant()
+        self._finish_renewal()
+        journal = self.journal
+        held = self._current_grant()
         if self._wants_successor(held):
             today = self.facts.on(Instant.now().datetime.date(), journal.home)
             self._override(today, held.request)  # fail here, or every check would print step 4 again
-            self._approve(determine(journal, self.facts), held.request, continues=held.leaf)
+            self._approve(determine(journal, self.facts), held.request, continues=held.leaf, replaces=True)
             held = self._current_grant()
         if self.started_with and version_in_use(journal.home.party("host"), self.started_with) != held.leaf:
             take(journal, held.leaf)
@@ -249,7 +267,7 @@ class GrantManager:
         obstacle = ""
         if any(record.revocation(later) for later in self._logged(record, since=logged[0].index)):
             obstacle = "a later grant was revoked"
-        elif _comparable(request) != _comparable(first[1].request):
+        elif not _is_renewal(first[1].request, request):
             obstacle = "it was issued by hand, with terms that differ from those of `mythos up`"
         is_due = (
             until.since(now) <= SOON
@@ -278,8 +296,13 @@ class GrantManager:
         asked: bool = False,
         new: bool = True,
         continues: Digest | None = None,
+        replaces: bool = False,
     ) -> None:
-        """Request a grant on the terms of the one `before`, approve it as both approvers, and issue it."""
+        """Request a grant on the terms of the one `before`, approve it as both approvers, and issue it.
+
+        A grant for another engine `continues` the current one but does not replace it, since the old engine
+        must go on serving if the new one fails to load.
+        """
         journal, egress = self.journal, read_settings(self.journal.home).egress
         named: dict[str, Any] = {
             "weights": self.weights,
@@ -290,13 +313,14 @@ class GrantManager:
             "override": self._override(law, None if asked else before),
             "recipe": self.recipe and grants.read_recipe(self.recipe),
             "software_only": not (before and before.hardware),
+            "replaces": str(continues) if replaces else None,
         }
         if before is None or egress != self._applied_egress:
             named["egress"] = egress or _DEFAULTS["egress"]
         terms = grants.successor_terms(before, named) if before else grants.Terms(**named)
         if before and before.recipe and (loss := _recipe_loss(before.recipe, terms.recipe)):
             journal.say(f"warning: {loss}")
-        file = private_folder(journal.home.party("owner") / "requests") / f"{self.weights[7:23]}.json"
+        file = self._request_file
         options = [*_options(terms, self.recipe), "--out", str(file), *["--new"] * new]
         with journal.command("owner", "grant", "request", *options) as owner:
             grants.request(owner, terms, file, new=new)
@@ -306,11 +330,14 @@ class GrantManager:
                 grants.approve(approver, grants.review(approver, file))
         if continues:  # these approvals would overrule a revocation that came just before them
             self._refuse_revoked(self.view.update(), continues)
-        with journal.command("owner", "grant", "issue", str(file)) as owner:
-            granted = grants.issue(owner, file).grant
-        journal.keep(
-            f"grant {self.weights}", {"grant": str(granted.leaf), "notAfter": str(granted.not_after)}
-        )
+        self._issue(egress)
+
+    def _issue(self, egress: int | None) -> None:
+        with self.journal.command("owner", "grant", "issue", str(self._request_file)) as owner:
+            granted = grants.issue(owner, self._request_file).grant
+
+        note = {"grant": str(granted.leaf), "notAfter": str(granted.not_after)}
+        self.journal.keep(f"grant {self.weights}", note)
         self._note_current(granted.leaf, egress)
 
     def _refuse_revoked(self, record: Record, leaf: Digest) -> None:
@@ -375,8 +402,8 @@ def _limits(request: GrantRequest) -> dict[str, Any]:
     return grants.terms_of(request) | {"recipe": None, "software_only": None}
 
 
-def _comparable(request: GrantRequest) -> GrantRequest:
-    """Blank the fields of a request that differ at every renewal, but keep its duration."""
-    length = Instant(request.not_after.micros - request.not_before.micros)
-    timeless = replace(request, not_before=Instant(0), not_after=length, determination=request.seal)
-    return replace(timeless, version=0, nonce="", replaces=None)
+def _is_renewal(old: GrantRequest, new: GrantRequest) -> bool:
+    """Whether a request has the terms of another, and runs for as long."""
+    return has_same_terms(old, new) and old.not_after.since(old.not_before) == new.not_after.since(
+        new.not_before
+    )

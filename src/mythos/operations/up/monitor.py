@@ -1,37 +1,32 @@
-"""Monitor the services, the witnesses and the grant while `mythos up` is serving."""
+"""While `mythos up` serves: restart services, renew the grant, and print the warnings of `mythos status`."""
 
 from __future__ import annotations
 
-import contextlib
+import re
 import time
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
 from mythos.errors import MythosError
-from mythos.evidence.client import LogClient
-from mythos.home.supervisor import refusal
+from mythos.operations.status import status
+from mythos.operations.status.duties import RENEW
 from mythos.operations.up.grant import GrantManager
 from mythos.operations.up.journal import Journal, Progress
-from mythos.operations.up.parties import witness_problems
 
 VERSION_SWITCH: Final = "handed over"
 """The journal key under which a second `mythos up` records the model version that it switched the hub to."""
-_CHECK_SECONDS: Final = 30.0  # between two checks of the witnesses, the hub and the grant
+_CHECK_SECONDS: Final = 30.0  # between two checks of the grant and the status
 
 
 @dataclass(slots=True)
 class Monitor:
-    """Keeps a home's services running and its grant valid, and reports each change once.
-
-    Attributes:
-        hub: the address of the hub's readiness probe.
-    """
+    """Keeps a home's services running and its grant valid, and reports each change once."""
 
     journal: Journal
     grants: GrantManager
-    hub: str
-    _last_messages: dict[str, str] = field(default_factory=dict[str, str])
+    _grant_notice: str = ""
+    _shown_warnings: set[str] = field(default_factory=set[str])
     _checked_at: float = -_CHECK_SECONDS
 
     def look(self) -> None:
@@ -40,9 +35,8 @@ class Monitor:
         if time.monotonic() - self._checked_at > _CHECK_SECONDS:
             self._checked_at = time.monotonic()
             self._follow_version()
-            self._witnesses()
             self._grant()
-            self._hub()
+            self._warnings()
 
     def _follow_version(self) -> None:
         """If a second `mythos up` has switched the hub to another version, renew that version's grant."""
@@ -55,33 +49,30 @@ class Monitor:
             self.grants = replace(self.grants, weights=handed["serving"]["weights"], facts=law, recipe=recipe)
             journal.say(f"the hub now serves {handed['serving']['name']}")
 
-    def _report_change(self, topic: str, text: str) -> bool:
-        """Print `text` unless it repeats the last message on its topic. Return whether it was new."""
-        is_new = self._last_messages.get(topic, "") != text
-        self._last_messages[topic] = text
-        if is_new and text:
-            self.journal.say(text)
-        return is_new
-
     def _grant(self) -> None:
         try:
-            self._report_change("grant", self.grants.renew_if_due())
+            notice = self.grants.renew_if_due()
         except (MythosError, OSError) as error:
-            self._report_change("grant", f"the grant was not renewed: {error}")
+            notice = f"the grant was not renewed: {error}"
 
-    def _hub(self) -> None:
-        reason = refusal(self.hub)
-        if (
-            self._report_change("hub", reason and f"the hub is refusing all requests: {reason}")
-            and not reason
-        ):
-            self.journal.say("the hub is serving again")
+        if notice and notice != self._grant_notice:
+            self.journal.say(notice)
+        self._grant_notice = notice
 
-    def _witnesses(self) -> None:
-        """Report a new witness problem: entries are not trusted until they are cosigned."""
-        with (
-            contextlib.suppress(MythosError),
-            LogClient(self.journal.home.address("log"), timeout=5) as client,
-        ):
-            problems = witness_problems(client)
-            self._report_change("witnesses", problems and f"the log is currently not witnessed: {problems}")
+    def _warnings(self) -> None:
+        """Print the new warnings. One whose times or counts alone have changed is not new."""
+        try:
+            warnings = status(self.journal.home).warnings
+        except (MythosError, OSError) as error:
+            warnings = [f"the state of this home is unknown: {error}"]
+
+        # Nobody has to renew this home's grant by hand, and `_grant` says when it cannot be renewed.
+        current = {re.sub(r"\d+", "", warning): warning for warning in warnings if RENEW not in warning}
+
+        for wording, warning in current.items():
+            if wording not in self._shown_warnings:
+                self.journal.say(f"warning: {warning}")
+
+        if self._shown_warnings and not current:
+            self.journal.say("all is well again")
+        self._shown_warnings = set(current)

@@ -130,11 +130,11 @@ def _await_witnesses(journal: Journal) -> None:
                 return
             except LogError as error:
                 if error.code != "timeout" or time.monotonic() >= deadline:
-                    found = witness_problems(client) or str(error)
+                    found = _witness_problems(client) or str(error)
                     raise LogError("the witnesses are not cosigning the log", found=found) from error
 
 
-def witness_problems(log: LogClient) -> str:
+def _witness_problems(log: LogClient) -> str:
     """Describe why witnesses do not cosign."""
     problems = {name: state["problem"] for name, state in log.status()["witnesses"].items()}
     return "; ".join(f"{name}: {problem}" for name, problem in problems.items() if problem)

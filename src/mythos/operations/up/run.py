@@ -141,8 +141,7 @@ def running(
         )
         remember_options(journal, given)
         journal.keep(VERSION_SWITCH, {})
-        probe = f"http://127.0.0.1:{settings.port}/readyz"
-        monitor = Monitor(journal, grants, probe)
+        monitor = Monitor(journal, grants)
         yield RunningDeployment(
             journal, settings, monitor, key if is_first else None, round(time.monotonic() - started, 3)
         )
