@@ -2,7 +2,7 @@
 
 import json
 import time
-from contextlib import closing
+from contextlib import closing, nullcontext
 from pathlib import Path
 
 import pytest
@@ -12,7 +12,7 @@ from mythos._base.files import write_private
 from mythos.cli import cli
 from mythos.errors import ClockError
 from mythos.evidence.log import Log
-from mythos.evidence.note import Signature, SigningKey, cosign
+from mythos.evidence.note import Checkpoint, Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
 from mythos.home.clock import check_clock
 from mythos.home.layout import Home
@@ -72,6 +72,25 @@ def test_a_home_that_was_ahead_is_refused_with_days_and_the_way_back(home: Home)
         check_clock(home)
     assert run(home)["behindSeconds"] == pytest.approx(2 * DAY, abs=60)
     assert ask(home, int(time.time())) == 503, "asking alone changes nothing"
+
+
+@pytest.mark.parametrize(("ahead", "is_refused"), [(1, False), (2, True)])
+def test_it_takes_two_other_witnesses_to_say_that_the_clock_is_behind(
+    tmp_path: Path, ahead: int, is_refused: bool
+) -> None:
+    home = Home(tmp_path)
+    log = SigningKey.generate("log")
+    witnesses = [SigningKey.generate(name, cosigner=True) for name in "abc"]
+    listed = "".join(f"witness {key.name} {key.verify_key}\n" for key in witnesses)
+    home.policy.write_text(f"log {log.verify_key}\n{listed}quorum none\n")
+
+    note = Checkpoint("log", 1, bytes(32)).sign(log)
+    now = int(time.time())
+    lines = [cosign(key, note.text, now + DAY * (number < ahead)) for number, key in enumerate(witnesses)]
+    write_private(home.log / "witnessed", str(note.with_signatures(lines)).encode())
+
+    with pytest.raises(ClockError) if is_refused else nullcontext():
+        check_clock(home)
 
 
 def test_mending_lets_the_witness_sign_the_present_and_forgets_no_head(home: Home) -> None:

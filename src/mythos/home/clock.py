@@ -29,7 +29,7 @@ _MICROS: Final = 1_000_000
 
 
 def last_signed(home: Home) -> Instant | None:
-    """Return the latest witness timestamp known to this home, or `None` if there is none."""
+    """Return the latest time that this home's own witness, or two of its log's witnesses, signed."""
     seconds = [0]
     for witness in _witnesses(home):
         with witness as opened:
@@ -37,7 +37,9 @@ def last_signed(home: Home) -> Instant | None:
     head = home.path / "log" / "witnessed"
     if head.exists() and home.policy.exists():
         witness_keys = Policy.parse(home.policy.read_bytes()).witnesses.values()
-        seconds += [signature.time for signature in Note.parse(head.read_bytes()).verified(witness_keys)]
+        cosignatures = Note.parse(head.read_bytes()).verified(witness_keys)
+        times = sorted(signature.time for signature in cosignatures)
+        seconds += times[:-1] or times  # one other party's fast clock must not stop this home
     return Instant(max(seconds) * _MICROS) if any(seconds) else None
 
 
