@@ -109,7 +109,7 @@ def sent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, byt
     (keys / "owner.key").chmod(0o600)
     found: list[tuple[str, bytes]] = []
 
-    def act_once(_home: object, _party: str, _log: str | None, key: str, make: Any) -> Appended:
+    def act_once(_home: object, _party: str, _log: str | None, key: str, make: Any, **_: object) -> Appended:
         found.append((key, make()))
         return Appended(len(found) - 1, b"", len(found))
 

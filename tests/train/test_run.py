@@ -303,7 +303,7 @@ def test_statements_are_appended_and_wait_for_a_log_that_is_away(
             return ""
 
     def act_once(
-        _home: Home, _party: str, _log: str | None, name: str, make: Callable[[], bytes]
+        _home: Home, _party: str, _log: str | None, name: str, make: Callable[[], bytes], **_: object
     ) -> Appended:
         if away[0] and len(appended) == 1:
             away[0] = False

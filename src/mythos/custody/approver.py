@@ -52,7 +52,7 @@ from mythos.errors import (
     MalformedError,
     NotTrustedError,
 )
-from mythos.evidence.client import LogClient
+from mythos.evidence.client import LogClient, idempotency_key
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, SigningKey, decode64
 from mythos.evidence.predicates import Grant, GrantRequest, Release, Share
@@ -440,8 +440,9 @@ class Approver:
 
         # The log refuses other bytes under the same idempotency key, and the key names the day.
         day, _, _ = str(now).partition("T")
+        key = idempotency_key(self._signer(record), f"refused:{grant.hex}:{refused.code}:{day}")
         with contextlib.suppress(KeyReusedError):
-            self.log.append([entry], f"refused:{grant.hex}:{refused.code}:{day}")
+            self.log.append([entry], key)
 
     def _share(self, granted: Granted, grant: Digest) -> tuple[KeyPair, bytes, bytes]:
         """Load and verify a deposited share. Return its key pair, wrapped bytes and keyring.

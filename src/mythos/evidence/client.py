@@ -7,6 +7,7 @@ log.wait(appended.index + 1)                        # witnessed: the text of a c
 
 from __future__ import annotations
 
+import hashlib
 import ssl
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
@@ -20,13 +21,14 @@ from mythos._base.http import Peer, Reply
 from mythos._base.tls import PARTIES
 from mythos.errors import InputError, LogError, MythosError
 from mythos.evidence.merkle import leaf_hash, pack, unpack
-from mythos.evidence.note import decode64
+from mythos.evidence.note import SigningKey, decode64
 from mythos.evidence.statement import canonical, check_size
 
 State = Literal["acknowledged", "published", "witnessed"]
 
 MAX_BATCH: Final = 4_096
 BUNDLE: Final = "application/octet-stream"
+_SHOWN: Final = 100  # characters of an action's name in its idempotency key, for error messages
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +38,15 @@ class Appended:
     index: int
     leaf_hash: bytes
     size: int
+
+
+def idempotency_key(signer: SigningKey, action: str) -> str:
+    """Derive an action's idempotency key, which is the same each time and which only the signer can know.
+
+    Anybody who could guess a key could use it up first, by repeating one of the signer's statements under it.
+    """
+    secret = signer.sign(b"mythos idempotency key\0" + action.encode())
+    return f"{action[:_SHOWN]}:{hashlib.sha256(secret).hexdigest()}"
 
 
 class LogClient(Peer):

@@ -20,7 +20,7 @@ from mythos.custody.follower import Follower
 from mythos.custody.keys import HpkePrivateKey, KeyPair
 from mythos.custody.record import Record
 from mythos.errors import HomeError, InputError, MalformedError, NoTrustError
-from mythos.evidence.client import Appended, LogClient
+from mythos.evidence.client import Appended, LogClient, idempotency_key
 from mythos.evidence.monitor import Monitor, Reading
 from mythos.evidence.note import SigningKey
 from mythos.evidence.policy import Policy, Trust
@@ -89,7 +89,7 @@ class Party:
         """Sign a statement and append it exactly once, even if the program is killed and run again.
 
         Args:
-            name: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
+            name: identifies the action, such as `seal:sha256:…`. It must not contain a time.
             statement: the statement, or a function that builds it. The function is not called on a retry.
             key: signs instead of the party's newest key.
         """
@@ -99,7 +99,7 @@ class Party:
             unsigned = statement() if callable(statement) else statement
             return Envelope.sign(unsigned, signer).to_bytes()
 
-        return act_once(self.home, self.name, self.log, name, make)
+        return act_once(self.home, self.name, self.log, name, make, signer=signer)
 
 
 class FollowingKey(SigningKey):
@@ -223,22 +223,31 @@ def read_log(home: Home, log: str | None, *, decisions: bool = False) -> Reading
         return monitor.read(client.checkpoint("acknowledged"))
 
 
-def act_once(home: Home, party: str, log: str | None, key: str, make: Callable[[], bytes]) -> Appended:
+def act_once(
+    home: Home, party: str, log: str | None, name: str, make: Callable[[], bytes], *, signer: SigningKey
+) -> Appended:
     """Append a statement exactly once, even if the command is killed and run again.
 
-    The signed bytes are saved in the party's outbox before they are sent. A retry with the same key sends the
-    same bytes, and the log returns their existing index.
+    The signed bytes are saved in the party's outbox before they are sent. A retry of the same action sends
+    the same bytes, and the log returns their existing index.
 
     Args:
         home: the home.
         party: the party whose outbox is used.
         log: the log's address, or None for the home's own.
-        key: the idempotency key, such as `seal:sha256:…`. It must not contain a time.
+        name: identifies the action, such as `seal:sha256:…`. It must not contain a time.
         make: builds and signs the envelope; called only when the outbox has none.
+        signer: the key that `make` signs with.
     """
     outbox = private_folder(home.party(party) / "outbox")
-    envelope_path = outbox / f"{hashlib.sha256(key.encode()).hexdigest()}.dsse"
+    envelope_path = outbox / f"{hashlib.sha256(name.encode()).hexdigest()}.dsse"
+    key_path = envelope_path.with_suffix(".idempotency")  # saved, because the signer may be replaced
     if not envelope_path.exists():
-        write_private(envelope_path, make())
+        envelope = make()
+        write_private(key_path, idempotency_key(signer, name).encode())
+        write_private(envelope_path, envelope)
+
+    # An earlier release saved no key, and sent the statement under the action's name.
+    key = key_path.read_text(encoding="utf-8") if key_path.exists() else f"{party}:{name}"
     with LogClient(log or home.address("log")) as client:
-        return client.append([envelope_path.read_bytes()], f"{party}:{key}")[0]
+        return client.append([envelope_path.read_bytes()], key)[0]

@@ -121,11 +121,13 @@ def issue(
         write_private(document_path, data)
     document = base64.b64encode(data).decode() if inline else None
 
+    signer = read_key(path)
+
     def make() -> bytes:
         act = Act(draft.id, draft.authority, document, now).statement(Subject(draft.id, draft.digest))
-        return Envelope.sign(act, read_key(path)).to_bytes()
+        return Envelope.sign(act, signer).to_bytes()
 
-    appended = act_once(home, party.name, log, f"directive:{draft.digest}", make)
+    appended = act_once(home, party.name, log, f"directive:{draft.digest}", make, signer=signer)
     _ask_service(home, "POST", "/v1/read")
     void = dict(fetch_ledger(home, log).held.void)
     if appended.index in void:

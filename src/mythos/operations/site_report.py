@@ -361,7 +361,7 @@ class SiteFiles:
             return Envelope.sign(act.statement(*about), key).to_bytes()
 
         name = self.read(now)[0].name
-        return act_once(self.home, self.party, self.log, f"served:{name}:{span.name}", make)
+        return act_once(self.home, self.party, self.log, f"served:{name}:{span.name}", make, signer=key)
 
     def recount(self, span: Period, now: Instant) -> list[dict[str, Any]]:
         """Compare each day's tokens in the receipts that this home can decrypt with the usage record.
