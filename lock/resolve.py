@@ -16,7 +16,7 @@ from pathlib import Path
 HERE = Path(__file__).parent
 PROJECT = tomllib.loads((HERE.parent / "pyproject.toml").read_text(encoding="utf-8"))
 EXTRA_LOCKS = HERE.resolve().parent / "src" / "mythos" / "_base" / "locks"
-FOR_MODELS = ("huggingface-hub", "llguidance", "numpy", "pillow", "xllamacpp")
+FOR_MODELS = ("apsw", "huggingface-hub", "llguidance", "numpy", "pillow", "xllamacpp")
 
 
 def compile_lock(

@@ -43,7 +43,8 @@ def test_a_front_that_cannot_save_stops(error, patience, tmp_path, monkeypatch):
     process = SimpleNamespace(getpid=int, kill=lambda _, sent: signals.append(sent))
     monkeypatch.setattr(saved_home, "os", process)
     saved = saved_home.SavedHome(Home(tmp_path / "home"), "host", None)
-    saved.save = save
+    saved.save_changes = save
+    saved._blocks = SimpleNamespace(disk=SimpleNamespace(failure=None))
 
     with pytest.raises(type(error)), saved.saving(reported.append):
         wait_until(lambda: signals)

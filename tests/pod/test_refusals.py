@@ -8,11 +8,10 @@ from types import SimpleNamespace
 import pytest
 from tests.custody.makers import IMAGE, Amd, Guest
 from tests.custody.test_platforms import listing
-from tests.custody.world import KEYS, NOW, World, refused
+from tests.custody.world import KEYS, NOW, refused
 from tests.deployment import memory_deployment
 from tests.estate import ZERO
 from tests.pod.pods import VERITY
-from tests.pod.test_state import KEY, Disk
 
 from mythos._base import extras
 from mythos.custody.hardware import Examiner
@@ -84,21 +83,6 @@ def test_the_attester_vouches_only_for_a_key_that_a_cell_has_announced(tmp_path_
         finally:
             listener.shutdown(socket.SHUT_RDWR)
             thread.join()
-
-
-def test_a_damaged_or_missing_disk_and_a_log_that_drops_the_head_stop_a_pod(tmp_path):
-    disk = Disk(tmp_path / "disk", World())
-    state, _ = disk.boot()
-    image = disk.path.read_bytes()
-    end = len(image.rstrip(b"\0"))
-    with refused("state_damaged"):
-        disk.boot(image[: end - 1] + bytes([image[end - 1] ^ 1]) + image[end:])
-    disk.log.append = lambda _: [SimpleNamespace(index=0)]
-    with pytest.raises(MythosError, match="lacks the state's head"):
-        state.save([b"1"], KEY)
-    disk.path.unlink()
-    with pytest.raises(MythosError, match="cannot be written"):
-        state.begin([b"1"])
 
 
 def test_one_hubs_pod_gets_no_secret_of_another_hub_on_the_same_platform(tmp_path):

@@ -48,7 +48,7 @@ EXTRAS: Final = {
 }
 """The top-level modules that each extra installs."""
 
-FOR_MODELS: Final = frozenset({"PIL", "huggingface_hub", "llguidance", "numpy", "xllamacpp"})
+FOR_MODELS: Final = frozenset({"PIL", "apsw", "huggingface_hub", "llguidance", "numpy", "xllamacpp"})
 """The modules of a full installation that lock/party.txt leaves out."""
 
 _LOCKS: Final = Path(__file__).with_name("locks")

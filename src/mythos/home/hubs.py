@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import Any
 
 from mythos._base import strict_json
-from mythos._base.databases import connect
 from mythos._base.files import write_atomic
 from mythos.errors import HubError
 from mythos.hub.backends.crashes import CRASH
 from mythos.hub.backends.sealed import MOVED
 from mythos.hub.backends.versions import NEXT, VERSION, latest_grant
+from mythos.hub.storage.medium import medium_of
 from mythos.hub.storage.store import open_store
 from mythos.units import Digest
 
@@ -41,7 +41,7 @@ def fact(folder: Path, name: str) -> bytes:
     if not path.exists():
         return b""
     try:
-        with contextlib.closing(connect(path)) as database:
+        with contextlib.closing(medium_of(path).connect()) as database:
             row = database.execute("SELECT value FROM facts WHERE name = ?", (name,)).fetchone()
     except sqlite3.Error as error:
         if "no such table" in str(error):  # the hub was killed while it created the database

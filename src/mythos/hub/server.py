@@ -321,7 +321,7 @@ async def _journal(
     """Make the hub's receipts. A replica shares them and its API keys, and hands them over at the end."""
     arguments = (
         store,
-        Vault(_transcript_key(settings.folder)),
+        Vault(transcript_key(settings.folder)),
         settings.signer,
         settings.log,
         settings.monitor,
@@ -452,7 +452,7 @@ async def _sweep(settings: Settings, store: Store, parts: Parts, replica: Replic
     await repeat(erase, _SWEEP_INTERVAL)
 
 
-def _transcript_key(folder: Path) -> bytes:
+def transcript_key(folder: Path) -> bytes:
     """The host's own key for transcripts at rest, made on first use."""
     path = folder / "keys" / "transcripts.key"
     if not path.exists():

@@ -31,7 +31,7 @@ from mythos.units import Instant
 __all__ = ["DecisionLog", "Minutes", "Orders", "People", "Posts"]
 
 _GRACE_SECONDS: Final = 5.0  # after this, a finished minute gets no more records
-_LOGGED: Final = "decisions-logged"
+DECISIONS_LOGGED: Final = "decisions-logged"
 _MAX_MINUTES: Final = 256  # in one log entry
 
 EVERY: Final = 300.0
@@ -217,7 +217,7 @@ class DecisionLog:
 
         Call `write` first: pending records are not included.
         """
-        logged = int(await posts.fact(_LOGGED) or b"-1")
+        logged = int(await posts.fact(DECISIONS_LOGGED) or b"-1")
         self._unlogged = {minute for minute in self._unlogged if minute.micros > logged}
         finished = sorted(minute for minute in self._unlogged if now.since(minute) >= 60 + _GRACE_SECONDS)[
             :_MAX_MINUTES
@@ -231,7 +231,7 @@ class DecisionLog:
             statement = replace(act, hub=hub, replica=replica).statement(
                 Subject(f"{act.hub} {act.from_}", act.root)
             )
-            await posts.post([statement], **{_LOGGED: str(finished[-1].micros).encode()})
+            await posts.post([statement], **{DECISIONS_LOGGED: str(finished[-1].micros).encode()})
             self._pace.take(seconds)
         return len(roots)
 

@@ -9,11 +9,11 @@ The table `moves` lists the lines that changed in this way, for the second copy 
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from mythos._base.databases import transaction
+from mythos.hub.storage.medium import Database
 from mythos.hub.storage.retention import empty_journal
 
 
@@ -52,7 +52,7 @@ class Holding(NamedTuple):
 class Moves:
     """The statements of a move. Call the methods on the database's thread."""
 
-    def __init__(self, db: sqlite3.Connection) -> None:
+    def __init__(self, db: Database) -> None:
         self._db = db
 
     def newest_held(self, count: int) -> dict[int, dict[str, int]]:

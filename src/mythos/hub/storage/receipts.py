@@ -223,7 +223,7 @@ class Receipts:
             digest.update(promise.request)
             transcript["requestCommitment"] = digest.digest()
             if whole:
-                transcript["stored"] = await self._store.keep(promise.request)
+                transcript["stored"] = await self._store.keep(name, promise.request)
         self._open[name] = transcript
         locked = self._vault.lock(name, transcript)
         try:
@@ -454,7 +454,9 @@ class Receipts:
             return None
         if "stored" not in transcript:
             request = transcript["request"]
-        elif (request := await asyncio.to_thread(self._store.requests.read, transcript["stored"])) is None:
+        else:
+            request = await asyncio.to_thread(self._store.kept_request, row.id, transcript["stored"])
+        if request is None:
             return None
         data = _opened(transcript) | {"request": request, "answer": transcript["answer"] or b""}
         data |= {CLOSED: transcript[CLOSED].encode()} if CLOSED in transcript else {}

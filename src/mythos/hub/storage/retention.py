@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import sqlite3
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,10 +11,12 @@ from typing import Final
 
 from mythos.errors import InputError
 from mythos.hub.storage import segments
+from mythos.hub.storage.medium import Database
 from mythos.units import Instant
 
 SWEEP_SECONDS: Final = 3600
 _DAY: Final = 86_400
+_ERASED_AT_ONCE: Final = 256  # a pod keeps the journal of a transaction in memory
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,14 +94,21 @@ class Retention:
         return RetentionTerms(True, now.plus(least * _DAY), now.plus(most * _DAY))
 
 
-def erase_due(db: sqlite3.Connection, schema: str, requests: Path, before: int) -> int:
+def erase_due(db: Database, schema: str, requests: Path, before: int) -> int:
     """Erase transcripts that are due, or older than `before` (microseconds) and past their minimum."""
     update = f"""UPDATE {schema}.receipts SET transcript = NULL, erased = :now
-        WHERE transcript IS NOT NULL AND leaf IS NOT NULL AND """  # noqa: S608 (ours)
+        WHERE rowid IN (SELECT rowid FROM {schema}.receipts
+            WHERE transcript IS NOT NULL AND leaf IS NOT NULL AND {{}} LIMIT {_ERASED_AT_ONCE})"""  # noqa: S608 (ours)
     times = {"now": Instant.now().micros, "before": before}
     due = ("erase_at <= :now", "opened < :before AND coalesce(keep_until, 0) <= :now")
-    if erased := sum(db.execute(update + condition, times).rowcount for condition in due):
+
+    erased = 0
+    for condition in due:
+        while count := db.execute(update.format(condition), times).rowcount:
+            erased += count
+    if erased:
         empty_journal(db, schema)
+
     # A transcript that moved to another replica has left its large request here.
     needed = f"""SELECT min(opened) FROM (
         SELECT min(opened) AS opened FROM {schema}.receipts WHERE transcript IS NOT NULL
@@ -112,6 +120,6 @@ def erase_due(db: sqlite3.Connection, schema: str, requests: Path, before: int) 
     return erased
 
 
-def empty_journal(db: sqlite3.Connection, schema: str) -> None:
+def empty_journal(db: Database, schema: str) -> None:
     """Truncate the write-ahead log, in which earlier versions of an erased row would stay."""
     db.execute(f"PRAGMA {schema}.wal_checkpoint(TRUNCATE)").fetchall()

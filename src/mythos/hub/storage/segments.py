@@ -24,7 +24,7 @@ from mythos.units import Instant
 
 FOLDER: Final = "requests"
 _HOUR: Final = 3_600_000_000
-_NONCE: Final = bytes(12)  # no key is used twice
+NONCE: Final = bytes(12)  # no key is used twice
 _NAME: Final = re.compile(r"(\d+)-[0-9a-f]{16}")
 """A file's name is its hour and a random part. It has one writer, so an older copy is always a prefix."""
 
@@ -52,7 +52,7 @@ class SegmentFiles:
 
     def _append(self, data: bytes) -> SegmentLocation:
         hour, key = Instant.now().micros // _HOUR, secrets.token_bytes(32)
-        locked = AESGCM(key).encrypt(_NONCE, data, None)
+        locked = AESGCM(key).encrypt(NONCE, data, None)
         current, self._current = self._current, None  # after a failed write, begin another file
         if current is None or current[0] != hour:
             current = hour, _created(self._folder, f"{hour}-{secrets.token_hex(8)}")
@@ -67,15 +67,25 @@ class SegmentFiles:
     def read(self, stored: SegmentLocation) -> bytes | None:
         """Read a request; None if its file is gone or damaged."""
         try:
-            with open(self._folder / stored["file"], "rb") as file:
-                file.seek(stored["offset"])
-                return AESGCM(bytes.fromhex(stored["key"])).decrypt(_NONCE, file.read(stored["size"]), None)
-        except (FileNotFoundError, InvalidTag):
+            return AESGCM(bytes.fromhex(stored["key"])).decrypt(
+                NONCE, read_encrypted(self._folder, stored), None
+            )
+        except InvalidTag:
             return None
 
     def close(self) -> None:
         """Wait for what is being written."""
         self._thread.shutdown()
+
+
+def read_encrypted(folder: Path, stored: SegmentLocation) -> bytes:
+    """Return a request as its file has it, or nothing if that is gone."""
+    try:
+        with open(folder / stored["file"], "rb") as file:
+            file.seek(stored["offset"])
+            return file.read(stored["size"])
+    except FileNotFoundError:
+        return b""
 
 
 def erase(folder: Path, before: int) -> None:

@@ -3,6 +3,8 @@
 It is one SQLite file in the host's data directory (WAL, `synchronous=FULL`: a commit is on the disk when it
 returns). Calls run in order on one dedicated thread, so that the event loop never waits for the disk and a
 `finish` never overtakes its `begin`. Journal lines that are waiting share one commit.
+
+In a confidential pod it lies on another medium (see `medium`), where a commit lasts once the pod has saved.
 """
 
 from __future__ import annotations
@@ -22,11 +24,12 @@ from pathlib import Path
 from typing import Any, Final, Literal, ParamSpec, TypeVar
 
 from mythos._base import strict_json
-from mythos._base.databases import connect, disk_is_full, migrate, transaction
+from mythos._base.databases import disk_is_full, migrate, transaction
 from mythos._base.files import lock
 from mythos.errors import HubError
 from mythos.evidence.note import Note
 from mythos.hub.storage import segments
+from mythos.hub.storage.medium import medium_of
 from mythos.hub.storage.moves import Moves
 from mythos.hub.storage.quotas import NO_QUOTA, Quota
 from mythos.hub.storage.retention import RetentionTerms, empty_journal, erase_due
@@ -164,25 +167,24 @@ class Store:
 
     def __init__(self, path: Path) -> None:
         self._path = path
+        self._medium = medium_of(path)
         with self.named():
             path.touch(mode=0o600)
-            self._db = connect(path)
+            self._db = self._medium.connect()
             try:
                 self._prepare()
-                self._reader = connect(path)
+                self._reader = self._medium.connect()
             except BaseException:
                 self._db.close()
                 raise
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="hub-db")
-        self.requests = segments.SegmentFiles(path.with_name(segments.FOLDER))
         self.moves = Moves(self._db)
         self._waiting: list[_Write] = []
         self._writing = self._was_full = False
         self._tenants: tuple[int, list[str]] = 0, []
 
     def _prepare(self) -> None:
-        for pragma in ("journal_mode=WAL", "synchronous=FULL", "secure_delete=ON", "busy_timeout=5000"):
-            self._db.execute(f"PRAGMA {pragma}")
+        self._medium.prepare(self._db)
         migrate(self._db.execute, self._path, _FORMATS)
 
     async def run(self, call: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
@@ -249,12 +251,16 @@ class Store:
         except sqlite3.Error as error:
             raise self._failure(error) from error
 
-    async def keep(self, request: bytes) -> segments.SegmentLocation:
-        """Write a large request beside the database; raises `HubError` as `run` does."""
+    async def keep(self, name: str, request: bytes) -> segments.SegmentLocation:
+        """Write a receipt's large request beside the database; raises `HubError` as `run` does."""
         try:
-            return await self.requests.append(request)
-        except OSError as error:
+            return await self._medium.keep(name, request)
+        except (OSError, sqlite3.Error) as error:
             raise self._failure(error) from error
+
+    def kept_request(self, name: str, location: segments.SegmentLocation) -> bytes | None:
+        """Read what `keep` has written; None if it is gone or damaged. Safe on any thread."""
+        return self._medium.read(name, location)
 
     def _failure(self, error: Exception) -> HubError:
         folder = self._path.parent
@@ -275,7 +281,7 @@ class Store:
 
     async def is_full(self) -> bool:
         """Whether the disk is full. After a failed write, try another: free space does not show a quota."""
-        if disk_is_full(OSError(), self._path):
+        if self._medium.is_full():
             return True
         if self._was_full:
             with contextlib.suppress(HubError):
@@ -286,7 +292,7 @@ class Store:
 
     def close(self) -> None:
         """Finish pending operations and close the file."""
-        self.requests.close()
+        self._medium.close()
         self._thread.shutdown(wait=True)
         if self._waiting:
             self._commit_group(self._waiting)
