@@ -4,6 +4,7 @@ Tests take this environment and the model that other tests have fetched. With ev
 builds the wheel, installs it into an empty environment and lets that fetch the model.
 """
 
+import compileall
 import json
 import os
 import shutil
@@ -17,6 +18,7 @@ from typing import Any
 
 import pytest
 from tests.estate import free_port
+from tests.release.party import build
 
 ROOT = Path(__file__).parents[2]
 
@@ -64,6 +66,21 @@ def from_wheel(folder: Path) -> Installed:
     subprocess.run([*inside, "--require-hashes", "-r", str(ROOT / "lock" / "core.txt")], check=True)
     subprocess.run([*inside, "--no-deps", str(wheel)], check=True)
     return Installed(python)
+
+
+@pytest.fixture(scope="session")
+def dist(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A release of this checkout. The ministry's packages lie in it too, since a test's hosts reach no index."""
+    compileall.compile_dir(
+        ROOT / "src", quiet=1
+    )  # the hosts' users cannot, and would compile at every command
+
+    folder = tmp_path_factory.mktemp("release") / "dist"
+    build.build_release(ROOT, folder)
+
+    download = ["download", "--quiet", "--no-deps", "--require-hashes", "-r", ROOT / "lock" / "party.txt"]
+    subprocess.run([sys.executable, "-m", "pip", *download, "--dest", folder], check=True)
+    return folder
 
 
 @dataclass(frozen=True)

@@ -42,7 +42,7 @@ class Shell:
         with self._output.open("wb") as output:
             self._shell = subprocess.Popen(
                 command,
-                env={"LANG": "C.UTF-8", "OMP_NUM_THREADS": "1", **environment},
+                env={"LANG": "C.UTF-8", "OMP_NUM_THREADS": "1", "PIP_NO_INDEX": "1", **environment},
                 cwd=folder,
                 stdin=subprocess.PIPE,
                 stdout=output,
@@ -73,7 +73,7 @@ class Shell:
         assert status == 0, self._report(command, printed)
         if command.endswith("&"):
             self.type(
-                'until ss -Htlnp | grep -q "pid=$!,"; do kill -0 $! || break; sleep 0.1; done; kill -0 $!'
+                'until ss -Htlnp | grep -q "pid=$!,"; do kill -0 $! || break; sleep 0.3; done; kill -0 $!'
             )
         return printed
 

@@ -1,6 +1,7 @@
 """Machines that boot the real systemd, each on one of the hosts of `hosts`.
 
 A machine's root is a copy-on-write view of this machine's files, so nothing that it writes outlasts the test.
+Install no package on this machine meanwhile: the kernel does not allow changes below such a view.
 Its systemd is process 1 of its own namespaces, sees only a control group of its own, cannot change kernel
 settings, and knows no units but the journal's and those that the test installs.
 """
@@ -19,7 +20,7 @@ from tests.e2e.hosts import Shell, network
 from tests.waiting import wait_until
 
 _SYSTEMD = "/lib/systemd/systemd"
-_PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/llama/bin"
+_PATH = f"/usr/local/bin:{Path(sys.executable).parent}:/usr/sbin:/usr/bin:/sbin:/bin"
 _KEPT = ("home", "var/lib", "mnt")
 """The folders that lie outside the copy-on-write view, where `scp` and the test can reach them."""
 
@@ -36,7 +37,7 @@ for kept in {kept}; do mkdir -p {disk}/$kept && mount --bind {disk}/$kept {root}
 mkdir -p {root}/network {root}/opt/llama {root}/units {root}/.kernel/proc && chmod 700 {root}/.kernel &&
 mount --bind {disk}/.. {root}/network && mount --bind -o ro {llama} {root}/opt/llama &&
 mount -t tmpfs -o mode=755 tmpfs {root}/etc/systemd/system && mount -t tmpfs -o mode=755 tmpfs {root}/usr/local/bin &&
-cat /etc/hosts > {root}/etc/hosts && cp {scp} {root}/usr/local/bin/scp && ln -s {mythos} {root}/usr/local/bin/ &&
+cat /etc/hosts > {root}/etc/hosts && cp {scp} {root}/usr/local/bin/scp &&
 cp /lib/systemd/system/systemd-journald.{{service,socket}} {root}/units &&
 for target in sysinit basic sockets timers shutdown network-online time-sync; do
     echo '[Unit]' > {root}/units/$target.target; done &&
@@ -84,7 +85,6 @@ class Machine:
             disk=self.disk,
             kept=" ".join(_KEPT),
             llama=Path(shutil.which("llama-server")).resolve().parents[1],
-            mythos=Path(sys.executable).with_name("mythos"),
             scp=folder / "scp",
         )
         host.type(install.strip())
@@ -97,6 +97,7 @@ class Machine:
             [
                 *("sh", "-c", f'echo $$ > {self._group}/cgroup.procs && exec "$@"', "sh"),
                 *("nsenter", f"--target={self._host.pid}", "--net", "--mount"),
+                *("setpriv", "--pdeathsig=KILL"),  # the machine goes off even if the test is killed
                 *("unshare", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "--kill-child"),
                 *("bash", "-c", script),
             ],
@@ -125,7 +126,8 @@ class Machine:
 
     def journal(self):
         """Return the last messages of the machine's services since it was booted."""
-        return self.shell("root").type("journalctl --no-pager --lines 80") if self._boot else ""
+        is_on = self._boot is not None and self._boot.poll() is None
+        return self.shell("root").type("journalctl --no-pager --lines 80") if is_on else ""
 
     def switch_off(self):
         """Cut the power: every process ends at once."""
@@ -146,7 +148,7 @@ class Machine:
 
 @contextlib.contextmanager
 def machines(folder, *names):
-    """Yield booted machines by name. Each has the user `admin`, `mythos` on its PATH, and /opt/llama."""
+    """Yield booted machines by name. Each has the user `admin`, /opt/llama, and this `mythos` until it installs one."""
     programs = (_SYSTEMD, "nsenter", "setpriv", "useradd", "llama-server", "bwrap", "curl")
     if missing := [program for program in programs if not shutil.which(program)]:
         pytest.skip(f"program missing: {', '.join(missing)}")

@@ -1,6 +1,7 @@
 """The page "Pilot in a day", typed exactly as it is printed, on three hosts with real names and TLS.
 
-The commands that install programs are not run, and `scp` is a plain copy (see `hosts`).
+The ministry installs the small wheel by hash and runs from it. The other hosts run this checkout, all have this
+machine's programs, and `scp` is a plain copy (see `hosts`).
 """
 
 import json
@@ -18,6 +19,9 @@ PAGE = ROOT / "docs" / "start" / "pilot.md"
 RELEASED = Path(__file__).with_name("pilot_0_4_0.txt")
 MACHINES = ("developer", "ministry", "hub")
 
+INSTALLS_PROGRAMS = re.compile("apt install|micromamba")
+INSTALLS_MYTHOS = re.compile("-m venv|pip install|ln -s /opt/mythos")
+
 
 def on_hosts(test):
     return pytest.mark.e2e(pytest.mark.slow(pytest.mark.long(test)))
@@ -26,9 +30,19 @@ def on_hosts(test):
 def commands(page, heading):
     """Return the prompt and the text of each command below a heading, with its line breaks."""
     section = page.read_text(encoding="utf-8").partition(f"\n## {heading}")[2].partition("\n## ")[0]
-    found = re.findall(r"^    ([a-z]+)\$ ((?:.*\\\n)*.*)$", section, re.MULTILINE)
-    assert found, heading
-    return found
+    typed = re.findall(r"^    ([a-z]+)\$ ((?:.*\\\n)*.*)$", section, re.MULTILINE)
+    assert typed, heading
+    return typed
+
+
+def machines_for(prompt, command):
+    """Name the machines at which the tests type a command."""
+    named = MACHINES if prompt == "each" else [prompt]
+    if INSTALLS_PROGRAMS.search(command):
+        return []
+    if INSTALLS_MYTHOS.search(command):
+        return [name for name in named if name == "ministry"]
+    return named
 
 
 def follow(hosts, *headings, page=PAGE):
@@ -36,9 +50,23 @@ def follow(hosts, *headings, page=PAGE):
     printed = []
     for heading in headings:
         for prompt, command in commands(page, heading):
-            printed += [hosts[name].type(command) for name in (MACHINES if prompt == "each" else [prompt])]
-            print(f"{prompt}$ {command}\n{printed[-1]}")
+            for name in machines_for(prompt, command):
+                printed.append(hosts[name].type(command))
+                print(f"{name}$ {command}\n{printed[-1]}")
     return "\n".join(printed)
+
+
+def check_small_wheel(ministry):
+    """The ministry's `mythos` is the one that it installed, which has no hub."""
+    status, printed = ministry.attempt("mythos serve --help")
+    assert status == 3
+    assert "this command is in the wheel mythos-hub" in printed
+
+
+def install(hosts, dist):
+    shutil.copytree(dist, hosts["ministry"].home / "dist")
+    follow(hosts, "Before you start")
+    check_small_wheel(hosts["ministry"])
 
 
 @pytest.fixture
@@ -94,9 +122,9 @@ def test_the_pilot_takes_about_thirty_commands_and_no_address():
 
 
 @on_hosts
-def test_the_pilot_runs_as_printed(hosts, smollm2):
+def test_the_pilot_runs_as_printed(hosts, dist, smollm2):
     developer = hosts["developer"]
-    follow(hosts, "Before you start")
+    install(hosts, dist)
     prepare_model(developer.home / "pilot", smollm2, PAGE)
     assert "the recipe works" in follow(hosts, "1.")
 
@@ -140,8 +168,9 @@ def test_the_commands_of_release_0_4_0_still_work(hosts, smollm2):
 
 
 @on_hosts
-def test_parties_and_keys_are_changed_as_printed(hosts):
-    follow(hosts, "Before you start", "2.", "3.")
+def test_parties_and_keys_are_changed_as_printed(hosts, dist):
+    install(hosts, dist)
+    follow(hosts, "2.", "3.")
     page = ROOT / "docs" / "approver" / "change-the-parties.md"
     follow(hosts, "Add a party", "Move a party", "Replace a key", page=page)
 

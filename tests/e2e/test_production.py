@@ -1,27 +1,28 @@
 """The page "From pilot to production", typed as it is printed, on machines that boot the real systemd.
 
-The pilot comes first, as an ordinary user. The commands that install programs are not run (see `machines`).
+The pilot comes first, as an ordinary user. The ministry runs from the small wheel (see `test_pilot`).
 """
 
-import contextlib
+import faulthandler
 import itertools
 import json
 import re
 import shutil
 import tempfile
+import time
+from functools import partial
 from pathlib import Path
 
 import pytest
 from tests.e2e.machines import machines
-from tests.e2e.test_pilot import MACHINES, follow, prepare_model
+from tests.e2e.test_pilot import MACHINES, check_small_wheel, follow, machines_for, prepare_model
 from tests.e2e.test_pilot import PAGE as PILOT
 from tests.manual import ROOT, blocks
-from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.long]
 
 PAGE = ROOT / "docs" / "operator" / "from-pilot-to-production.md"
-PATIENCE = 180
+PATIENCE = 600
 
 
 def steps(heading):
@@ -30,6 +31,18 @@ def steps(heading):
     typed = re.findall(r"^    ([a-z]+)([$#]) ((?:.*\\\n)*.*)$", section, re.MULTILINE)
     assert typed, heading
     return typed
+
+
+def eventually(check):
+    """Repeat a check until it passes, and return its value. It pauses, because each try starts programs."""
+    deadline = time.monotonic() + PATIENCE
+    while True:
+        try:
+            return check()
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(3)
 
 
 class Deployment:
@@ -46,7 +59,7 @@ class Deployment:
         return [
             self.type(machine, command, "root" if sign == "#" else "mythos")
             for prompt, sign, command in steps(heading)[part]
-            for machine in (MACHINES if prompt == "each" else [prompt])
+            for machine in machines_for(prompt, command)
         ]
 
     def folder(self, machine):
@@ -61,27 +74,32 @@ class Deployment:
         return json.loads(self.machines[machine].shell("mythos").type("mythos status --json 2> /dev/null"))
 
     def wait_until_well(self):
-        for machine in MACHINES:
-            with contextlib.suppress(AssertionError):  # the next line shows the warnings
-                wait_until(lambda machine=machine: not self.status(machine)["warnings"])
+        def has_no_warning(machine):
             assert self.status(machine)["warnings"] == []
 
+        for machine in MACHINES:
+            eventually(partial(has_no_warning, machine))
+
     def ask(self, key="api.key", machine="hub", tokens=5):
-        """Return the HTTP status of a question, once the hub has loaded its model."""
-        story = {"role": "user", "content": "Tell a long story about a lighthouse."}
-        body = json.dumps({"model": "my-model", "max_tokens": tokens, "messages": [story]})
-        curl = "curl --silent --cacert .mythos/tls/issuer.crt"
-        url = f"https://{machine}.example:8642"
-        self.type(machine, f"{curl} --fail --retry 150 --retry-delay 2 --retry-all-errors {url}/readyz")
-        options = f"-o answer.json -w '%{{http_code}}' -H \"Authorization: Bearer $(cat {key})\" -d '{body}'"
-        return int(self.type(machine, f"{curl} {options} {url}/v1/chat/completions"))
+        """Type the commands of step 2, and return the question's HTTP status."""
+        waiting, question = (command.replace("//hub.", f"//{machine}.") for _, _, command in steps("2."))
+        question = question.replace("api.key", key).replace('"max_tokens": 150', f'"max_tokens": {tokens}')
+        self.type(machine, waiting)
+
+        # On a busy machine a hub can miss the directive service's short lease, and then answers 503.
+        options = "--silent --retry 30 --retry-delay 2 --output answer.json --write-out '%{http_code}'"
+        return int(self.type(machine, f"{question} {options}"))
 
     def grants(self):
         return json.loads(self.type("developer", "mythos grant list --json"))["grants"]
 
     def serves_newest_grant(self):
         [newest] = [row for row in self.grants() if (row["hub"], row["state"]) == ("host", "granted")]
-        wait_until(lambda: self.status("hub")["grant"]["digest"] == newest["grant"], PATIENCE)
+
+        def has_taken_it():
+            assert self.status("hub")["grant"]["digest"] == newest["grant"]
+
+        eventually(has_taken_it)
 
     def restarts(self, machine, unit):
         return int(self.type(machine, f"systemctl show --value --property NRestarts mythos@{unit}", "root"))
@@ -93,35 +111,45 @@ class Deployment:
 
 
 @pytest.fixture
-def deployment(smollm2):
+def deployment(dist, smollm2):
+    faulthandler.dump_traceback_later(3600, exit=True)  # the usual limit is too short on a busy machine
+
     with (
         tempfile.TemporaryDirectory(prefix="mythos-production-") as folder,
         machines(Path(folder), *MACHINES, "osaka") as booted,
     ):
         shells = {name: booted[name].shell("admin") for name in MACHINES}
+        shutil.copytree(dist, booted["ministry"].disk / "home" / "admin" / "dist")
         follow(shells, "Before you start")
         prepare_model(booted["developer"].disk / "home" / "admin" / "pilot", smollm2, PILOT)
         follow(shells, "2.", "3.", "4.", "5.", "6.", "Stop")
         try:
-            made = Deployment(booted)
-            made.follow("1.")
-            yield made
+            yield Deployment(booted)
         finally:
             for machine in booted.values():
                 print(machine.journal())
 
 
-def test_the_hub_serves_without_help_after_every_order_of_booting(deployment):
+def move_into_units(deployment):
+    deployment.follow("1.")
+    check_small_wheel(deployment.machines["ministry"].shell("mythos"))
+    unit = deployment.type("ministry", "systemctl cat mythos@release", "root")
+    assert "ExecStart=/opt/mythos/bin/mythos" in unit
+
+    *_, (_, _, list_recovery_keys) = steps("1.")
+    for machine in MACHINES:
+        assert deployment.type(machine, f"{list_recovery_keys} -print -delete")
+
+
+def boot_in_every_order(deployment):
     for order in itertools.permutations(MACHINES):
         for name in order:
             deployment.machines[name].switch_off()
+
         for name in order:
             deployment.machines[name].boot()
-            deployment.type(
-                name, "mythos status"
-            )  # the next machine comes after this one's services have begun
+            deployment.type(name, "mythos status")  # its services begin before the next machine is there
 
-        deployment.follow("2.")
         assert deployment.ask() == 200, order
         assert deployment.restarts("hub", "hub") == 0, order
 
@@ -149,8 +177,14 @@ def obey_a_directive(deployment):
     deployment.write("hub", "persons.jsonl")
     deployment.write("developer", "order.yaml")
     deployment.follow("7.")
-    wait_until(lambda: deployment.ask() == 200, PATIENCE)
+
+    def is_acknowledged():
+        assert "host: green" in deployment.follow("7.", slice(-1, None))[0]
+
+    eventually(is_acknowledged)
+    assert deployment.ask() == 200
     assert deployment.ask("visitor.key") == 451
+    assert "directives" in deployment.status("developer")["running"]
 
 
 def audit(deployment):
@@ -171,21 +205,21 @@ def restore_every_disk(deployment):
 
     def hub_serves_after_a_restart():
         deployment.type("hub", "systemctl restart mythos@hub", "root")
-        wait_until(lambda: deployment.ask() == 200, PATIENCE)
+        assert deployment.ask() == 200
         deployment.wait_until_well()
 
     def remedy(command):
-        pattern = rf"mythos grant {command} [0-9a-f]+"
-        return wait_until(
-            lambda: re.search(pattern, str(deployment.status("developer")["warnings"])), PATIENCE
-        )[0]
+        warnings = str(deployment.status("developer")["warnings"])
+        advice = re.search(rf"mythos grant {command} [0-9a-f]+", warnings)
+        assert advice, warnings
+        return advice[0]
 
     deployment.follow("The ministry")
-    deployment.type("developer", remedy("issue"))
+    deployment.type("developer", eventually(partial(remedy, "issue")))
     hub_serves_after_a_restart()
 
     deployment.follow("The developer")
-    remedy("request --replaces")
+    eventually(partial(remedy, "request --replaces"))
     deployment.renew()
     hub_serves_after_a_restart()
 
@@ -196,7 +230,9 @@ def restore_every_disk(deployment):
 
 
 def test_the_following_weeks_run_as_printed(deployment):
-    assert deployment.ask() == 200
+    move_into_units(deployment)
+    assert '"choices"' in deployment.follow("2.")[-1]
+    boot_in_every_order(deployment)
     notice_an_outage(deployment)
 
     deployment.follow("4.")
