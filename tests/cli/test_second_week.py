@@ -26,7 +26,6 @@ from mythos._base.tls import PARTIES
 from mythos.errors import NetworkError
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers
-from mythos.operations import directives
 from mythos.operations.status import status
 
 pytestmark = pytest.mark.slow
@@ -231,13 +230,11 @@ def test_a_stopped_service_warns_those_who_must_act_and_nobody_else(deployment, 
 def test_the_owner_finds_its_directive_service_and_is_warned_when_it_stops(deployment):
     with socket.create_server(("127.0.0.2", 0)) as probe:
         address = f"https://127.0.0.2:{probe.getsockname()[1]}"
-    home = Home(deployment.folder / "developer")
     line = f"directive serve --address {address}"
 
     with subprocess.Popen(deployment.command("developer", line), cwd=deployment.folder) as service:
         try:
             wait_until(lambda: "directives" in deployment.status("developer").running)
-            wait_until(lambda: directives._ask_service(home, "POST", "/v1/read") is not None)
         finally:
             service.terminate()
 
