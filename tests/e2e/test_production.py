@@ -179,7 +179,9 @@ def obey_a_directive(deployment):
     deployment.follow("7.")
 
     def is_acknowledged():
-        assert "host: green" in deployment.follow("7.", slice(-1, None))[0]
+        [shown] = deployment.follow("7.", slice(-1, None))
+        assert "host: green" in shown
+        assert "osaka: red" in shown  # it serves, and was not connected to the directive service
 
     eventually(is_acknowledged)
     assert deployment.ask() == 200
