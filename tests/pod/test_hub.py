@@ -44,7 +44,7 @@ from mythos.custody.pod.attester import Attester
 from mythos.engines.cell.walls import probe
 from mythos.errors import MythosError
 from mythos.evidence.estate import next_root, policy_text
-from mythos.evidence.predicates import HubIdentity, InspectedMachine, Inspection, Leg
+from mythos.evidence.predicates import HubIdentity, InspectedMachine, Inspection, Leg, Revocation
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.hub import open_store
@@ -117,6 +117,20 @@ class Pod:
         return said
 
 
+@contextlib.contextmanager
+def web_server(folder):
+    """Serve a folder, and yield its address."""
+    app = StaticFiles(directory=folder)
+    web = uvicorn.Server(uvicorn.Config(app, port=free_port(), log_level="error", ws="none", lifespan="off"))
+    thread = threading.Thread(target=web.run)
+    thread.start()
+    try:
+        yield f"http://127.0.0.1:{web.config.port}"
+    finally:
+        web.should_exit = True
+        thread.join()
+
+
 @pytest.fixture
 def world(log, monkeypatch):  # noqa: F811
     if os.geteuid() or probe().bubblewrap is None:
@@ -128,15 +142,12 @@ def world(log, monkeypatch):  # noqa: F811
         (root / "model/config.json").write_text("{}")
         monkeypatch.setattr(deployment, "ROUTE", (Leg("US", "JP", "weights"),))
         estate = stack.enter_context(served_deployment(log, root / "model", root))
-        web = uvicorn.Server(uvicorn.Config(StaticFiles(directory=estate.sealed), port=free_port(), log_level="error", ws="none", lifespan="off"))  # fmt: skip
-        (thread := threading.Thread(target=web.run)).start()
-        stack.callback(thread.join)
-        stack.callback(setattr, web, "should_exit", True)
+        files = stack.enter_context(web_server(estate.sealed))
         pod, recipe = Pod(root, stack), replace(stand_in(root), walls="full")
         policy = policy_text(estate.view.update().root)
         releases = json.dumps([f"{name}={address}" for name, address in estate.approvers.items()])
         settings = f'log = "{log.log}"\nreleases = {releases}\nport = {pod.port}\n'
-        values = {"policy": policy, "settings": settings, "sealed": f"http://127.0.0.1:{web.config.port}"}
+        values = {"policy": policy, "settings": settings, "sealed": files}
         home = Home(root / "operator")
         write_private(home.key("host"), KEYS["host"].to_text().encode())
         write_private(home.policy, policy.encode())
@@ -205,7 +216,8 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
     assert "--hub tokyo" in pod.reach(front, "grant", "no_grant")["advice"]
     hub = HubIdentity("tokyo", str(holder.key), "Hub KK", "JP")
     monkeypatch.setattr(deployment, "grant_request", lambda **terms: replace(grant_request(**terms), hub=hub))
-    grant = estate.grant(version=3, release=1, hardware=("vault",), recipe=world.recipe)
+    terms = {"version": 3, "release": 1, "hardware": ("vault",), "recipe": world.recipe}
+    grant = estate.grant(**terms)
 
     # It serves a tenant who checks it first, and renews.
     pod.reach(front, "serving")
@@ -247,9 +259,21 @@ def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
     private = (world.root / "var/lib/mythos/.mythos/host/keys/host.key").read_bytes()
     pod.end(front)
     assert not any(secret in pod.disk.read_bytes() for secret in (private, b"acme-holdings", b"SQLite"))
-    pod.reach(front := pod.boot(folder, grant), "serving")
+    pod.reach(front := pod.boot(folder, estate.name), "serving")
     assert ask(pod.url, kept, f"/v1/receipts/{receipt}").status_code == 200
     converse()
+
+    # Without a restart it takes a renewed grant, reports a revocation, and opens again under a new grant.
+    renewed = estate.grant(**terms, replaces=grant)
+    wait_until(lambda: "lease" in estate.acts(renewed))
+    assert pod.status()["stage"] == "serving"
+
+    estate.append(Revocation(renewed, "a private reason", Instant.now()), "owner")
+    assert "private" not in json.dumps(pod.reach(front, "revoked"))
+    assert ask(pod.url, kept, f"/v1/receipts/{receipt}").status_code == 200
+
+    grant = estate.grant(**terms)
+    pod.reach(front, "serving")
     pod.end(front, signal.SIGTERM)
     assert (front.returncode, estate.acts(grant)[-1]) == (0, "wiped")
 

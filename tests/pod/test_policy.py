@@ -11,6 +11,8 @@ import pytest
 from tests.pod.agent import COPIED, RECORDED, Agent, creation_request, init_data, storage
 from tests.pod.pods import RECIPE, RECORDED_WITH, TDX, helm, rendered, written
 
+from mythos.operations.pod.front import IDENTITY
+
 pytestmark = pytest.mark.slow
 OTHER = f"registry.example/mythos@sha256:{'3' * 64}"
 
@@ -44,6 +46,24 @@ def test_the_charts_pod_is_allowed_and_is_what_the_trust_root_expects(pod):
     assert pod.template["spec"]["runtimeClassName"] == "kata-qemu-tdx-runtime-rs"
     assert helm(pod.folder, "--strict", verb=("lint",)).returncode == 0
     assert "mythos pod write" in helm(pod.folder, "--set", f"measured.front.image={OTHER}").stderr
+
+
+def test_the_host_may_copy_the_operators_certificate_into_the_front_alone(pod):
+    spec = rendered(pod.folder, "--set", "operatorSecret=operator")["spec"]
+    [volume] = [volume for volume in spec["volumes"] if "secret" in volume]
+    [mount] = [mount for mount in spec["containers"][0]["volumeMounts"] if mount["name"] == volume["name"]]
+    assert Path(mount["mountPath"], volume["secret"]["items"][0]["path"]) == "/" / IDENTITY
+
+    for name, allowed in (("front", True), ("custodian", False)):
+        asked = copy.deepcopy(pod.requests[name])
+        asked["OCI"]["Mounts"].append(bind(mount["mountPath"], COPIED + "operator"))
+        assert pod.agent.allows("CreateContainerRequest", asked) == allowed
+
+    path = COPIED + "operator/identity.pem"
+    assert pod.agent.allows("CopyFileRequest", {"file_type": "Regular", "path": path})
+    for target, allowed in (("..data/identity.pem", True), ("../a", False), ("/var/lib/mythos/a", False)):
+        link = {"file_type": "Symlink", "path": path, "symlink_target": target}
+        assert pod.agent.allows("CopyFileRequest", link) == allowed
 
 
 def test_the_image_store_may_be_left_out(pod):

@@ -12,9 +12,9 @@ measured: {}
 #    env: [PATH=…]
 #  policy: |                   # the text of trust.policy
 #  settings: |                 # the text of mythos.toml
-#    log = "https://log.example"
-#    releases = ["approver-a=https://officer.example", "approver-b=https://ministry.example"]
 #    names = ["hub.example"]
+#    log = "https://log.example"    # this and the next only if the parties' cards name no hosts
+#    releases = ["approver-a=https://officer.example", "approver-b=https://ministry.example"]
 
 # The virtual machine as Kata starts it, for `mythos pod write`. Paths start at this file's folder.
 guest: {}
@@ -32,10 +32,13 @@ written: {}
 
 # The rest is the host's to choose.
 
-# The grant's digest, or the model's name. Empty until the trust root lists the pod's key.
+# The grant's digest, or the model's name. With a name, the pod waits for its grant and needs no restart.
 grant: ""
 # An existing ConfigMap with what the makers publish: certificates, revocation lists, collateral. Required.
 hardwareConfigMap: ""
+# An existing Secret whose key identity.pem holds the operator's TLS certificate and its key. The log and the
+# release services demand it over https.
+operatorSecret: ""
 # Default: kata-qemu-snp-runtime-rs, kata-qemu-tdx-runtime-rs or their nvidia-gpu variants, as `guest` says.
 runtimeClassName: ""
 # Kata sizes the guest by the limits, so a CPU limit changes `guest.vcpus`.

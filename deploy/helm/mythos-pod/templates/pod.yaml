@@ -92,6 +92,9 @@ spec:
             - {name: front-tmp, mountPath: /tmp}
             - {name: sockets, mountPath: /run/mythos}
             - {name: sealed, mountPath: /etc/mythos/sealed}
+            {{- if .Values.operatorSecret }}
+            - {name: operator, mountPath: /etc/mythos/operator, readOnly: true}
+            {{- end }}
           volumeDevices:
             - {name: state, devicePath: /dev/mythos-state}
       volumes:
@@ -110,6 +113,10 @@ spec:
                 storageClassName: {{ quote . }}
                 {{- end }}
                 resources: {requests: {storage: {{ quote .Values.imageStore.size }}}}
+        {{- end }}
+        {{- with .Values.operatorSecret }}
+        - name: operator
+          secret: {secretName: {{ quote . }}, items: [{key: identity.pem, path: identity.pem}]}
         {{- end }}
         - name: hardware
           configMap: {name: {{ required "hardwareConfigMap is required" .Values.hardwareConfigMap | quote }}}

@@ -62,18 +62,19 @@ CreateSandboxRequest if {
 	every storage in listed(input, "storages") { memory(storage, "shm", "/run/kata-containers/sandbox/shm") }
 }
 
-# The host writes names and addresses, and the makers' certificates. Nothing of it is trusted.
+# The host writes names and addresses, the makers' certificates, and the operator's client certificate.
+# Nothing of it is trusted.
 copied := `^/run/kata-containers/shared/containers/(passthrough/)?[0-9a-f]{64}-[0-9a-f]{16}-`
 
 CopyFileRequest if {
 	input.file_type in {"Regular", "Directory"}
-	regex.match(concat("", [copied, `(hosts|hostname|resolv[.]conf|termination-log|hardware(/.*)?)$`]), input.path)
+	regex.match(concat("", [copied, `(hosts|hostname|resolv[.]conf|termination-log|(hardware|operator)(/.*)?)$`]), input.path)
 	stays_below(input.path)
 }
 
 CopyFileRequest if {
 	input.file_type == "Symlink"
-	regex.match(concat("", [copied, `hardware/.+$`]), input.path)
+	regex.match(concat("", [copied, `(hardware|operator)/.+$`]), input.path)
 	stays_below(input.path)
 	stays_below(input.symlink_target)
 	not startswith(input.symlink_target, "/")

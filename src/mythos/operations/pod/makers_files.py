@@ -15,6 +15,8 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urljoin
 
+from cryptography import x509
+
 from mythos._base.files import write_atomic
 from mythos.custody.hardware.evidence import Evidence, Makers, examined, read
 from mythos.custody.hardware.machine import PUBLISHED, VendorFiles
@@ -26,7 +28,7 @@ from mythos.home import expiry
 from mythos.units import Instant
 
 _OCSP: Final = "NVIDIA's OCSP response"
-_UNREADABLE: Final = (MythosError, ValueError, LookupError, TypeError)
+_UNREADABLE: Final = (MythosError, ValueError, LookupError, TypeError, OverflowError, x509.InvalidVersion)
 
 
 class MakersFiles:

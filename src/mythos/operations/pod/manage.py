@@ -31,12 +31,13 @@ _SIGNATURE: Final = 64
 
 
 def ask(peer: Peer, path: str, body: bytes = b"") -> Json:
-    """Ask for a JSON object. Raises `CustodyError` with the code of a refusal."""
+    """Ask for a JSON object. Raises `CustodyError` with the code and the explanation of a refusal."""
     reply = peer.request("POST" if body else "GET", path, body)
     document = json_object(reply.body)
     if reply.status != 200:
         message = f"{peer.address}: {document.get('message', f'HTTP {reply.status}')}"
-        raise CustodyError(message[:300], code=str(document.get("code", ""))[:40])
+        details = {name: str(document.get(name, ""))[:500] for name in ("expected", "found", "advice")}
+        raise CustodyError(message[:300], code=str(document.get("code", ""))[:40], **details)
     return document
 
 

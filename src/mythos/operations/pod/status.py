@@ -11,7 +11,7 @@ import re
 import socket
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final, Self, TypeVar
 
 from starlette.responses import Response
@@ -21,12 +21,13 @@ from mythos._base.http_server import HttpServer
 from mythos.errors import MachineError, MythosError
 from mythos.evidence.statement import Json, canonical
 from mythos.hub import Serving
-from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Keeper
+from mythos.hub.backends.lifecycle import APPROVERS_AWAY
+from mythos.hub.serving.answer import EngineState
 
 _Result = TypeVar("_Result")
 
-FINAL_CODES: Final = frozenset({"state_damaged", "state_rolled_back"})
-"""Errors that waiting cannot cure, because the pod must start again from another disk."""
+FINAL_CODES: Final = frozenset({"database_failed", "state_damaged", "state_rolled_back"})
+"""Errors that waiting cannot cure, because the pod must start again, perhaps from another disk."""
 
 _FIRST_PAUSE: Final = 1.0
 _LONGEST_PAUSE: Final = 15.0
@@ -52,7 +53,7 @@ class StatusServer:
     def __init__(self, port: int) -> None:
         self._socket = socket.create_server(("", port))
         self._server = HttpServer(self._answer)
-        self._stage: Json | Keeper = {"stage": "opening"}
+        self._stage: Json | EngineState = {"stage": "opening"}
         self.pages: dict[str, Callable[[str], Json]] = {}
         self.unsaved = ""
         self.warnings: dict[str, str] = {}
@@ -61,7 +62,7 @@ class StatusServer:
     def document(self) -> Json:
         """The current stage, with the reason why the pod is still in it."""
         stage = self._stage
-        return _describe_hub(stage) if isinstance(stage, Keeper) else stage
+        return stage if isinstance(stage, Mapping) else _describe_hub(stage)
 
     def say(self, stage: str, error: MythosError | OSError | None = None) -> None:
         """Set what `GET /` answers."""
@@ -70,7 +71,7 @@ class StatusServer:
         else:
             self._stage = {"stage": stage} | (_describe_error(error) if error else {})
 
-    def follow(self, keeper: Keeper) -> None:
+    def follow(self, keeper: EngineState) -> None:
         """Answer with the state of a running hub from now on."""
         self._stage = keeper
 
@@ -130,7 +131,7 @@ def _describe_error(error: MythosError | OSError) -> Json:
     return {name: _shortened(text) for name, text in texts.items() if text}
 
 
-def _describe_hub(keeper: Keeper) -> Json:
+def _describe_hub(keeper: EngineState) -> Json:
     state = keeper.state
     if isinstance(state, Serving):
         return {"stage": "serving"}
