@@ -43,11 +43,11 @@ operatorSecret: ""
 runtimeClassName: ""
 # Kata sizes the guest by the limits, so a CPU limit changes `guest.vcpus`.
 resources:
-  # The state lies in memory, and a save needs room for another copy of it.
+  # The state is on its volume. Only converting a volume with snapshots needs memory of twice their size.
   front: {limits: {memory: 4Gi}}
   # The plain weights count here.
   custodian: {limits: {memory: 16Gi}}
-# A raw block volume of at least twice the state's size.
+# A raw block volume of 2.2 times the state's size. This one keeps about 4,000 requests of 480 kB.
 storage:
   size: 4Gi
   className: ""
