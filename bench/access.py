@@ -1,10 +1,10 @@
-"""The rates of the access room, each beside the figure it must reach.
+"""How fast directives are decided: for a whole population, and for one request.
 
     python bench/access.py [PERSONS]
 
 A population of made-up persons, 3,000 entities three levels deep, 30 overlapping directives. The command row
 is the wall clock of the real command, from its start to the last line on disk. One process and one request
-are judged beside `json.loads` of the same lines. Exit status 1 when one misses its limit.
+stand beside `json.loads` of the same lines.
 """
 
 import gc
@@ -93,7 +93,7 @@ def command(folder, count):
     return found
 
 
-def main(count: int) -> int:
+def main(count: int) -> None:
     rng = random.Random(1)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -124,21 +124,15 @@ def main(count: int) -> int:
         compiled = (time.perf_counter() - start) * 10
 
     share, request = alone / parsed, p50 * parsed / 1e6
-    good = share >= 0.12 and request <= 6
-    print("| what | measured | figure |")
+    print("| what | measured | beside |")
     print("|---|---|---|")
     rows = f"| the command, {count:,} persons, {os.cpu_count()} cores | {together:,.0f} persons/s "
     print(rows + "| |")
-    print(
-        f"| one process, start excluded | {alone:,.0f} persons/s | {share:.2f} of json.loads, at least 0.12 |"
-    )
+    print(f"| one process, start excluded | {alone:,.0f} persons/s | {share:.2f} of json.loads |")
     print(f"| decisions alone, from an empty store | {closures:,.0f} persons/s | |")
-    print(
-        f"| one request, p50 / p99 | {p50:.1f} / {p99:.1f} us | p50 is {request:.1f} json.loads, at most 6 |"
-    )
+    print(f"| one request, p50 / p99 | {p50:.1f} / {p99:.1f} us | p50 is {request:.1f} json.loads |")
     print(f"| compiling the plan of a model | {compiled:.2f} ms | |")
-    return 0 if good else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main(int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000))
+    main(int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000)

@@ -1,6 +1,6 @@
 """What a question costs after one small file was added to a folder, beside the same question with no change.
 
-    python bench/ask_changes.py
+    python bench/ask_changes.py [--rounds N] [--only WORD]
 
 Each question is a process of its own, and its CPU time includes Python and its imports. The folder has no
 catalogue. The small file holds the regions that the orders refer to, so keys between files are sought anew.
@@ -8,6 +8,7 @@ catalogue. The small file holds the regions that the orders refer to, so keys be
 
 from __future__ import annotations
 
+import argparse
 import os
 import random
 import resource
@@ -21,7 +22,6 @@ from statistics import median
 
 import openpyxl
 
-ROUNDS = 3
 SETTLE_SECONDS = 2.1
 """A file that is younger than two seconds is hashed for every question."""
 
@@ -69,7 +69,7 @@ def question_cost(working: Path) -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
 
 
-def measure(name: str, working: Path) -> None:
+def measure(name: str, working: Path, rounds: int) -> None:
     folder = working / "data"
     folder.mkdir()
     FOLDERS[name](folder)
@@ -78,7 +78,7 @@ def measure(name: str, working: Path) -> None:
 
     unchanged: list[float] = []
     added: list[float] = []
-    for letter in "xyz"[:ROUNDS]:
+    for letter in "xyz"[:rounds]:
         unchanged.append(question_cost(working))
         (folder / f"regions_{letter}.csv").write_text("region_id,title\nR0,East\nR1,West\nR2,North\n")
         added.append(question_cost(working))
@@ -89,7 +89,17 @@ def measure(name: str, working: Path) -> None:
     )
 
 
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--rounds", type=int, choices=(1, 2, 3), default=3)
+    parser.add_argument("--only", default="", metavar="WORD", help="measure the folders whose name has it")
+    options = parser.parse_args()
+
+    for name in FOLDERS:
+        if options.only in name:
+            with tempfile.TemporaryDirectory() as temporary:
+                measure(name, Path(temporary), options.rounds)
+
+
 if __name__ == "__main__":
-    for folder_name in FOLDERS:
-        with tempfile.TemporaryDirectory() as temporary:
-            measure(folder_name, Path(temporary))
+    main()

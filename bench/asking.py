@@ -1,8 +1,8 @@
 """Asking, measured on real public data that nobody here made: one table.
 
-    python bench/asking.py ../shared/ask [--model URL] [--mcp] [--only NAME ...] [--missed FILE.jsonl]
+    python bench/asking.py FOLDER [--model URL] [--mcp] [--only NAME ...] [--missed FILE.jsonl]
 
-Each folder holds `data/` with a catalogue, `questions.jsonl` (question, right answer, the SQL that computes it) and
+Each folder in FOLDER holds `data/` with a catalogue, `questions.jsonl` (question, right answer, the SQL that computes it) and
 `model.jsonl`, what a capable language model replied in one pass. Those replies go through the same loop as any
 model's: an endpoint that knows one reply for each question. Then the right replies are broken on purpose, and what
 is let through unnoticed is counted. The right SQL itself shows what the way from a query to an answer can carry.
@@ -443,8 +443,7 @@ def main() -> int:
     parser.add_argument("--missed", type=Path)
     args = parser.parse_args()
     if not args.folder.is_dir():
-        print(f"no such folder: {args.folder}; nothing is measured")
-        return 0
+        parser.error(f"{args.folder} is not a folder")
     folders = [f for f in sorted(args.folder.iterdir()) if (f / "questions.jsonl").is_file()]
     folders = [f for f in folders if not args.only or f.name in args.only]
     runs: dict[str, Callable[..., str] | None] = {"recorded replies of a capable model": None}

@@ -2,8 +2,9 @@
 
 python bench/cell.py loading [--mebibytes 2048]
 python bench/cell.py serving ENGINE MODEL FACTS     # vllm, llama-server, transformers or a draft
-python bench/cell.py agent FACTS OTHER_PYTHON       # an agent's request, beside another release of Mythos
 python bench/cell.py starting ENGINE MODEL CACHE    # a start without and with a cache, saved in a new folder
+
+Both `loading` and `serving` take `--rounds N`.
 """
 
 from __future__ import annotations
@@ -44,20 +45,8 @@ from mythos.operations.grants import read_recipe
 from mythos.units import Instant
 from mythos.weights import identify
 
-SHARDS, ROUNDS = 4, 3
-TOKENS, REQUESTS = 16, 40
-COUNTING_SERVER = """import json, sys
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-class Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    def do_GET(self, body=b""):
-        self.wfile.write(b"HTTP/1.1 200 OK\\r\\ncontent-length: %d\\r\\n\\r\\n%b" % (len(body), body))
-    def do_POST(self):
-        size = len(self.rfile.read(int(self.headers["content-length"])))
-        choice = {"delta": {"content": "Hello"}, "finish_reason": "stop"}
-        event = {"choices": [choice], "usage": {"prompt_tokens": size // 4, "completion_tokens": 1}}
-        self.do_GET(b"data: %b\\n\\n" % json.dumps(event).encode())
-ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()"""
+SHARDS = 4
+TOKENS = 16
 
 
 def sealed(model: Path, out: Path) -> dict[str, SealedReader]:
@@ -97,7 +86,7 @@ def in_cell(
             child.join()
 
 
-def loading(mebibytes: int) -> None:
+def loading(mebibytes: int, rounds: int) -> None:
     """Read sealed shards in a cell from the first byte to the last, as a server's loader does."""
     shard_bytes = mebibytes // SHARDS << 20
 
@@ -136,7 +125,7 @@ print(time.process_time() - began)"""
         size, cores = SHARDS * shard_bytes / 1e9, sorted(os.sched_getaffinity(0))
         for fuse in (True, False):
             runs = []
-            for _ in range(ROUNDS):
+            for _ in range(rounds):
                 os.sched_setaffinity(0, cores[:1])
                 run = *into_memory(), *in_cell(recipe, readers, measured, fuse=fuse)
                 os.sched_setaffinity(0, cores[:2])
@@ -160,8 +149,7 @@ def family(pid: int) -> Iterator[int]:
 
 def cpu_seconds(pids: list[int]) -> float:
     """Add up the processor time of these processes."""
-    stats = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
-    return sum(int(stat[11]) + int(stat[12]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # the id of clock_getcpuclockid(3)
 
 
 @contextlib.contextmanager
@@ -200,7 +188,7 @@ def tokens(url: str, key: str, model: str, streams: int, seed: int) -> int:
         return sum(pool.map(answer, range(streams)))
 
 
-def compare(hub: int, url: str, home: Path, model: Path) -> None:
+def compare(hub: int, url: str, home: Path, model: Path, rounds: int) -> None:
     """Start the recipe of a serving home once more, bare, and let the two take turns."""
     recipe = read_recipe(max((home / "host/recipes").iterdir(), key=lambda path: path.stat().st_mtime))
     port, folder = free_port(), str((model if model.is_dir() else model.parent).resolve())
@@ -219,7 +207,7 @@ def compare(hub: int, url: str, home: Path, model: Path) -> None:
         )
         for streams in (1, 8):
             rates, server, whole = ([], []), 0.0, 0.0
-            for seed in range(ROUNDS + 1):  # the first warms both
+            for seed in range(rounds + 1):  # the first warms both
                 for (pid, *asked), found in zip(sides, rates, strict=True):
                     members = list(family(pid))
                     inside = [p for p in members if b"mythos" not in Path(f"/proc/{p}/cmdline").read_bytes()]
@@ -236,13 +224,19 @@ def compare(hub: int, url: str, home: Path, model: Path) -> None:
 
 
 @contextlib.contextmanager
-def deployed(python: str, model: Path, facts: Path, engine: str) -> Iterator[tuple[int, str, Path]]:
-    """Run `mythos up` with this Python, and yield the process of its hub, its address and its home."""
+def deployed(model: Path, facts: Path, engine: str) -> Iterator[tuple[int, str, Path]]:
+    """Run `mythos up`, and yield the process of its hub, its address and its home."""
     with tempfile.TemporaryDirectory() as name:
         home, port = Path(name, "home"), free_port()
         options = {"home": home, "port": port, "model": model, "facts": facts, "engine": engine}
         options |= {"slots": 8, "context": 1024, "replica": f"{name}/replica"}
-        up = [python, "-m", "mythos", "up", *(f"--{option}={value}" for option, value in options.items())]
+        up = [
+            sys.executable,
+            "-m",
+            "mythos",
+            "up",
+            *(f"--{option}={value}" for option, value in options.items()),
+        ]
         with started(up, f"http://127.0.0.1:{port}/readyz") as process:
             hub = next(p for p in family(process.pid) if b"\0serve\0" in command_of(p) and has_cell(p))
             yield hub, f"http://127.0.0.1:{port}", home
@@ -258,53 +252,10 @@ def has_cell(pid: int) -> bool:
     return any(b"cell.warden" in command_of(member) for member in family(pid))
 
 
-def serving(engine: str, model: Path, facts: Path) -> None:
+def serving(engine: str, model: Path, facts: Path, rounds: int) -> None:
     """Count front, warden, custodian and server against the server alone."""
-    with deployed(sys.executable, model, facts, engine) as (hub, url, home):
-        compare(hub, url, home, model)
-
-
-def agent(facts: Path, other_python: str) -> None:
-    """Send an agent's request to this Mythos and to another in turns, each with a server that only counts it."""
-    sys.path.append(str(Path(__file__).with_name("hub")))
-    import beside_router
-
-    body = json.dumps(beside_router.agent(beside_router.CHAT)).encode()
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as stack:
-        (model := Path(name, "model")).mkdir()
-        special = ["<|im_start|>", "<|im_end|>", *(f"<|reserved_{number}|>" for number in range(24))]
-        tokens = [{"content": word, "special": True} for word in special]
-        (model / "tokenizer.json").write_text(json.dumps({"added_tokens": tokens}))
-        header = json.dumps({"w": {"dtype": "F32", "shape": [2], "data_offsets": [0, 8]}}).encode()
-        (model / "model.safetensors").write_bytes(len(header).to_bytes(8, "little") + header + bytes(8))
-        python = os.path.realpath("/usr/bin/python3")
-        command = [python, "-IS", "-c", f"exec({COUNTING_SERVER!r})", "{port}"]
-        Path(name, "draft.yaml").write_text(
-            json.dumps({"server": "vllm", "command": command, "files": [python]})
-        )
-        sides = [
-            stack.enter_context(deployed(each, model, facts, f"{name}/draft.yaml"))
-            for each in (sys.executable, other_python)
-        ]
-        rounds = [[milliseconds(*side, body) for side in sides] for _ in range(2 * ROUNDS + 2)][1:]
-    ours, theirs = map(statistics.median, zip(*rounds, strict=True))
-    ratios = sorted(a / b for a, b in rounds)
-    print(f"CPU of front and cell for {len(body) // 1000} kB: {ours:.1f} ms, beside {theirs:.1f} ms")
-    print(f"ratio {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})")
-
-
-def milliseconds(hub: int, url: str, home: Path, body: bytes) -> float:
-    """Measure the CPU time of a hub and its cell, without the server, for one request."""
-    members = [pid for pid in family(hub) if pid == hub or b"cell.warden" in command_of(pid)]
-    headers = {"authorization": f"Bearer {(home / 'tenant/api.key').read_text().strip()}"}
-    with (
-        httpx.Client(headers=headers, timeout=None, trust_env=False) as client,
-        ThreadPoolExecutor(4) as pool,
-    ):
-        before = cpu_seconds(members)
-        answers = pool.map(lambda _: client.post(f"{url}/v1/chat/completions", content=body), range(REQUESTS))
-        assert all("Hello" in answer.text for answer in answers)
-        return (cpu_seconds(members) - before) * 1000 / REQUESTS
+    with deployed(model, facts, engine) as (hub, url, home):
+        compare(hub, url, home, model, rounds)
 
 
 def starting(engine: str, model: Path, cache: Path) -> None:
@@ -341,17 +292,28 @@ def free_port() -> int:
         return probe.getsockname()[1]
 
 
-if __name__ == "__main__":
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parts = parser.add_subparsers(dest="part", required=True)
-    parts.add_parser("loading").add_argument("--mebibytes", type=int, default=512)
-    for part, arguments in (
-        ("serving", {"engine": str, "model": Path, "facts": Path}),
-        ("agent", {"facts": Path, "other_python": str}),
-        ("starting", {"engine": str, "model": Path, "cache": Path}),
-    ):
-        subparser = parts.add_parser(part)
-        for argument, kind in arguments.items():
-            subparser.add_argument(argument, type=kind)
+
+    part = parts.add_parser("loading")
+    part.add_argument("--mebibytes", type=int, default=512)
+    part.add_argument("--rounds", type=int, default=3)
+
+    part = parts.add_parser("serving")
+    part.add_argument("engine")
+    part.add_argument("model", type=Path)
+    part.add_argument("facts", type=Path)
+    part.add_argument("--rounds", type=int, default=3)
+
+    part = parts.add_parser("starting")
+    part.add_argument("engine")
+    part.add_argument("model", type=Path)
+    part.add_argument("cache", type=Path)
+
     given = vars(parser.parse_args())
-    {"loading": loading, "serving": serving, "agent": agent, "starting": starting}[given.pop("part")](**given)
+    {"loading": loading, "serving": serving, "starting": starting}[given.pop("part")](**given)
+
+
+if __name__ == "__main__":
+    main()

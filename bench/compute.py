@@ -1,12 +1,15 @@
-"""What the docs say of compute accounting, measured: `python bench/compute.py [published|cost|kills]`.
+"""Measure compute accounting.
 
-published   every row of the published table, each by its own convention
+    python bench/compute.py published TABLE.csv | cost [--steps N] | kills [--count N]
+
+published   every row of a table of published figures, each by its own convention
 cost        what the meter adds to a step, beside torch's counter on every step, paired in one run
 kills       a run killed 100 times at random moments: its effective total against an uninterrupted one
 """
 
 from __future__ import annotations
 
+import argparse
 import csv
 import re
 import statistics
@@ -18,7 +21,6 @@ from collections.abc import Callable
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-PUBLISHED = ROOT.parent / "shared" / "compute" / "published.csv"
 CONVENTION = {
     "declared: 6ND": ("6nd", {"N", "D", "F"}),
     "declared: architecture": ("exact-full", {"arch", "D", "F"}),
@@ -27,14 +29,12 @@ CONVENTION = {
 }
 
 
-def published() -> None:
+def published(table: Path) -> None:
     """Grade rows whose needed fields somebody read; name the others and why they are left out."""
     from mythos.compute import Architecture, estimate
 
-    if not PUBLISHED.exists():
-        raise SystemExit("shared folder missing: the published table")
     errors: list[float] = []
-    with open(PUBLISHED, newline="") as file:
+    with open(table, newline="") as file:
         for row in csv.DictReader(file):
             convention, needs = CONVENTION.get(row["declared_type"], ("", set()))
             said = re.match(r"verified-\S+ \(.*?\) for ([\w,]+)", row["verification"])
@@ -57,7 +57,7 @@ def published() -> None:
     print(f"{len(errors)} rows, median error {statistics.median(errors):.1%}, largest {max(errors):.1%}")
 
 
-def cost(rounds: int = 9, steps: int = 300) -> None:  # noqa: C901
+def cost(steps: int, rounds: int = 9) -> None:  # noqa: C901
     """A model with 78 parameters whose work is trivial, so that what is added shows."""
     import torch
     from torch import nn
@@ -137,7 +137,7 @@ def cost(rounds: int = 9, steps: int = 300) -> None:  # noqa: C901
         print(f"  {name:<15} median {statistics.median(values):7.0f} µs, least {min(values):7.0f} µs")
 
 
-def kills(count: int = 100, steps: int = 3000) -> None:
+def kills(count: int) -> None:
     """The program of the tests, killed at random moments until it has been hit `count` times."""
     import random
 
@@ -146,6 +146,7 @@ def kills(count: int = 100, steps: int = 3000) -> None:
 
     from mythos.compute import Counts, read
 
+    steps = 30 * count
     chance, hits = random.Random(20261123), 0
     with tempfile.TemporaryDirectory() as folder:
         command = [sys.executable, crasher.__file__, folder]
@@ -167,7 +168,16 @@ def kills(count: int = 100, steps: int = 3000) -> None:
         raise SystemExit(1)
 
 
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parts = parser.add_subparsers(dest="part", required=True)
+    parts.add_parser("published").add_argument("table", type=Path)
+    parts.add_parser("cost").add_argument("--steps", type=int, default=300)
+    parts.add_parser("kills").add_argument("--count", type=int, default=100)
+
+    given = vars(parser.parse_args())
+    {"published": published, "cost": cost, "kills": kills}[given.pop("part")](**given)
+
+
 if __name__ == "__main__":
-    for name in sys.argv[1:] or ["published", "cost", "kills"]:
-        print(f"== {name}")
-        {"published": published, "cost": cost, "kills": kills}[name]()
+    main()

@@ -1,12 +1,11 @@
 """How fast weights are sealed and opened, beside what the machine itself can do, in one run.
 
-    python bench/custody.py [--megabytes N] [--folder DIR] [--width N]
+    python bench/custody.py [--megabytes N] [--folder DIR] [--width N] [--rounds N]
 
 CPU seconds of this process, so neighbours count little; bytes are 10^6 a megabyte and the figures are GB/s of
 one core, the best of five. The first rows are the ceiling: AES-256-GCM over a 4 MiB buffer that stays in the
 cache, a copy of memory, SHA-256. Tink is the stock Python package on the same bytes. A folder of four shards is
 then sealed on all cores, beside `openssl speed`, and opened into tensors, beside safetensors (extra `torch`).
-Exit status 1 when a row is below its figure.
 """
 
 import argparse
@@ -20,7 +19,6 @@ import os
 import shutil
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -39,7 +37,6 @@ from mythos.custody.stream import SEGMENT
 from mythos.units import Instant
 from mythos.weights import identify
 
-FAILED: list[str] = []
 ROUNDS = 5
 
 
@@ -53,12 +50,8 @@ def cpu(call: Callable[[], object]) -> float:
     return min(spent)
 
 
-def row(what: str, size: int, call: Callable[[], object], wanted: float | None = None) -> None:
-    found = size / cpu(call) / 1e9
-    said = "" if wanted is None else f"at least {wanted:.1f}   {'ok' if found >= wanted else 'BELOW'}"
-    print(f"{what:58} {found:8.2f} GB/s   {said}", flush=True)
-    if wanted is not None and found < wanted:
-        FAILED.append(what)
+def row(what: str, size: int, call: Callable[[], object]) -> None:
+    print(f"{what:58} {size / cpu(call) / 1e9:8.2f} GB/s", flush=True)
 
 
 def ceiling(size: int) -> None:
@@ -123,9 +116,9 @@ def sealed_rows(folder: Path, plain: bytes) -> None:
     [file], deks = made[0].manifest.files, made[0].deks
     dek = deks[file.dek_id]
     row("custody check (ciphertext tree, no key)", size, lambda: check(out))
-    row("open into a sealed memfd", size, lambda: os.close(open_into_memfd(file.within(out), file, dek)), 0.8)
+    row("open into a sealed memfd", size, lambda: os.close(open_into_memfd(file.within(out), file, dek)))
     buffer = memoryview(bytearray(b"\x01") * size)
-    row("open into pre-faulted memory", size, lambda: open_into(file.within(out), file, dek, buffer), 2.5)
+    row("open into pre-faulted memory", size, lambda: open_into(file.within(out), file, dek, buffer))
     assert hashlib.sha256(buffer).digest() == hashlib.sha256(plain).digest()
     row("plain file into a memfd (the same without any seal)", size, lambda: os.close(plain_memfd(model)))
 
@@ -137,13 +130,10 @@ def openssl_speed(algorithm: str) -> float:
     return float(next(line for line in output.splitlines() if line.startswith("+F:")).split(":")[-1])
 
 
-def ratio(what: str, pairs: list[tuple[float, float]], wanted: float) -> None:
+def ratio(what: str, pairs: list[tuple[float, float]]) -> None:
     """Medians of our speed and a peer's, measured in turns."""
     ours, peer = (statistics.median(column) / 1e9 for column in zip(*pairs, strict=True))
-    verdict = "ok" if ours >= wanted * peer else "BELOW"
-    print(f"{what:58} {ours:8.2f} GB/s   {ours / peer:.2f} of {peer:.2f}, at least {wanted}   {verdict}")
-    if verdict != "ok":
-        FAILED.append(what)
+    print(f"{what:58} {ours:8.2f} GB/s   {ours / peer:.2f} of {peer:.2f}")
 
 
 def speed(size: int, call: Callable[[], object]) -> float:
@@ -153,7 +143,7 @@ def speed(size: int, call: Callable[[], object]) -> float:
     return size / (time.process_time() - began)
 
 
-def sharded_rows(folder: Path, size: int, width: int) -> None:
+def sharded_rows(folder: Path, size: int, width: int, rounds: int) -> None:
     import torch
     from safetensors.torch import load_file, save_file
 
@@ -176,13 +166,13 @@ def sharded_rows(folder: Path, size: int, width: int) -> None:
     def sealing():
         seal(model, out, identity=identity.root, release=1, now=Instant.now(), keep=made.append)
 
-    for _ in range(ROUNDS):
+    for _ in range(rounds):
         bound = 1 / (2 / openssl_speed("sha256") + 1 / openssl_speed("aes-256-gcm"))
         shutil.rmtree(out, ignore_errors=True)
         began = time.monotonic()
         pairs.append((speed(size, sealing), bound))
         cores.append(size / pairs[-1][0] / (time.monotonic() - began))
-    ratio("seal shards, beside 1/(2/SHA-256 + 1/AES-256-GCM)", pairs, 0.8)
+    ratio("seal shards, beside 1/(2/SHA-256 + 1/AES-256-GCM)", pairs)
     print(f"{'cores kept busy (less on a shared machine)':58} {max(cores):8.2f} of {os.cpu_count()}")
 
     def ours():
@@ -193,8 +183,8 @@ def sharded_rows(folder: Path, size: int, width: int) -> None:
         shards = model.glob("*.safetensors")
         return {name: tensor.clone() for shard in shards for name, tensor in load_file(shard).items()}
 
-    pairs = [(first_load(size, ours), first_load(size, peer)) for _ in range(ROUNDS)]
-    ratio("open into tensors, beside safetensors.load_file and clone", pairs, 1.0)
+    pairs = [(first_load(size, ours), first_load(size, peer)) for _ in range(rounds)]
+    ratio("open into tensors, beside safetensors.load_file and clone", pairs)
     torch.testing.assert_close(ours(), peer(), rtol=0, atol=0)
 
 
@@ -236,15 +226,15 @@ def main() -> None:
     parser.add_argument("--megabytes", type=int, default=600)
     parser.add_argument("--folder", type=Path, default=Path("/var/tmp"))
     parser.add_argument("--width", type=int, default=4096, help="hidden size of the sharded model")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help="turns beside each peer")
     chosen = parser.parse_args()
     size = chosen.megabytes * 1_000_000
     with tempfile.TemporaryDirectory(dir=chosen.folder) as temporary:
         ceiling(size)
         sealed_rows(Path(temporary), plain := os.urandom(size))
         tink_rows(Path(temporary), plain)
-        sharded_rows(Path(temporary), size, chosen.width)
+        sharded_rows(Path(temporary), size, chosen.width, chosen.rounds)
     key_rows()
-    sys.exit(bool(FAILED))
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
     mythos data recipe --out manuals
     pip install --target DT --no-deps datatrove dill multiprocess loguru humanize 'xxhash<4' nltk regex
-    python bench/data.py manuals/documents.jsonl --peer DT [--documents 20000]
+    python bench/data.py manuals/documents.jsonl [--peer DT] [--documents 20000]
 
 Pages are cut into documents of about 800 characters; a share of them is planted again with a few words
 changed. Time is CPU time of this process. Recall: of planted documents whose true Jaccard similarity (five
@@ -102,17 +102,21 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("documents_file", type=Path)
-    parser.add_argument("--peer", type=Path, required=True)
+    parser.add_argument("--peer", type=Path, help="the folder with datatrove")
     parser.add_argument("--documents", type=int, default=20_000)
     options = parser.parse_args()
-    sys.path.append(str(options.peer))
     texts, planted = corpus(options.documents_file, options.documents, 7)
     sets = {n: duplicates.shingles(texts[n]) for pair in planted.items() for n in pair}
     true = {a for a, b in planted.items() if duplicates.jaccard(sets[a], sets[b]) >= duplicates.THRESHOLD}
     print(f"{len(texts)} documents, {len(planted)} planted, {len(true)} truly near")
     ours(texts[:200])  # models are loaded once
     with tempfile.TemporaryDirectory() as folder:
-        for name, work in (("mythos, every step", ours), ("datatrove minhash", lambda t: theirs(t, folder))):
+        sides = {"mythos, every step": ours}
+        if options.peer:
+            sys.path.append(str(options.peer))
+            sides["datatrove minhash"] = lambda texts: theirs(texts, folder)
+
+        for name, work in sides.items():
             start = time.process_time()
             gone = work(texts)
             seconds = time.process_time() - start

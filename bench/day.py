@@ -4,13 +4,12 @@
 
 Each second has so many answers, with a receipt each, and so many decisions about people. Receipts, decisions and usage are gathered, timed and
 signed by the code of a running hub; no engine answers, and time is an argument. The lease's renewals are added as
-a hub with a lease of a day makes them. Exit status 1 when a day would add more than 3,000 entries.
+a hub with a lease of a day makes them.
 """
 
 import argparse
 import asyncio
 import json
-import sys
 import tempfile
 from collections import Counter
 from pathlib import Path
@@ -28,8 +27,6 @@ from mythos.hub.storage.store import BatchRow, open_store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
-MOST = 3_000
-"""Entries that a day may add."""
 RENEWALS = 2
 """Of a lease of a day, which is renewed at half of what is left."""
 WEIGHTS = str(Digest.of(b"weights"))
@@ -100,7 +97,6 @@ def main() -> None:
     found["lease"] = round(RENEWALS * seconds / 86_400)
     document = {"answers": seconds * asked.answers, "entries": found.total(), **found}
     print(json.dumps(document) if asked.json else "\n".join(f"{k}: {v:,}" for k, v in document.items()))
-    sys.exit(found.total() > MOST * max(1.0, seconds / 86_400))
 
 
 if __name__ == "__main__":

@@ -146,7 +146,7 @@ def main() -> None:
         )
     p99 = statistics.median(one["p99"] for one in found)
     print(f"{told.hubs} hubs, {told.streams} streams: p99 {p99:.3f} s (median of {told.rounds}), "
-          f"last end {max(one['last'] for one in found):.3f} s at worst, 2 cores")  # fmt: skip
+          f"last end {max(one['last'] for one in found):.3f} s at worst")  # fmt: skip
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """End-use drift: detection across sources, false alarms, and over-flagging of harmless look-alikes.
 
-    python bench/drift.py FOLDER [--cache DIR] [--streams 200] [--write]
+    python bench/drift.py FOLDER [--cache DIR] [--streams 200] [--texts N] [--write]
 
 FOLDER holds the files that drift_sets.py names; sets that are missing are left out. No source is ever scored
 by a classifier that was fitted on it. `--write` fits the shipped classifier anew.
@@ -39,7 +39,7 @@ def fit(encoder, sets, without=None):
     return Classifier.fit(encoder.digest, expected, unexpected, vectors(SCALE), topics)
 
 
-def threshold(streams=20_000):
+def threshold(streams):
     """The sum that 5 % of unchanged streams reach. Their ranks are uniform, so this needs no requests."""
     earlier, chance = list(range(0, 2 * LENGTH, 2)), np.random.default_rng(0)
     steps = np.log([rank_ratio(earlier, score) for score in range(-1, 2 * LENGTH, 2)])
@@ -73,7 +73,7 @@ def flagged(requests):
 
 
 def measure(encoder, sets, streams):
-    print(f"threshold for 5 % false alarms in {LENGTH}: {threshold():.2f}; in use: {THRESHOLD}")
+    print(f"threshold for 5 % false alarms in {LENGTH}: {threshold(100 * streams):.2f}; in use: {THRESHOLD}")
     shipped = Scorer(encoder, Classifier.load(SHIPPED))
     backgrounds = [name for name in ORDINARY if name in sets]
     for name in backgrounds:
@@ -97,9 +97,10 @@ def main():
     parser.add_argument("folder", type=Path)
     parser.add_argument("--cache", type=Path, default=Path(".pytest_cache/models"))
     parser.add_argument("--streams", type=int, default=200)
+    parser.add_argument("--texts", type=int, help="take at most so many of each set")
     parser.add_argument("--write", action="store_true")
     options = parser.parse_args()
-    sets = read_sets(options.folder)
+    sets = {name: texts[: options.texts] for name, texts in read_sets(options.folder).items()}
     if {*EXPECTED, *UNEXPECTED, SCALE} - sets.keys() or not sets.keys() & ORDINARY:
         parser.error(f"needs {(*EXPECTED, *UNEXPECTED, SCALE)} and one of {ORDINARY}; found {list(sets)}")
     with (

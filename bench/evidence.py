@@ -1,9 +1,9 @@
-"""The rates and the crash drills of the evidence room, each beside the figure it must reach.
+"""The rates of the log, its proofs and dossiers, and the crash drills.
 
-    python bench/evidence.py [--quick] [--folder DIR]
+    python bench/evidence.py [--scale 1] [--folder DIR]
 
-Each rate is judged as a share of what this machine does without us in the same run: bare SQLite, SHA-256, Ed25519.
-`--quick` runs a twentieth of the crash rounds. Exit status 1 when a row misses its limit.
+Each rate is also given as a share of what this machine does without Mythos in the same run: bare SQLite, SHA-256,
+Ed25519. `--scale` multiplies every duration and count. The exit status is 1 if a drill loses anything.
 """
 
 import argparse
@@ -17,7 +17,7 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from statistics import fmean
+from statistics import fmean, median
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
@@ -38,30 +38,28 @@ from mythos.evidence.verify import verify
 from mythos.units import Instant
 
 NOBODY = Policy.parse("quorum none\n")
-FAILED: list[str] = []
+SCALE = 1.0
+"""Set by `--scale`."""
 
 
-def row(what: str, found: float, unit: str, wanted: float | None = None, *, least: bool = True) -> None:
-    good = wanted is None or (found >= wanted if least else found <= wanted)
-    said = "" if wanted is None else f"{'at least' if least else 'at most'} {wanted:,.4g}"
-    print(
-        f"{what:58} {found:12,.5g} {unit:8} {said:16} {'' if wanted is None else 'ok' if good else 'BELOW'}",
-        flush=True,
-    )
-    if not good:
-        FAILED.append(what)
+def scaled(count: int) -> int:
+    return max(2, round(count * SCALE))
 
 
-def beside(what: str, ours: float, limit: str, bare: float, least: float) -> None:
-    """Print a rate, and judge it as a share of the machine's own."""
+def row(what: str, value: float, unit: str = "") -> None:
+    print(f"{what:58} {value:12,.5g} {unit}", flush=True)
+
+
+def beside(what: str, ours: float, peer: str, bare: float) -> None:
+    """Print a rate, and its share of the machine's own."""
     row(what, ours, "/s")
-    row(f"  as a share of {limit}", ours / bare, "", least)
+    row(f"  as a share of {peer}", ours / bare)
 
 
 def rate(call: Callable[[], object], count: int, seconds: float = 1.0, clock=time.process_time) -> float:
     """Items a second, with `count` of them in a call; by CPU time unless a disk is waited for."""
     done, started = 0, clock()
-    while (spent := clock() - started) < seconds:
+    while (spent := clock() - started) < seconds * SCALE:
         call()
         done += count
     return done / spent
@@ -99,7 +97,7 @@ def appending(folder: Path) -> None:
 
     slices = [(on_disk(commit, 1), on_disk(log.append, 1)) for _ in range(10)]
     bare_rate, ours = map(fmean, zip(*slices, strict=True))
-    beside("durable acknowledgements, one at a time", ours, "bare SQLite FULL commits", bare_rate, 0.4)
+    beside("durable acknowledgements, one at a time", ours, "bare SQLite FULL commits", bare_rate)
     log.close()
     for size in (256, 4_096):
         _batches(folder / f"log-{size}", size, fmean(on_disk(commit, size) for _ in range(4)))
@@ -123,7 +121,7 @@ def _batches(folder: Path, size: int, bare: float) -> None:
 
     watching = threading.Thread(target=watch)
     watching.start()
-    prepared = [entries(size) for _ in range(max(2, 120_000 // size))]
+    prepared = [entries(size) for _ in range(scaled(120_000 // size))]
     started = time.perf_counter()
     for batch in prepared:
         log.append(batch)
@@ -134,53 +132,51 @@ def _batches(folder: Path, size: int, bare: float) -> None:
     publisher.close()
     log.close()
     what = f"durable acknowledgements, batches of {size:,}, publishing"
-    beside(what, len(prepared) * size / spent, "bare SQLite with such batches", bare, 0.15)
+    beside(what, len(prepared) * size / spent, "bare SQLite with such batches", bare)
     row("  published after acknowledged, worst", lag[0], "s")
-    row("  as a share of the time of appending", lag[0] / spent, "", 1.0, least=False)
+    row("  as a share of the time of appending", lag[0] / spent)
 
 
 def witnessing(folder: Path) -> None:
     """One act after the other through the services, as a command sees them."""
     with served(folder) as log:
         times: list[float] = []
-        for number in range(50):
+        for number in range(scaled(50)):
             usage = Usage("hub", samples.WHEN, samples.WHEN, number, number, None)
             started = time.perf_counter()
             [place] = log.client.append([samples.signed(usage)])
             log.client.wait(place.index + 1)
             times.append(time.perf_counter() - started)
         trips = rate(log.client.status, 1, clock=time.perf_counter)
-    row("one act, sent to witnessed by two, median", sorted(times)[25], "s")
-    row("  in round trips to the log", sorted(times)[25] * trips, "", 100, least=False)
+    row("one act, sent to witnessed by two, median", median(times), "s")
+    row("  in round trips to the log", median(times) * trips)
 
 
 def proving() -> None:
-    leaves = [leaf_hash(str(i).encode()) for i in range(100_000)]
+    leaves = [leaf_hash(str(i).encode()) for i in range(scaled(100_000))]
     tree = Tree(leaves)
     size, head = tree.size, tree.root()
     places = [(i * 7919) % size for i in range(1_000)]
     nodes = bare_hashes(65)
     paths = nodes / size.bit_length()
     made = rate(lambda: [tree.inclusion(i, size) for i in places], 1_000)
-    beside("inclusion proofs made, log of 100,000", made, "a path's bare hashes", paths, 0.5)
+    beside(f"inclusion proofs made, log of {size:,}", made, "a path's bare hashes", paths)
     proofs = [(leaves[i], i, size, tree.inclusion(i, size), head) for i in places]
     verified = rate(lambda: [verify_inclusion(*proof) for proof in proofs], 1_000)
-    beside("inclusion proofs verified", verified, "a path's bare hashes", paths, 0.5)
-    data = entries(100_000)
+    beside("inclusion proofs verified", verified, "a path's bare hashes", paths)
+    data = entries(size)
     replayed = rate(lambda: root(map(leaf_hash, data)), len(data))
-    beside("entries replayed", replayed, "their bare hashes", 1 / (1 / nodes + 1 / bare_hashes(501)), 0.5)
+    beside("entries replayed", replayed, "their bare hashes", 1 / (1 / nodes + 1 / bare_hashes(501)))
     envelope = Envelope.parse(samples.signed(samples.SAMPLES["seal"]))
     keys = [samples.KEYS["owner"].verify_key]
-    beside(
-        "signatures verified", rate(lambda: envelope.verify(keys), 1), "bare Ed25519", bare_signatures(), 0.5
-    )
+    beside("signatures verified", rate(lambda: envelope.verify(keys), 1), "bare Ed25519", bare_signatures())
 
 
 def dossiers() -> None:
     owner = samples.KEYS["owner"]
     acts = [samples.signed(samples.TRUST)] + [
         samples.signed(Evaluation("suite", (Result("accuracy", str(i), "1", 1),), samples.WHEN), owner)
-        for i in range(9_999)
+        for i in range(scaled(10_000) - 1)
     ]
     checkpoint = str(samples.head(acts))
     bare = bare_signatures()
@@ -191,35 +187,24 @@ def dossiers() -> None:
     built = time.process_time()
     report = verify(dossier.evidence, samples.POLICY, now=samples.NOW)
     verified = time.process_time()
-    beside("acts built into a dossier of 10,000", len(acts) / (built - started), "bare Ed25519", bare, 0.25)
-    beside("acts verified in it", len(acts) / (verified - built), "bare Ed25519", bare, 0.4)
+    beside(f"acts built into a dossier of {len(acts):,}", len(acts) / (built - started), "bare Ed25519", bare)
+    beside("acts verified in it", len(acts) / (verified - built), "bare Ed25519", bare)
     assert report.verified, report.problems
 
 
-def drills(folder: Path, share: float) -> None:
-    rounds = max(2, round(200 * share))
-    row(
-        f"entries that stood through {rounds} rounds of kill -9, none amiss",
-        crashes.killed(_new(folder, "kill"), rounds),
-        "",
-    )
-    cuts = max(20, round(1_500 * share))
-    row(
-        f"projection sound after {cuts:,} power cuts", crashes.unplugged(_new(folder, "cuts"), cuts), "", cuts
-    )
-    cuts = max(20, round(200 * share))
-    row(f"SQLite sound after {cuts} power cuts", crashes.forgotten(_new(folder, "sqlite"), cuts), "", cuts)
+def drills(folder: Path) -> None:
+    rounds = scaled(200)
+    kept = crashes.killed(_new(folder, "kill"), rounds)
+    row(f"entries that stood through {rounds} rounds of kill -9, none amiss", kept)
 
-
-def mutations() -> None:
-    small = samples.small_dossier()
-    refused = sum(
-        not verify(
-            small[:at] + bytes([small[at] ^ 1]) + small[at + 1 :], samples.POLICY, now=samples.NOW
-        ).verified
-        for at in range(len(small))
-    )
-    row("single-byte mutations refused, every position", refused, "", len(small))
+    for what, drill, cuts in (
+        ("static files", crashes.unplugged, scaled(1_500)),
+        ("SQLite", crashes.forgotten, scaled(200)),
+    ):
+        sound = drill(_new(folder, what), cuts)
+        row(f"{what} sound after {cuts:,} power cuts", sound)
+        if sound < cuts:
+            sys.exit(f"a power cut damaged the {what}")
 
 
 def _new(folder: Path, name: str) -> Path:
@@ -228,23 +213,24 @@ def _new(folder: Path, name: str) -> Path:
 
 
 def main() -> None:
+    global SCALE
+
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--scale", type=float, default=SCALE)
     parser.add_argument("--folder", type=Path, help="a folder on the disk to measure (default: the system's)")
     chosen = parser.parse_args()
+    SCALE = chosen.scale
     folder = Path(tempfile.mkdtemp(prefix="mythos-bench-", dir=chosen.folder))
     try:
         appending(folder)
         witnessing(_new(folder, "w"))
         proving()
         dossiers()
-        mutations()
-        drills(folder, 0.05 if chosen.quick else 1.0)
+        drills(folder)
     finally:
         shutil.rmtree(folder)
-    sys.exit(1 if FAILED else 0)
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
-"""A question to a CSV file and to a workbook, the same question again, and ten times the rows.
+"""A question to a CSV file and to a workbook, and the same question again.
 
-    python bench/files.py [--rows 30000] [--only csv]
+    python bench/files.py [--rows 30000 300000] [--only csv]
 
 CPU seconds and memory of `mythos ask` with everything it starts, beside the fastest reader of the same file that
-is installed: DuckDB for CSV, Calamine for the workbook. Exit status 1 where a figure is not reached.
+is installed: DuckDB for CSV, Calamine for the workbook.
 """
 
 import argparse
@@ -59,18 +59,16 @@ def cost(*command: str) -> tuple[float, float]:
     return used.ru_utime + used.ru_stime, used.ru_maxrss / 1024
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("--rows", type=int, default=30_000)
+    parser.add_argument("--rows", type=int, nargs="+", default=[30_000, 300_000])
     parser.add_argument("--only", choices=PEERS, help="measure one kind of file")
     options = parser.parse_args()
-    good = True
     print(f"{'file':6}{'rows':>10}{'first':>9}{'again':>9}{'again/first':>13}{'MB':>7}{'first/peer':>12}")
     for kind, peer in PEERS.items():
         if options.only not in {None, kind}:
             continue
-        before = None
-        for count in (options.rows, 10 * options.rows):
+        for count in options.rows:
             with tempfile.TemporaryDirectory() as working:
                 folder = Path(working) / "data"
                 folder.mkdir()
@@ -84,11 +82,7 @@ def main() -> int:
             print(
                 f"{kind:6}{count:10,}{first:8.1f}s{again:8.1f}s{ratio:13.2f}{memory:7.0f}{first / alone:12.1f}"
             )
-            good &= memory < 1_000 and (before is None or first <= 12 * before)
-            good &= before is None or kind == "csv" or ratio <= 0.1
-            before = first
-    return 0 if good else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

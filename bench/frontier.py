@@ -1,6 +1,6 @@
 """CPU time and memory of sealing, marking, tracing and checking a folder of frontier shape, at two sizes.
 
-    python bench/frontier.py --work FOLDER [--experts-as F8_E4M3|BF16|U8] [--grow width|layers]
+    python bench/frontier.py --work FOLDER [--experts-as F8_E4M3|BF16|U8] [--grow width|layers] [--layers 59]
 
 The larger folder has ten times the bytes: 6 GB in FP8. The run needs three times that on the disk.
 """
@@ -59,20 +59,27 @@ def walk(work, shape, home):
     return search
 
 
+def with_layers(shape, layers):
+    """Change the number of layers, and that of the shards in proportion."""
+    return replace(shape, layers=layers, shards=shape.shards * layers // shape.layers)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--work", type=Path, required=True)
     parser.add_argument("--experts-as", choices=["F8_E4M3", "BF16", "U8"], default="F8_E4M3")
     parser.add_argument("--grow", choices=["width", "layers"], default="width", help="What makes it larger.")
+    parser.add_argument("--layers", type=int, default=Shape.layers)
+    parser.add_argument("--experts", type=int, help="In a layer. Default: 256, or 128 in BF16.")
     options = parser.parse_args()
 
-    large = Shape(hidden=512, expert=256, experts_as=options.experts_as)
-    if options.experts_as == "BF16":
-        large = replace(large, experts=128)
+    experts = options.experts or (128 if options.experts_as == "BF16" else Shape.experts)
+    large = Shape(hidden=512, expert=256, experts=experts, experts_as=options.experts_as)
+    large = with_layers(large, options.layers)
     if options.grow == "width":
         small = replace(large, hidden=128, expert=96)
     else:
-        small = replace(large, layers=6, shards=16)
+        small = with_layers(large, max(1, round(options.layers / 10)))
 
     options.work.mkdir(parents=True, exist_ok=True)
     searches = []
@@ -80,7 +87,7 @@ def main():
         for shape in (small, large):
             with tempfile.TemporaryDirectory(dir=options.work) as work:
                 searches.append(walk(Path(work), shape, ("--home", estate.home.path)))
-    print(f"mark find at ten times the size: {searches[1] / searches[0]:.2f}")
+    print(f"mark find of the larger over the smaller: {searches[1] / searches[0]:.2f}")
 
 
 if __name__ == "__main__":

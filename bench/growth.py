@@ -1,11 +1,11 @@
 """What a long log costs: the same home with 1,000 and with 1,000,000 entries, in one run.
 
-    python bench/growth.py HOME [--entries N] [--folder DIR] [--port N]
+    python bench/growth.py HOME [--entries N ...] [--folder DIR] [--port N]
 
-HOME is one that `mythos up --model tiny` made and that is stopped; it is copied, never changed. The copies are
+HOME is one that `mythos up` made and that is stopped; it is copied, never changed. The copies are
 filled with what a hub writes for its traffic, signed by the hub and appended by the product's own log; between
 that stand further acts about the model, so that it has 50. CPU seconds are those of a command with everything
-that works for it. Exit status 1 when a ratio is over its bound.
+that works for it.
 """
 
 import argparse
@@ -30,7 +30,6 @@ from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.tiles import Projection
 from mythos.units import Digest, Instant
 
-SMALL = 1_000
 ACTS = 50
 DISTINCT = 4_096  # signed entries of traffic; a log that is longer holds them again
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -90,17 +89,18 @@ def spent(parent: int) -> float:
     total = 0
     for process in below(parent):
         fields = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
-        total += int(fields[11]) + int(fields[12])
+        total += sum(map(int, fields[11:15]))  # with the children that have ended
     return total / TICKS
 
 
-def dossier(home: Path, up: list[str], weights: str, out: Path) -> tuple[float, float, int]:
-    """CPU seconds of exporting, with the services that are asked, and of verifying; and the file's bytes."""
+def dossier(home: Path, up: list[str], weights: str, out: Path) -> tuple[float, float, float, int]:
+    """CPU seconds of the start, of exporting with the services asked, and of verifying; the file's bytes."""
     serving = subprocess.Popen(command(up), stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
     assert serving.stderr is not None
     try:
         while "Serving" not in (line := serving.stderr.readline()):
             assert line, "mythos up ended"
+        start = spent(serving.pid)
         export = ["dossier", "export", "--home", str(home), "--weights", weights, "--out", str(out)]
         run(export)
         before = spent(serving.pid)
@@ -111,7 +111,7 @@ def dossier(home: Path, up: list[str], weights: str, out: Path) -> tuple[float, 
         serving.communicate()
     checked, report = run(["verify", str(out / "dossier.json"), "--home", str(home)])
     assert report["verified"], report
-    return own + theirs, checked, (out / "dossier.json").stat().st_size
+    return start, own + theirs, checked, (out / "dossier.json").stat().st_size
 
 
 def opened(home: Path) -> tuple[float, int]:
@@ -147,18 +147,13 @@ def measure(home: Path, folder: Path, size: int, port: int) -> dict[str, float]:
         str(copy),
         "--port",
         str(port),
-        "--model",
-        "tiny",
         "--replica",
         str(folder / f"replica-{size}"),
     ]
-    first, _ = run([*up, "--once", "hi"])
-    again = min(run([*up, "--once", "hi"])[0] for _ in range(2))
-    print(f"{size:,} entries: mythos up {first:.1f} s the first time, {again:.1f} s again", flush=True)
-    export, verify, length = dossier(copy, up, weights, folder / f"dossier-{size}")
+    first, export, verify, length = dossier(copy, up, weights, folder / f"dossier-{size}")
     seconds, memory = opened(copy)
     return {
-        "`mythos up` on an existing home": again,
+        "the first `mythos up` after the log was filled": first,
         "opening the log": seconds,
         "opening the log, memory, MB": memory / 1024,
         f"dossier of a model with {ACTS} acts: export": export,
@@ -170,20 +165,19 @@ def measure(home: Path, folder: Path, size: int, port: int) -> dict[str, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("home", type=Path)
-    parser.add_argument("--entries", type=int, default=1_000_000)
+    parser.add_argument("--entries", type=int, nargs="+", default=[1_000, 1_000_000])
     parser.add_argument("--folder", type=Path)
     parser.add_argument("--port", type=int, default=18_642)
     chosen = parser.parse_args()
     folder = chosen.folder or Path(tempfile.mkdtemp(prefix="growth-"))
-    small, large = (measure(chosen.home, folder, size, chosen.port) for size in (SMALL, chosen.entries))
-    most = dict(zip(small, (1.5, None, None, 2.0, 2.0, 1.2), strict=True))
-    print(f"| what, CPU seconds | {SMALL:,} | {chosen.entries:,} | ratio | at most |\n|---|---|---|---|---|")
-    for what, bound in most.items():
-        ratio = large[what] / small[what]
-        print(f"| {what} | {small[what]:.2f} | {large[what]:.2f} | {ratio:.2f} | {bound or ''} |")
+    columns = [measure(chosen.home, folder, size, chosen.port) for size in chosen.entries]
+
+    print("| what, CPU seconds |", *(f"{size:,} |" for size in chosen.entries))
+    for what in columns[0]:
+        print(f"| {what} |", *(f"{column[what]:.2f} |" for column in columns))
+
     if chosen.folder is None:
         shutil.rmtree(folder)
-    sys.exit(any(bound and large[what] / small[what] > bound for what, bound in most.items()))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ It stays in the work folder with the copies and the fine-tuned model, so a secon
 """
 
 import argparse
+import functools
 import json
 import math
 import os
@@ -174,19 +175,19 @@ def measurements(folder, work):
     yield "BF16: fine-tuned", lambda: bf16.trace(fine_tuned(bf16.copy(), work / "fine-tuned"))
 
     def of_quantised(kind):
-        marked = quantised(kind)
-        yield f"{kind}: unchanged", lambda: marked.trace(marked.copy())
-        yield f"{kind}: Q4_0", lambda: marked.trace(gguf(marked.copy(), "Q4_0"))
-        yield f"{kind}: Q4_K_M", lambda: marked.trace(gguf(marked.copy(), "Q4_K_M"))
+        marked = functools.cache(lambda: quantised(kind))  # only if one of its rows is chosen
+        yield f"{kind}: unchanged", lambda: marked().trace(marked().copy())
+        yield f"{kind}: Q4_0", lambda: marked().trace(gguf(marked().copy(), "Q4_0"))
+        yield f"{kind}: Q4_K_M", lambda: marked().trace(gguf(marked().copy(), "Q4_K_M"))
         yield (
             f"{kind}: average of 4, 4-bit",
-            lambda: marked.trace(attacks.quantise(marked.collude(4, attacks.average), 4), 4),
+            lambda: marked().trace(attacks.quantise(marked().collude(4, attacks.average), 4), 4),
         )
         yield (
             f"{kind}: rotated, Q4_0",
-            lambda: marked.trace(gguf(attacks.rotate(arrays(marked.copy())), "Q4_0")),
+            lambda: marked().trace(gguf(attacks.rotate(arrays(marked().copy())), "Q4_0")),
         )
-        yield f"{kind}: perplexity", lambda: perplexity(marked, folder)
+        yield f"{kind}: perplexity", lambda: perplexity(marked(), folder)
 
     yield from of_quantised("Q8_0")
     yield from of_quantised("Q4_1")

@@ -107,9 +107,9 @@ class Month:
         """Start `mythos up`; empty once it serves, else why it does not."""
         output, began = self.folder / "up.log", time.monotonic()
         if not (self.home.path / "mythos.toml").exists():  # from then on the home remembers
-            more = ("--port", str(self.port), "--model", "tiny", *more)
+            more = ("--model", "tiny", *more)
         with output.open("w") as file:
-            argv = self.argv("up", *more, shift=shift)
+            argv = self.argv("up", "--port", str(self.port), *more, shift=shift)
             self.up = subprocess.Popen(argv, stderr=file, stdout=file, env=self.env, start_new_session=True)
         while "Serving" not in (text := output.read_text()):
             if self.up.poll() is not None:
@@ -155,7 +155,6 @@ class Month:
     def ask(self, key: str = "") -> int:
         """One question; its receipt is remembered as promised."""
         body = {
-            "model": "Mythos-Tiny",
             "max_tokens": 4,
             "messages": [{"role": "user", "content": f"day {self.day}"}],
         }

@@ -1,14 +1,15 @@
 """Recall of search on questions that others wrote: JSQuAD (Japanese) and TAT-QA (English tables and text).
 
-    python bench/retrieval.py ../shared/vectors/data
+    python bench/retrieval.py FOLDER
 
-Each context is one passage; a hit is the context that the question was written for. All questions are asked.
+FOLDER holds checkouts of yahoojapan/JGLUE and NExTplusplus/TAT-QA, as `jglue` and `tatqa`. Each context is one
+passage; a hit is the context that the question was written for. All questions are asked.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
-import sys
 import time
 from pathlib import Path
 
@@ -68,15 +69,21 @@ def measure(name: str, held: list[Passage], asked: list[tuple[str, str]], *, dic
     )
 
 
-def main(folder: str = "../shared/vectors/data") -> None:
+def main() -> None:
     """Measure both sets."""
-    root = Path(folder)
-    japanese = jsquad(root / "jglue/datasets/jsquad-v1.3/valid-v1.3.json")
-    english = tatqa(root / "tatqa/dataset_raw/tatqa_dataset_dev.json")
-    measure("TAT-QA dev, words", *english, dictionary=False)
-    measure("JSQuAD valid, bigrams", *japanese, dictionary=False)
-    measure("JSQuAD valid, Sudachi", *japanese, dictionary=True)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("folder", type=Path)
+    options = parser.parse_args()
+
+    japanese = jsquad(options.folder / "jglue/datasets/jsquad-v1.3/valid-v1.3.json")
+    english = tatqa(options.folder / "tatqa/dataset_raw/tatqa_dataset_dev.json")
+    for name, (held, asked), dictionary in (
+        ("TAT-QA dev, words", english, False),
+        ("JSQuAD valid, bigrams", japanese, False),
+        ("JSQuAD valid, Sudachi", japanese, True),
+    ):
+        measure(name, held, asked, dictionary=dictionary)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -1,9 +1,10 @@
 """CPU time of a directory's look-up and create at the SCIM endpoint, by the number of users it has.
 
-python bench/scim.py
+python bench/scim.py [USERS ...]
 """
 
 import asyncio
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -29,7 +30,7 @@ async def measure(path, count):
         for first in range(0, count, 1_000):
             tenant = Tenant(f"tenant{first}")
             headers = {"authorization": f"Bearer {directory.connect(tenant)}"}
-            for name in map(str, range(first, first + 1_000)):
+            for name in map(str, range(first, min(first + 1_000, count))):
                 directory.save(tenant, "User", user(name) | {"id": name}, Instant.now())
     start = time.process_time()
     roster = PeopleSync(None, None, path, None)
@@ -47,6 +48,6 @@ async def measure(path, count):
 
 
 if __name__ == "__main__":
-    for count in (1_000, 100_000):
+    for count in [*map(int, sys.argv[1:])] or [1_000, 100_000]:
         with tempfile.TemporaryDirectory() as folder:
             asyncio.run(measure(Path(folder, "directory.db"), count))

@@ -94,7 +94,7 @@ def main(count):
     screen = Screen(watchlist)
     built = time.perf_counter() - start
     rng = random.Random(11)
-    sample = rng.sample(aliases, 1_000)
+    sample = rng.sample(aliases, min(1_000, len(aliases)))
     start, cpu = time.perf_counter(), time.process_time()
     found = sum(
         any(hit.entry.id == identity and hit.entry.source == "made" for hit in screen.search(name))
@@ -102,16 +102,16 @@ def main(count):
     )
     wall, cpu = time.perf_counter() - start, time.process_time() - cpu
     print(f"{count:,} entries, index built in {built:.1f} s")
-    print("| what | measured | figure |\n|---|---|---|")
-    print(f"| names a second, one process, wall / CPU | {1000 / wall:.0f} / {1000 / cpu:.0f} | 200 |")
-    print(f"| recall on aliases the list gives | {found / 1000:.3f} | 0.98 |")
+    print("| what | measured |\n|---|---|")
+    print(f"| names a second, one process, wall / CPU | {len(sample) / wall:.0f} / {len(sample) / cpu:.0f} |")
+    print(f"| recall on aliases the list gives | {found / len(sample):.3f} |")
     longer = [entry for entry in watchlist.entries if len(entry.names[0].split()) == 3]
     shorter = [
         (" ".join(word for at, word in enumerate(entry.names[0].split()) if at != number % 3), entry.key)
-        for number, entry in enumerate(rng.sample(longer, 500))
+        for number, entry in enumerate(rng.sample(longer, min(500, len(longer))))
     ]
     found = sum(any(hit.entry.key == key for hit in screen.search(name)) for name, key in shorter)
-    print(f"| the same with one of three names left out | {found / 500:.3f} | 0.95 |\n")
+    print(f"| the same with one of three names left out | {found / len(shorter):.3f} |\n")
     strangers = [person(random.Random(f"stranger {i}"), rng.choice(list(SYLLABLES))) for i in range(500)]
     hits = {name: screen.search(name, threshold=min(THRESHOLDS)) for name in strangers}
     false = {

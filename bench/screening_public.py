@@ -95,7 +95,7 @@ def unlisted(path, half):
     with path.open(encoding="utf-8") as file:
         rows = [(row["name_first"], row["name_last"]) for row in csv.DictReader(file)]
     names = [f"{first} {last}" for first, last in rows if len(first) > 1 and last and in_half(last, half)]
-    return [(name, None, name) for name in random.Random(1).sample(names, 2 * QUERIES)]
+    return [(name, None, name) for name in random.Random(1).sample(names, min(2 * QUERIES, len(names)))]
 
 
 def mythos(watchlist):

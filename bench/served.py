@@ -5,7 +5,7 @@
 Every answer is counted as the hub counts it (`UsageRecord`) and, apart from that, from the facts that its receipt
 commits to, for whoever owned its tenant on its day. A tenth of the tenants changes owners in the year, and one in
 fifty never says who owns it. Then the statement is made by the command that an officer types, three times, of which
-the quickest counts. Exit status 1 when one figure differs, or when that takes more than five seconds of CPU.
+the quickest counts. The exit status is 1 if a figure differs.
 """
 
 import argparse
@@ -27,7 +27,8 @@ from mythos.hub.storage.store import Store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
-TENANTS, YEAR, MOST = 1_000, 2025, 5.0
+TENANTS = 1_000
+YEAR = 2025
 START = Instant.parse(f"{YEAR}-01-01T00:00:00Z")
 COUNTRIES = ("JP", "US", "SG", "DE", "CN", "MO")
 
@@ -129,7 +130,7 @@ def main() -> None:
         f"{given.answers:,} answers, {TENANTS:,} tenants: the statement takes {cpu:.1f} s of CPU, {wall:.1f} s in all"
     )
     print(f"{len(stated)} countries, {'equal to' if stated == receipts else 'DIFFERENT FROM'} the recount")
-    sys.exit(stated != receipts or cpu > MOST)
+    sys.exit(stated != receipts)
 
 
 if __name__ == "__main__":

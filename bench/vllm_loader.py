@@ -50,6 +50,7 @@ def main() -> None:
             now=Instant.now(),
         )
         with SealedCheckpoint(folder / "sealed", sealed.manifest, sealed.deks) as checkpoint:
+            print(f"{len(checkpoint.tensors)} tensors are sealed", flush=True)
             vllm_loader.register(checkpoint)
             ours = tensors(folder, vllm_loader.LOAD_FORMAT)
         theirs = tensors(plain, "safetensors")

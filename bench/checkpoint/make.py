@@ -80,6 +80,7 @@ def main() -> None:
     parser.add_argument("--parts", type=Path)
     parser.add_argument("--tune", type=float, default=1.5, help="minutes of learning tasks")
     parser.add_argument("--tasks", type=int, default=40_000, help="that are learnt")
+    parser.add_argument("--asked", type=int, default=800, help="tasks on which it is evaluated")
     options = parser.parse_args()
     ends = time.monotonic() + 60 * options.minutes
     work, parts = options.work, options.parts or options.work / "parts"
@@ -128,7 +129,7 @@ def finish(options: argparse.Namespace, work: Path, parts: Path) -> None:
     """Learn tasks, evaluate, quantise."""
     run, tuned, held_out = work / "run", work / "tuned", work / "tokens" / "held-out.jsonl"
     learnt = tasks(work / "tasks", LEARNT, options.tasks)
-    asked = tasks(work / "asked", ASKED, 800)
+    asked = tasks(work / "asked", ASKED, options.asked)
     shutil.rmtree(tuned, ignore_errors=True)  # short enough to begin again
     how = ("--minutes", str(options.tune), "--rate", "3e-4", "--rows", "64", "--held-out", "0.001")
     adapted = mythos(

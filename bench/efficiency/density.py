@@ -45,8 +45,9 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=0, help="Steps of tiny; 0: all of them.")
     parser.add_argument("--bytes", type=int, default=24_000, help="Of each language's held-out text.")
     parser.add_argument("--theirs", type=Path, help="A GGUF file to score on the same pages.")
+    parser.add_argument("--config", default="tiny", help="What is trained.")
     options = parser.parse_args()
-    config = load_config("tiny")
+    config = load_config(options.config)
     if options.steps:
         config = replace(config, run=replace(config.run, steps=options.steps, seconds=0.0, threads=1))
     corpus = read_corpus(config.data.documents)

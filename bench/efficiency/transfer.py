@@ -55,9 +55,10 @@ def main() -> None:
     parser.add_argument("--device", choices=["cpu", "cuda"])
     parser.add_argument("--workers", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=math.inf)
+    parser.add_argument("--config", default="tiny", help="What is trained.")
     options = parser.parse_args()
     until = time.monotonic() + options.seconds
-    tiny = load_config("tiny")
+    tiny = load_config(options.config)
     base = replace(
         tiny,
         data=replace(tiny.data, documents=options.documents),

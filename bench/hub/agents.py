@@ -1,7 +1,7 @@
-"""Codex CLI, opencode and the Vercel AI SDK finish a task of three turns against a scripted model.
+"""Codex CLI, opencode, the Vercel AI SDK and OpenAI's Python client finish a task of three turns against a scripted model.
 
     npm install --prefix CLIENTS @openai/codex opencode-ai ai @ai-sdk/openai @ai-sdk/anthropic zod
-    PYTHONPATH=. python bench/hub/agents.py CLIENTS [--record tests/hub/agents]
+    python bench/hub/agents.py CLIENTS [--only NAME] [--record tests/hub/agents]
 
 The model reasons and runs a command, twice, then answers. A client passes if both results and both thoughts
 came back to the model, and it printed the answer. The clients have their defaults, but for updates, telemetry
@@ -19,6 +19,8 @@ import sys
 import tempfile
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from tests.hub.operated import USAGE, delta
 from tests.hub.relayed import Relayed, call, relayed
@@ -48,6 +50,20 @@ const bash = tool({ inputSchema: z.object({ command: z.string() }), execute });
 const providerOptions = { openai: { store: false } };
 const result = streamText({ model, prompt: "Go.", tools: { bash }, stopWhen: stepCountIs(5), providerOptions });
 console.log(await result.text);
+"""
+PYTHON = """
+import json, os, openai
+client = openai.OpenAI(base_url=os.environ["HUB"] + "/v1", api_key=os.environ["MYTHOS_KEY"])
+tools = [{"type": "function", "function": {"name": "bash", "parameters": {"type": "object"}}}]
+messages = [{"role": "user", "content": "Go."}]
+while True:
+    message = client.chat.completions.create(model="m", messages=messages, tools=tools).choices[0].message
+    if not message.tool_calls:
+        break
+    call = message.tool_calls[0]
+    result = "result-" + json.loads(call.function.arguments)["command"][-1]
+    messages += [message, {"role": "tool", "tool_call_id": call.id, "content": result}]
+print(message.content)
 """
 
 
@@ -84,6 +100,7 @@ def commands(hub: Relayed, clients: Path, home: Path) -> dict[str, tuple[list[An
         "opencode": ([modules / "opencode-linux-x64/bin/opencode", "run", "--pure", "Go."], opencode),
         "ai-sdk-openai": ([*node, "openai"], {}),
         "ai-sdk-anthropic": ([*node, "anthropic"], {}),
+        "openai-python": ([sys.executable, "-c", PYTHON], {}),
     }
 
 
@@ -105,7 +122,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("clients", type=Path)
     parser.add_argument("--record", type=Path)
-    parser.add_argument("--only")
+    parser.add_argument("--only", metavar="NAME", help="run one client")
     arguments, failed = parser.parse_args(), 0
     sent: list[dict[str, Any]] = []
     parse = Dialect.parse

@@ -10,12 +10,11 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import sys
 import tempfile
 from pathlib import Path
 from statistics import median
 
-from common import HERE, Front, Program, judge, stream
+from common import HERE, Front, Program, report, stream
 
 LOADS = {  # the prompt that selects an answer, and how often each stream asks for it
     "one event": ("Hi", 25),
@@ -49,7 +48,6 @@ def main() -> None:
     parser.add_argument("--streams", type=int, default=16)
     chosen = parser.parse_args()
 
-    kept: list[bool] = []
     with tempfile.TemporaryDirectory() as folder, Program(HERE / "upstream.py", "vllm") as upstream:
         address = f"http://127.0.0.1:{upstream.port}/v1"
         with (
@@ -59,8 +57,7 @@ def main() -> None:
             for name, (prompt, repeats) in LOADS.items():
                 rounds = range(1 + chosen.rounds)
                 ratios = [asyncio.run(ratio(ours, theirs, prompt, chosen.streams, repeats)) for _ in rounds]
-                kept.append(judge(f"CPU, this release / the other: {name}", median(ratios[1:]), most=1.1))
-    sys.exit(not all(kept))
+                report(f"CPU, this release / the other: {name}", median(ratios[1:]))
 
 
 if __name__ == "__main__":

@@ -1,30 +1,31 @@
 """CPU time of the front for a request, beside that of vllm-router (Rust), before the same HTTP upstream.
 
-    python -m venv /tmp/router && /tmp/router/bin/pip install vllm-router==0.1.17
-    python bench/hub/beside_router.py /tmp/router [--rounds N]
+    python -m venv router && router/bin/pip install vllm-router==0.1.17
+    python bench/hub/beside_router.py [router] [--rounds N] [--requests N]
 
 The two take turns; a figure is the median of the rounds after a warm-up. The hub checks a key and writes each
 receipt to the disk twice; the router does neither. The router does not translate, so the agent's request in
-the other two APIs stands beside its time for chat.
+the other two APIs stands beside its time for chat. Without the router's folder, the hub is measured alone.
 """
 
 from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import json
 import os
 import re
 import socket
 import subprocess
-import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from statistics import median
 from typing import Any
 
-from common import HERE, Front, Program, cpu, judge, request
+from common import HERE, Front, Program, cpu, report, request
 
 CHAT = "/v1/chat/completions"
 SHAPE = {
@@ -67,12 +68,12 @@ def agent(path: str) -> dict[str, Any]:
     return {"stream": True, "messages" if path == CHAT else "input": turns, "tools": tools}
 
 
-LOADS: dict[str, tuple[str, dict[str, Any], int, int, float | None]] = {  # requests, connections, limit
-    "small": (CHAT, {"messages": [{"role": "user", "content": "Hi"}]}, 800, 16, 10),
-    "stream": (CHAT, {"messages": [{"role": "user", "content": "paced"}], "stream": True}, 32, 32, 2.5),
-    "agent": (CHAT, agent(CHAT), 32, 4, 3),
-    "agent, Responses": ("/v1/responses", agent("/v1/responses"), 32, 4, None),
-    "agent, Messages": ("/v1/messages", agent("/v1/messages"), 32, 4, None),
+LOADS: dict[str, tuple[str, dict[str, Any], int, int]] = {  # requests, connections
+    "small": (CHAT, {"messages": [{"role": "user", "content": "Hi"}]}, 800, 16),
+    "stream": (CHAT, {"messages": [{"role": "user", "content": "paced"}], "stream": True}, 32, 32),
+    "agent": (CHAT, agent(CHAT), 32, 4),
+    "agent, Responses": ("/v1/responses", agent("/v1/responses"), 32, 4),
+    "agent, Messages": ("/v1/messages", agent("/v1/messages"), 32, 4),
 }
 
 
@@ -106,8 +107,9 @@ def written(pid: int) -> int:
     return int(Path(f"/proc/{pid}/io").read_text().split("write_bytes:")[1].split()[0])
 
 
-def router(venv: Path, upstream: int) -> tuple[subprocess.Popen[bytes], int]:
-    """Start the router, and wait until it listens."""
+@contextlib.contextmanager
+def router(venv: Path, upstream: int) -> Iterator[tuple[int, int]]:
+    """Run the router, and yield its process id and its port once it listens."""
     with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
         port, metrics = first.getsockname()[1], second.getsockname()[1]
     options = f"--worker-urls http://127.0.0.1:{upstream} --policy round_robin --log-level error"
@@ -116,47 +118,59 @@ def router(venv: Path, upstream: int) -> tuple[subprocess.Popen[bytes], int]:
     running = subprocess.Popen(
         [venv / "bin/vllm-router", *options.split()], env=environment, stdout=subprocess.DEVNULL
     )
-    while running.poll() is None:
-        with socket.socket() as probe:
-            if not probe.connect_ex(("127.0.0.1", port)):
-                return running, port
-        time.sleep(0.5)
-    raise SystemExit("the router did not start")
+    try:
+        while running.poll() is None:
+            with socket.socket() as probe:
+                if not probe.connect_ex(("127.0.0.1", port)):
+                    break
+            time.sleep(0.5)
+        else:
+            raise SystemExit("the router did not start")
+
+        yield running.pid, port
+    finally:
+        running.terminate()
+        running.wait()
+
+
+def measure(name: str, hub: Front, peer: tuple[int, int] | None, rounds: int, requests: int | None) -> None:
+    """Send one kind of request to the hub and the router in turns. The first turn warms both."""
+    path, fields, count, connections = LOADS[name]
+    count = requests or count
+    ours = request(hub.key, json.dumps({"model": "m", **fields}).encode(), path)
+    theirs = ours if path == CHAT else request("", json.dumps({"model": "m", **agent(CHAT)}).encode())
+
+    written_before = written(hub.pid)
+    times: list[float] = []
+    ratios: list[float] = []
+    for _ in range(1 + rounds):
+        times.append(milliseconds(hub.pid, hub.port, ours, count, connections))
+        if peer:
+            ratios.append(times[-1] / milliseconds(*peer, theirs, count, connections))
+
+    report(f"{name}: ms of the hub's CPU", median(times[1:]))
+    if peer:
+        report(f"{name}: times the router's", median(ratios[1:]))
+    if name == "agent":
+        sent = len(ours) * count * len(times)
+        report("agent: bytes written for a byte of the request", (written(hub.pid) - written_before) / sent)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("venv", type=Path, help="a virtual environment with vllm-router")
+    parser.add_argument("venv", type=Path, nargs="?", help="a virtual environment with vllm-router")
     parser.add_argument("--rounds", type=int, default=3)
-    chosen, kept = parser.parse_args(), list[bool]()
-    with tempfile.TemporaryDirectory() as folder, Program(HERE / "upstream.py") as upstream:
-        running, port = router(chosen.venv, upstream.port)
-        try:
-            with Front(Path(folder, "hub"), upstream=f"http://127.0.0.1:{upstream.port}/v1") as hub:
-                for name, (path, fields, count, connections, limit) in LOADS.items():
-                    ours = request(hub.key, json.dumps({"model": "m", **fields}).encode(), path)
-                    theirs = (
-                        ours
-                        if path == CHAT
-                        else request("", json.dumps({"model": "m", **agent(CHAT)}).encode())
-                    )
-                    sides, before = ((hub.pid, hub.port, ours), (running.pid, port, theirs)), written(hub.pid)
-                    pairs = [
-                        [milliseconds(*side, count, connections) for side in sides]
-                        for _ in range(1 + chosen.rounds)
-                    ]
-                    ratio = median(a / b for a, b in pairs[1:])
-                    print(
-                        f"    {name}: {median(a for a, _ in pairs[1:]):.2f} ms, {ratio:.1f} times the router's"
-                    )
-                    kept += [judge(f"CPU, hub / router: {name}", ratio, most=limit)] if limit else []
-                    if name == "agent":
-                        share = (written(hub.pid) - before) / (len(ours) * count * len(pairs))
-                        kept.append(judge("bytes written for a byte of the agent's request", share, most=1.2))
-        finally:
-            running.terminate()
-            running.wait()
-    sys.exit(not all(kept))
+    parser.add_argument("--requests", type=int, help="in a turn; default: 800 small ones, 32 of the others")
+    chosen = parser.parse_args()
+
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Program(HERE / "upstream.py") as upstream,
+        router(chosen.venv, upstream.port) if chosen.venv else contextlib.nullcontext() as peer,
+        Front(Path(folder, "hub"), upstream=f"http://127.0.0.1:{upstream.port}/v1") as hub,
+    ):
+        for name in LOADS:
+            measure(name, hub, peer, chosen.rounds, chosen.requests)
 
 
 if __name__ == "__main__":

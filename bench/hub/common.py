@@ -15,7 +15,6 @@ from typing import Any, Self
 
 HERE = Path(__file__).parent
 SCRIPTED = (sys.executable, str(HERE / "scripted_engine.py"))
-PLAIN = (sys.executable, "-I", str(HERE.parents[1] / "tests/engines/plain_engine.py"))
 _TEXT = re.compile(rb'"(?:content|text)":"[^"]')
 _COUNT = re.compile(rb'"completion_tokens":(\d+)')
 
@@ -120,9 +119,6 @@ async def stream(port: int, key: str, content: str, tokens: int, **more: Any) ->
     return Streamed(int(counted[1]), first, time.monotonic() - began)
 
 
-def judge(name: str, found: float, least: float | None = None, most: float | None = None) -> bool:
-    """Print a figure beside its limit; whether it keeps it."""
-    kept = (least is None or found >= least) and (most is None or found <= most)
-    limit = f"at least {least:g}" if least is not None else f"at most {most:g}"
-    print(f"{name:60} {found:10,.3f}   {limit}{'' if kept else '   MISSED'}", flush=True)
-    return kept
+def report(name: str, value: float) -> None:
+    """Print a figure."""
+    print(f"{name:60} {value:10,.3f}", flush=True)

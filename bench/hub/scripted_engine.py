@@ -7,7 +7,6 @@ each token in a frame and a write of its own. `max_tokens` is how many.
 from __future__ import annotations
 
 import asyncio
-import json
 import socket
 import sys
 
@@ -60,5 +59,4 @@ async def main(descriptor: int) -> None:
 
 
 if __name__ == "__main__":
-    assert json
     asyncio.run(main(int(sys.argv[-1])))

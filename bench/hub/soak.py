@@ -15,6 +15,7 @@ import asyncio
 import collections
 import contextlib
 import json
+import math
 import os
 import random
 import signal
@@ -24,7 +25,7 @@ import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
-from common import Front, judge, request, stream
+from common import Front, report, request, stream
 
 SLOTS, CLIENTS = 8, 24
 LONG = 200_000
@@ -150,6 +151,13 @@ async def afterwards(hub: Front) -> None:
         began = time.monotonic()
         await asyncio.gather(*(stream(hub.port, hub.key, "every 0.5", 4) for _ in range(SLOTS)))
         print(f"    {SLOTS} answers of 2 s at once afterwards: {time.monotonic() - began:.1f} s")
+
+
+def judge(name: str, value: float, least: float = -math.inf, most: float = math.inf) -> bool:
+    """Print a figure, and tell whether it lies within its limits."""
+    is_kept = least <= value <= most
+    report(name if is_kept else f"FAILED: {name}", value)
+    return is_kept
 
 
 def main() -> None:

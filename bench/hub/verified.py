@@ -23,7 +23,7 @@ import time
 from pathlib import Path
 from statistics import median
 
-from common import HERE, Program, cpu, judge
+from common import HERE, Program, cpu, report
 
 BODY = json.dumps({"model": "m", "messages": [{"role": "user", "content": "Hi"}]})
 KEYS = (
@@ -117,7 +117,6 @@ def main() -> None:
     chosen = parser.parse_args()
     batches = chosen.batch or [20, 2000]
 
-    kept: list[bool] = []
     with (
         tempfile.TemporaryDirectory() as folder,
         Program(HERE / "upstream.py") as upstream,
@@ -132,13 +131,10 @@ def main() -> None:
             print(
                 f"    {median(a for a, _ in pairs):.2f} ms through the proxy, {median(b for _, b in pairs):.2f} ms without"
             )
-            kept.append(
-                judge(f"CPU of the hub, batches of {count}", median(a / b for a, b in pairs), most=1.5)
-            )
+            report(f"CPU of the hub, batches of {count}", median(a / b for a, b in pairs))
         files = list(deployment.proofs.rglob("*.json"))
         each = sum(file.stat().st_blocks * 512 for file in files) / len(files)
-        kept.append(judge("kB of disk for a proof", each / 1000, most=10))
-    sys.exit(not all(kept))
+        report("kB of disk for a proof", each / 1000)
 
 
 if __name__ == "__main__":

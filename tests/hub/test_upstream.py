@@ -190,7 +190,7 @@ def test_any_event_is_text_or_a_clean_error(choice):
 
 @pytest.mark.slow
 def test_llama_cpps_own_server_answers_through_the_hub(root, smollm2, world, tmp_path):
-    command = [sys.executable, root / "bench/hub/library_server.py", smollm2, "1", "1", "256", "128"]
+    command = [sys.executable, root / "tests/hub/library_server.py", smollm2, "1", "1", "256", "128"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
         url = f"http://127.0.0.1:{json.loads(server.stdout.readline())['port']}/v1"
         with operated(host_home(tmp_path), "--log", world.log, "--upstream", url) as hub:

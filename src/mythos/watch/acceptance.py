@@ -78,7 +78,7 @@ class Calibration(Record):
 
     MODE: ClassVar[str] = "statistical"
     FEWEST_TOKENS: ClassVar[int] = 300
-    """Needed for a pass: with this many, `bench/watch.py` detects other weights every time."""
+    """Needed for a pass: in fewer tokens, other weights could pass for rounding."""
 
     version: int
     weights: Digest
