@@ -45,6 +45,15 @@ def facts(tmp_path: Path) -> str:
     return str(path)
 
 
+def test_a_refusal_to_name_owners_is_not_asked_for_again(tmp_path: Path) -> None:
+    path = tmp_path / "facts.yaml"
+    path.write_text("route: US:JP:weights\nfacts: {owner_refused: true}\n")
+    printed = call("determine", str(path), "--on", "2026-12-21").stdout
+
+    assert "owner_refused" not in re.findall(r"State them as: .*", printed)[0]
+    assert "Set owner_refused to false once every customer has named its owners" in printed
+
+
 def test_determine_prints_one_document(facts: str) -> None:
     result = call("determine", facts, "--on", "2026-02-01", "--json")
     body = json.loads(result.stdout)

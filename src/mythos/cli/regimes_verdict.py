@@ -29,8 +29,13 @@ def show(body: dict[str, Any], pack: Pack, language: str, *, trace: bool) -> Non
     click.secho(f"{mark} {verdict.headline(language)}", fg=colour, bold=True)
     for sentence in (*verdict.reasons(language, pack), *body["contradictions"]):
         click.echo(f"  {sentence}")
-    if missing := (*verdict.needs, *verdict.unstated):
-        click.echo(f"  {_say('names', language, names=', '.join(missing))}")
+
+    missing = (*verdict.needs, *verdict.unstated)
+    if names := [name for name in missing if name != "owner_refused"]:
+        click.echo(f"  {_say('names', language, names=', '.join(names))}")
+    if "owner_refused" in missing:  # it stays open while it is true, so stating it is not enough
+        click.echo(f"  {_say('owners', language)}")
+
     click.secho(verdict.law_line(language), fg="yellow" if verdict.law_warns else None)
     if pack.edition:
         click.echo(_say("amended", language, title=pack.edition.title, by=", ".join(pack.edition.publishers)))

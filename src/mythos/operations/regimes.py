@@ -188,8 +188,12 @@ def warn_of_verdict(party: Party, request: predicates.GrantRequest) -> None:
     verdict = Verdict.of(logged[1])
     if verdict.kind != "clear":
         _LOG.warning("the approvers will read: %s", verdict.summary("en", law_of(party.home)))
-    if missing := (*verdict.needs, *verdict.unstated):
-        _LOG.warning("to complete the facts, state %s in their file and request again", ", ".join(missing))
+
+    missing = (*verdict.needs, *verdict.unstated)
+    if names := [name for name in missing if name != "owner_refused"]:
+        _LOG.warning("to complete the facts, state %s in their file and request again", ", ".join(names))
+    if "owner_refused" in missing:  # it stays open while it is true, so stating it is not enough
+        _LOG.warning("once every customer has named its owners, state owner_refused: false and request again")
 
     uses = {request.end_use, *(request.tenant_uses or {}).values()}
     if "defence" in uses and not (verdict.barred or verdict.review):

@@ -33,6 +33,7 @@ sentences:
   aside: {en: "{n} other rules do not apply. --trace shows why.", ja: "ほかの{n}件の規則は適用されない。理由は--traceで表示できる。"}
   lacks: {en: "needs: {names}", ja: "必要な事実：{names}"}
   names: {en: "State them as: {names}", ja: "事実の名前：{names}"}
+  owners: {en: "Set owner_refused to false once every customer has named its owners, and to true until then.", ja: "すべての顧客が所有者を開示したらowner_refusedをfalseに、それまではtrueにする。"}
 
 subjects:
   embargoes: {en: "embargoes", ja: "禁輸措置"}
