@@ -25,9 +25,12 @@ import pytest
 from tests.hub.operated import program
 
 ADDRESS = "10.244.0.1"
-"""Where pods reach the node. Every name below `example` leads there."""
+"""Where pods reach the node. The names in `NAMES` lead there."""
 
-NAMES = ("developer.example", "officer.example", "ministry.example", "observatory.example")
+MINISTRY = "10.244.0.254"
+"""A second address of the node, because both approvers listen on port 7002."""
+
+NAMES = ("developer.example", "observatory.example")
 PROGRAMS = """containerd ctr runc iptables conntrack ip openssl etcd kube-apiserver kube-controller-manager
     kube-scheduler kubelet kube-proxy coredns kubectl helm""".split()
 _PLUGINS = Path("/usr/lib/cni")
@@ -59,6 +62,7 @@ mount --make-rshared /
 ip link set lo up
 ip link add pods type bridge
 ip address add {ADDRESS}/24 dev pods
+ip address add {MINISTRY}/32 dev lo
 ip link set pods up
 ip route add 10.96.0.0/24 dev pods
 sysctl -q net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1
@@ -266,7 +270,7 @@ class Node:
             "containerd.toml": _CONTAINERD.replace('"cni"', f'"{self.folder}/cni"'),
             "cni/pods.conflist": json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [_BRIDGE]}),
             "Corefile": _COREFILE,
-            "hosts": f"127.0.0.1 localhost\n{ADDRESS} node {' '.join(NAMES)}\n",
+            "hosts": f"127.0.0.1 localhost\n{ADDRESS} node {' '.join(NAMES)}\n{MINISTRY} ministry.example\n",
         }
         for folder in ("cni", "log"):
             (self.folder / folder).mkdir()

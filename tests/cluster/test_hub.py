@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import httpx
 import pytest
-from tests.cluster.node import ADDRESS
+from tests.cluster.node import ADDRESS, MINISTRY
 from tests.cluster.page import SITE, commands
 from tests.custody.homes import sample
 from tests.hub.orders import KNOWN
@@ -61,9 +61,9 @@ class Site:
         lines = [KNOWN | {"id": name, "citizenships": [country]} for name, country in citizenships.items()]
         (self.folder / "persons.jsonl").write_text("\n".join(map(json.dumps, lines)))
 
-    def serve(self, command, port):
-        self.node.start(f"mythos {command} --address https://{ADDRESS}:{port}", self.folder)
-        self.node.wait_for(f"exec 3<>/dev/tcp/{ADDRESS}/{port}")
+    def serve(self, command, port, address=ADDRESS):
+        self.node.start(f"mythos {command} --address https://{address}:{port}", self.folder)
+        self.node.wait_for(f"exec 3<>/dev/tcp/{address}/{port}")
 
     def call(self, method, path, *, at="service/hub", key=None, body=None):
         """Send one request on a new connection, so that the Service chooses a replica for each."""
@@ -153,7 +153,7 @@ def soon(reached):
 
 def start_the_other_parties(site):
     site.run("""
-        for home in developer officer ministry observatory .mythos; do
+        for home in developer ministry observatory .mythos; do
             mkdir -m 700 $home $home/tls
             name=${home/.mythos/hub}.example
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \\
@@ -161,7 +161,8 @@ def start_the_other_parties(site):
                 -addext subjectAltName=DNS:$name -addext basicConstraints=critical,CA:FALSE
             cat $home/tls/tls.crt >>ca.crt
         done
-        for home in developer officer ministry observatory .mythos; do cp ca.crt $home/tls; done
+        for home in developer ministry observatory .mythos; do cp ca.crt $home/tls; done
+        mkdir -m 700 officer && cp -a developer/tls officer
         mythos keys card --new --as approver-a --organisation Developer --out officer.json --home officer
         mythos keys card --new --as approver-b --organisation Ministry --out ministry.json --home ministry
         mythos keys card --new --as witness --organisation Observatory --out observatory.json --home observatory
@@ -180,7 +181,7 @@ def start_the_other_parties(site):
         mythos seal model.gguf --out sealed --name my-model {LOG} --home developer
     """)
     site.serve(f"release serve --as approver-a {LOG} --home officer", 7002)
-    site.serve(f"release serve --as approver-b {LOG} --home ministry", 7003)
+    site.serve(f"release serve --as approver-b {LOG} --home ministry", 7002, MINISTRY)
     site.serve(f"directive serve --lease 60 {LOG} --home developer", 7004)  # the machine may be busy
 
 
@@ -215,8 +216,8 @@ def site(node, builder, root):
                 --recipe recipe.json --replicas 3 --out request.json {LOG} --home developer >&2
             mythos grant approve my-model --as approver-a --yes {LOG} --home officer >&2
             mythos grant approve my-model --as approver-b --yes {LOG} --home ministry >&2
-            mythos grant issue request.json --release approver-a=https://officer.example:7002 \\
-                --release approver-b=https://ministry.example:7003 --json {LOG} --home developer
+            mythos grant issue request.json --release approver-a=https://developer.example:7002 \\
+                --release approver-b=https://ministry.example:7002 --json {LOG} --home developer
         """)
         made.grant = json.loads(issued)["grant"]
         yield made

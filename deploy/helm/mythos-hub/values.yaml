@@ -9,7 +9,7 @@ identitySecret: ""
 log: ""
 # The grant's digest. Required.
 grant: ""
-# The approvers' release services by key name, such as approver-a: https://officer.example. Required.
+# The approvers' release services by key name, such as approver-a: https://developer.example:7002. Required.
 approvers: {}
 # An existing PersistentVolumeClaim whose root is the sealed folder, readable by group 10001. Required.
 # With replicas on several nodes it must be ReadOnlyMany or ReadWriteMany.
