@@ -13,12 +13,14 @@ from pathlib import Path
 
 from markdown_it import MarkdownIt
 
+from mythos import __version__
+
 DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
 BUILD = ROOT / "build"
 CONFIG = DOCS / "zensical.toml"
 PAGES = {
-    path: path.relative_to(DOCS) for path in DOCS.rglob("*") if path.suffix in {".md", ".png", ".svg"}
+    path: path.relative_to(DOCS) for path in DOCS.rglob("*") if path.suffix in {".md", ".png", ".svg", ".css"}
 } | {
     ROOT / "SECURITY.md": Path("design/security.md"),
     ROOT / "CHANGELOG.md": Path("reference/changelog.md"),
@@ -50,6 +52,23 @@ def misread(page: Path) -> bool:
     return any(built.count(tag) != meant.count(tag) for tag in ("<pre", "<table", "<li>"))
 
 
+def git(*arguments: str) -> str:
+    """Return what git prints, which is nothing outside a clone."""
+    if not shutil.which("git"):
+        return ""
+    return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True).stdout.strip()
+
+
+def source_note() -> str:
+    """Name the commit for the foot of each page, with a link to the code if it was cloned from the web."""
+    commit = git("rev-parse", "--short", "HEAD")
+    note = f"Mythos {__version__}, commit {commit}" if commit else f"Mythos {__version__}"
+
+    # A user name or token before the host must not be published.
+    origin = re.fullmatch(r"https://(?:[^/]*@)?([\w.:/-]+?)(?:\.git)?", git("remote", "get-url", "origin"))
+    return f'{note}. <a href="https://{origin[1]}">Source code</a>' if origin else note
+
+
 def main() -> None:
     """Copy the pages and build them."""
     pages, menu = [page for page in PAGES if page.suffix == ".md"], CONFIG.read_text(encoding="utf-8")
@@ -61,7 +80,8 @@ def main() -> None:
         target = BUILD / "pages" / place
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_bytes(relinked(source).encode() if source.suffix == ".md" else source.read_bytes())
-    shutil.copy(CONFIG, BUILD)
+    config = menu.replace("{version}", __version__).replace("{source}", source_note())
+    (BUILD / CONFIG.name).write_text(config, encoding="utf-8")
     if subprocess.call([sys.executable, "-m", "zensical", "build", "--clean", "--strict"], cwd=BUILD):
         sys.exit(1)
     if wrong := [str(page.relative_to(ROOT)) for page in pages if misread(page)]:
