@@ -33,6 +33,15 @@ def test_pages_speak_of_the_product_alone(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     assert "/work/" not in text
     assert "/root/" not in text
+    assert "../shared" not in text
+
+
+EARLIER_RELEASE = re.compile(r"(?i)(releases?\s+(\w+\s+)?|Mythos\s+)0\.\d")
+
+
+def test_earlier_releases_appear_only_where_they_are_the_subject() -> None:
+    pages = {page.name for page in PAGES if EARLIER_RELEASE.search(page.read_text("utf-8"))}
+    assert pages <= {"CHANGELOG.md", "back-up-restore-upgrade.md", "protocol.md"}
 
 
 def test_an_attack_meets_the_error_that_its_mark_names() -> None:

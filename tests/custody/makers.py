@@ -1,7 +1,7 @@
 """Hardware of our own making: processors whose maker's keys the tests hold, so that they can say anything.
 
 Their reports have the real layout, under roots that only a test believes. What real processors say is in
-../shared/vectors/attestation.
+the vectors that `make vectors` downloads.
 """
 
 from __future__ import annotations

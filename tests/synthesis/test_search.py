@@ -104,9 +104,7 @@ def test_a_word_that_sudachi_cuts_in_two_ways_is_found() -> None:
     assert Index.of(held, dictionary=True).search(question)
 
 
-@pytest.mark.skipif(
-    not VECTORS.exists(), reason="shared data: TAT-QA and JSQuAD lie in ../shared/vectors/data"
-)
+@pytest.mark.skipif(not VECTORS.exists(), reason="shared folder missing: TAT-QA and JSQuAD")
 @pytest.mark.parametrize(
     ("name", "dictionary", "least"),
     [("tatqa", False, 0.78), ("jsquad", False, 0.955), ("jsquad", True, 0.975)],

@@ -162,7 +162,7 @@ def upgrade(actor: Party, organisations: Sequence[str], **options: Any) -> None:
     r"""Bring the trust root to this release's format, rules and verifier. Safe to repeat.
 
     After a change of witnesses, it also ends the handover, during which the earlier witnesses are needed.
-    Before you give a veto, upgrade Mythos at every party, because release 0.4.0 cannot read one.
+    Before you give a veto, upgrade Mythos at every party, because earlier releases cannot read one.
 
     The command signs with every key in this data directory, and publishes the trust root if those signatures
     are enough. Otherwise it writes a file and lists the parties that must still sign it, with a command for
