@@ -1,9 +1,9 @@
 # Refusals that bench/refusals.py can remove without any change in behaviour, under the reason why.
 
 Only a subclass is ever used, and it overrides this method:
-  - "evidence/prover.py Proofs._node: at the end"
+  - "evidence/prover.py ProofBuilder._node: at the end"
 Ed25519 verification refuses a signature of another length too:
-  - "evidence/statement.py Envelope.verify: or len(signature) != 64"
+  - "evidence/statement.py Envelope.verify: or len(signature) != _SIGNATURE_BYTES"
 Without a blank line the text is empty, which the next operand refuses:
   - "evidence/note.py Note.parse: or not blank"
 The verifier key that is made next refuses a 32-byte key of any other type:

@@ -28,7 +28,7 @@ class MythosError(Exception):
         self.expected = expected
         self.found = found
         self.advice = advice
-        self.code = code or _snake(type(self).__name__.removesuffix("Error"))
+        self.code = code or _snake_case(type(self).__name__.removesuffix("Error"))
 
     def __str__(self) -> str:
         parts = [self.message]
@@ -36,12 +36,15 @@ class MythosError(Exception):
             parts.append(f"expected {self.expected}")
         if self.found:
             parts.append(f"found {self.found}")
+
         text = "; ".join(parts)
         return f"{text}. {self.advice}" if self.advice else text
 
 
-def _snake(name: str) -> str:
-    return "".join("_" + c.lower() if c.isupper() else c for c in name).lstrip("_")
+def _snake_case(name: str) -> str:
+    """Turn a name such as `NotTrusted` into `not_trusted`."""
+    pieces = [f"_{letter.lower()}" if letter.isupper() else letter for letter in name]
+    return "".join(pieces).lstrip("_")
 
 
 class InputError(MythosError):

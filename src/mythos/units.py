@@ -21,8 +21,15 @@ _RFC3339 = re.compile(
     r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,6}))?(Z|[+-]\d\d:[0-5]\d)\Z", re.ASCII
 )
 
+_DIGEST_BYTES = 32
+_SECONDS_PER_DAY = 86_400
+_MICROS_PER_SECOND = 1_000_000
 
-_FIRST, _LAST = -62_135_596_800_000_000, 253_402_300_799_999_999
+_MAX_EXPONENT = 60
+"""The largest power of ten that a number may have. Far larger ones would take long to convert."""
+
+_FIRST_MICROS = -62_135_596_800_000_000
+_LAST_MICROS = 253_402_300_799_999_999
 """The microseconds of the first and the last instant that RFC 3339 can write."""
 
 
@@ -33,7 +40,7 @@ class Digest:
     value: bytes
 
     def __post_init__(self) -> None:
-        if len(self.value) != 32:
+        if len(self.value) != _DIGEST_BYTES:
             raise InputError("not a SHA-256 digest", expected="32 bytes", found=f"{len(self.value)} bytes")
 
     @classmethod
@@ -74,8 +81,10 @@ class Instant:
                 expected="RFC 3339 with a zone, such as 2026-06-12T17:21:00-04:00",
                 found=repr(text[:80]),
             )
+
         try:
-            return cls.of(datetime.fromisoformat(text).astimezone(UTC))  # raises outside years 1 to 9999
+            # The conversion to UTC fails outside the years 1 to 9999.
+            return cls.of(datetime.fromisoformat(text).astimezone(UTC))
         except (ValueError, OverflowError) as error:
             raise InputError("not a time", expected="a date and time that exist", found=repr(text)) from error
 
@@ -84,31 +93,36 @@ class Instant:
         """Convert an aware `datetime`."""
         if moment.tzinfo is None:
             raise InputError("a time without a zone", expected="an aware datetime", found=str(moment))
-        delta = moment - datetime(1970, 1, 1, tzinfo=UTC)
-        return cls((delta.days * 86_400 + delta.seconds) * 1_000_000 + delta.microseconds)
+
+        since_epoch = moment - datetime(1970, 1, 1, tzinfo=UTC)
+        whole_seconds = since_epoch.days * _SECONDS_PER_DAY + since_epoch.seconds
+        return cls(whole_seconds * _MICROS_PER_SECOND + since_epoch.microseconds)
 
     @classmethod
     def now(cls) -> Self:
-        """The wall clock. Decision functions do not call this; they take an `Instant` as an argument."""
+        """Read the wall clock. Decision functions do not call this; they take an `Instant` as an argument."""
         return cls(time.time_ns() // 1000)
 
     def plus(self, seconds: float) -> Instant:
-        """This instant and `seconds` (negative: earlier), as far as the years 1 to 9999 go."""
-        return Instant(min(max(self.micros + round(seconds * 1_000_000), _FIRST), _LAST))
+        """Return the instant `seconds` later, or earlier if negative, but within the years 1 to 9999."""
+        micros = self.micros + round(seconds * _MICROS_PER_SECOND)
+        return Instant(min(max(micros, _FIRST_MICROS), _LAST_MICROS))
 
     def since(self, earlier: Instant) -> float:
-        """Seconds from `earlier` to this instant."""
-        return (self.micros - earlier.micros) / 1_000_000
+        """Return the seconds from `earlier` to this instant."""
+        return (self.micros - earlier.micros) / _MICROS_PER_SECOND
 
     @property
     def datetime(self) -> datetime:
         """The same instant as an aware `datetime` in UTC."""
-        seconds, micros = divmod(self.micros, 1_000_000)
+        seconds, micros = divmod(self.micros, _MICROS_PER_SECOND)
         return datetime.fromtimestamp(seconds, UTC).replace(microsecond=micros)
 
     def __str__(self) -> str:
         moment = self.datetime
         text = moment.replace(tzinfo=None, microsecond=0).isoformat()
+
+        # Protocol 2: a fraction of a second has no trailing zeros.
         if moment.microsecond:
             text += f".{moment.microsecond:06d}".rstrip("0")
         return text + "Z"
@@ -123,13 +137,15 @@ def exact(value: str | int | Decimal, *, what: str = "number") -> Decimal:
             found=repr(value),
             advice="Write it as text: binary floats lose digits, and 10**26 >= 1e26 is False.",
         )
+
     try:
         number = Decimal(value)
     except (InvalidOperation, TypeError, ValueError) as error:
         raise InputError(f"{what} is not a number", expected="decimal text", found=repr(value)) from error
+
     if not number.is_finite():
         raise InputError(f"{what} is not finite", expected="a finite decimal", found=repr(value))
-    if number.adjusted() > 60:
+    if number.adjusted() > _MAX_EXPONENT:
         raise InputError(f"{what} is absurd", expected="less than 10^60", found=str(value)[:40])
     return number
 
@@ -158,10 +174,13 @@ class Bytes(int):
 
     @property
     def human(self) -> str:
-        """For people: decimal multiples, as disks are sold."""
+        """The size as text for people, in the decimal multiples in which disks are sold."""
         size = float(self)
-        for unit in ("B", "kB", "MB", "GB"):
-            if abs(size) < 1000:
-                return f"{size:.0f} {unit}" if unit == "B" else f"{size:.1f} {unit}"
+        if abs(size) < 1000:
+            return f"{size:.0f} B"
+
+        for unit in ("kB", "MB", "GB"):
             size /= 1000
-        return f"{size:.1f} TB"
+            if abs(size) < 1000:
+                return f"{size:.1f} {unit}"
+        return f"{size / 1000:.1f} TB"

@@ -623,9 +623,9 @@ FAULTS = {
             "mythos.custody.grant.check_history": lambda *_, **__: None,
             "mythos.custody.record.Record.unanswered": lambda *_: None,
             "mythos.evidence.grants.GrantHistory.status": Edit(
-                "    revocation, replacement =",
+                "    replacement = self",
                 '    revocations = [act for act in revocations if act.body["grant"] == str(leaf)]\n'
-                "    revocation, replacement =",
+                "    replacement = self",
             ),
         },
     ),
@@ -682,7 +682,9 @@ FAULTS = {
             "mythos.custody.approver.Approver._log_refusal": Edit(
                 "now = max(self._now(), ", "now = min(self._now(), "
             ),
-            "mythos.evidence.grants.GrantHistory._last_renewals": Edit("max(time, ended)", "time"),
+            "mythos.evidence.grants.GrantHistory._last_renewals": Edit(
+                "max(quorum_lost_at, ended_at)", "quorum_lost_at"
+            ),
         },
     ),
     "revoking needs the log": (

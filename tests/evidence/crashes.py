@@ -15,13 +15,14 @@ import sys
 from pathlib import Path
 
 from mythos.errors import EvidenceError, LogCorruptError
-from mythos.evidence import verify
 from mythos.evidence.log import Log
-from mythos.evidence.merkle import TILE, leaf_hash, root
+from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.policy import Policy
 from mythos.evidence.publish import Publisher
 from mythos.evidence.tiles import Projection
+from mythos.evidence.verify_common import check_whole_log
+from mythos.evidence.verify_log import check_tiles, read_entries
 
 from . import samples
 from .forgetful import ForgetfulDisk, ForgetfulVFS, recorded
@@ -113,10 +114,8 @@ def check_projection(folder: Path) -> Note:
     note = Note.parse((folder / "checkpoint").read_bytes())
     assert note.verified([samples.LOG.verify_key])
     head = Checkpoint.parse(note.text)
-    entries: list[bytes] = []
-    for start in range(0, head.size, TILE):
-        entries += verify._part(folder, None, start // TILE, head.size)
-    verify._tiles(folder, verify._whole(entries, head))
+    entries = read_entries(folder, head.size)
+    check_tiles(folder, check_whole_log(entries, head))
     assert root(map(leaf_hash, entries)) == head.root
     return note
 

@@ -10,7 +10,7 @@ from mythos.errors import EvidenceError, InconsistentError, InputError, NotTrust
 from mythos.evidence import monitor as module
 from mythos.evidence.index import TRAFFIC, name_of, payload_of, type_of
 from mythos.evidence.merkle import leaf_hash
-from mythos.evidence.monitor import MANY, Monitor
+from mythos.evidence.monitor import SAVE_AFTER_ENTRIES, Monitor
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
 from mythos.evidence.statement import Envelope, Statement, Subject, predicate_type
@@ -60,13 +60,13 @@ def test_every_act_but_traffic_is_kept_and_read_once(tmp_path):
 
 def test_after_a_restart_it_reads_on_and_never_anew(tmp_path):
     path = tmp_path / "log.json"
-    log = Served([*LIFE, *traffic(MANY)])
+    log = Served([*LIFE, *traffic(SAVE_AFTER_ENTRIES)])
     before = Monitor(log, samples.POLICY, path).read(log.head())
     log.data += [LIFE[1], *traffic(3)]
     log.read = 0
     after = Monitor(log, samples.POLICY, path).read(log.head())
     assert log.read == 4
-    assert after.acts == [*before.acts, (len(LIFE) + MANY, LIFE[1])]
+    assert after.acts == [*before.acts, (len(LIFE) + SAVE_AFTER_ENTRIES, LIFE[1])]
     assert after.frontier.size == len(log.data)
 
 
@@ -81,9 +81,9 @@ def test_the_file_holds_no_traffic_and_is_not_written_at_every_entry(tmp_path, m
     for _ in range(40):
         log.data += traffic(100)
         monitor.read(log.head())
-    assert 2 <= len(written) <= 1 + 40 * 100 // MANY
+    assert 2 <= len(written) <= 1 + 40 * 100 // SAVE_AFTER_ENTRIES
     assert max(written) - min(written) < 100, "what is kept grew with the traffic"
-    now[0] += module.HOUR
+    now[0] += module.SAVE_AFTER_SECONDS
     log.data += traffic(1)
     count = len(written)
     monitor.read(log.head())

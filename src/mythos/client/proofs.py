@@ -193,7 +193,8 @@ def check_proof(path: Path, policy_file: Path | None, *, now: int) -> tuple[Repo
             raise EvidenceError(f"the answer is not proven: {verdict.reason}", code="unproven")
 
     if policy is not None and report.verified:
-        report.attempt("answer", lambda: compare(policy))
+        with report.checking("answer"):
+            compare(policy)
     return report, json_object(receipt)
 
 

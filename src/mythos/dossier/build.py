@@ -33,7 +33,8 @@ from mythos.evidence.statement import (
     parse_canonical,
     text,
 )
-from mythos.evidence.verify import MAX_FILE, Problem, verify
+from mythos.evidence.verify import MAX_FILE, verify
+from mythos.evidence.verify_report import Problem
 from mythos.units import Digest, Instant
 
 

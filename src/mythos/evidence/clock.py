@@ -19,21 +19,30 @@ from mythos.units import Instant
 LEAP: Final = 300.0
 """The largest jump forward that is accepted, in seconds, as when the clock is synchronised.
 
-The verifier accepts a timestamp just as far ahead (`mythos.evidence.verify.AHEAD`).
+The verifier accepts a timestamp just as far ahead (`mythos.evidence.verify_common.MAX_SECONDS_AHEAD`).
 """
 
 
-def _boot() -> float:
-    return time.clock_gettime(time.CLOCK_BOOTTIME)  # keeps counting during suspend
+def _seconds_since_boot() -> float:
+    """Read the kernel's boot clock, which cannot be set and keeps counting during a suspend."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 def span(seconds: float) -> str:
     """Format a duration in at most two units, such as `3 days 4 hours` or `5 minutes`."""
-    minutes = round(abs(seconds) / 60)
-    parts = (minutes // 1440, "day"), (minutes // 60 % 24, "hour"), (minutes % 60, "minute")
-    first = next((i for i, (count, _) in enumerate(parts) if count), 2)
-    shown = parts[first : first + 2]
-    return " ".join(f"{count} {unit}{'' if count == 1 else 's'}" for count, unit in shown)
+    hours, minutes = divmod(round(abs(seconds) / 60), 60)
+    days, hours = divmod(hours, 24)
+
+    if days:
+        return f"{_quantity(days, 'day')} {_quantity(hours, 'hour')}"
+    if hours:
+        return f"{_quantity(hours, 'hour')} {_quantity(minutes, 'minute')}"
+    return _quantity(minutes, "minute")
+
+
+def _quantity(count: int, unit: str) -> str:
+    """Write a count with its unit in the singular or the plural."""
+    return f"{count} {unit}" if count == 1 else f"{count} {unit}s"
 
 
 class SteadyClock:
@@ -46,11 +55,19 @@ class SteadyClock:
     """
 
     def __init__(
-        self, since: float, *, wall: Callable[[], float] = time.time, boot: Callable[[], float] = _boot
+        self,
+        since: float,
+        *,
+        wall: Callable[[], float] = time.time,
+        boot: Callable[[], float] = _seconds_since_boot,
     ) -> None:
-        self._since, self._wall, self._boot = since, wall, boot
-        self._accepted: tuple[float, float] | None = None
+        self._since = since
+        self._wall = wall
+        self._boot = boot
         self._lock = threading.Lock()
+
+        # What the wall clock and the boot clock showed at the last reading that was accepted.
+        self._accepted: tuple[float, float] | None = None
 
     def __call__(self) -> float:
         """Return the current time.
@@ -59,12 +76,16 @@ class SteadyClock:
             ClockError: the wall clock jumped ahead since the last accepted reading.
         """
         with self._lock:
-            wall, boot = self._wall(), self._boot()
+            wall = self._wall()
+            boot = self._boot()
+
             if self._accepted is None:
                 if wall >= self._since:
-                    self._accepted = wall, boot
+                    self._accepted = (wall, boot)
                 return wall
-            expected = self._accepted[0] + boot - self._accepted[1]
+
+            accepted_wall, accepted_boot = self._accepted
+            expected = accepted_wall + boot - accepted_boot
             if wall - expected > LEAP:
                 raise ClockError(
                     f"the clock leapt ahead by {span(wall - expected)}",
@@ -72,9 +93,11 @@ class SteadyClock:
                     found=_format_time(wall),
                     advice="Set the clock; if the new time is right, start the witness again.",
                 )
-            self._accepted = wall, boot
+
+            self._accepted = (wall, boot)
             return wall
 
 
 def _format_time(seconds: float) -> str:
-    return str(Instant(int(seconds) * 1_000_000))
+    """Write a POSIX time in UTC, to the second."""
+    return str(Instant(0).plus(int(seconds)))

@@ -23,6 +23,7 @@ from mythos.evidence.merkle import joint_root, leaf_hash
 from mythos.evidence.note import Note, encode64
 from mythos.evidence.statement import (
     Json,
+    Statement,
     binary,
     fields,
     integer,
@@ -32,52 +33,87 @@ from mythos.evidence.statement import (
 from mythos.evidence.trust import Trust
 from mythos.proof_errors import MalformedError, NotIncludedError, QuorumError
 
-JUDGES: Final = 2
+MIN_INDEX_SIGNERS: Final = 2
 """How many organisations must sign an index before it is trusted to be complete."""
 
 
-JUDGING: Final = ("approval", "audit")
+INDEX_SIGNER_ACTS: Final = ("approval", "audit")
 """A key that may sign one of these statements may sign an index."""
 
 
-_ALWAYS: Final = ("directive", "screening-disposition", "trust-root", UNREAD)
+_KEYS_OF_EVERY_MODEL: Final = ("directive", "screening-disposition", "trust-root", UNREAD)
 
 
 def keys_about(weights: str, entries: Iterable[bytes]) -> set[str]:
-    """The index keys that concern a model, according to these entries.
+    """Return the index keys that concern a model, according to these entries.
 
     They are the digests of the model, of weights derived from it, of their grants and of their training data.
     To these come the keys of the hubs' traffic statements, and the keys that concern every model.
     """
-    family, grants = {weights}, list[tuple[str, str, str]]()
-    data, edges = list[tuple[str, str]](), list[tuple[str, str]]()
+    statements = _statements_by_name(entries, ("derivation", "grant", "training-run"))
+    family = _with_descendants(weights, statements["derivation"].values())
+
+    keys = {*_KEYS_OF_EVERY_MODEL, *family}
+    for member in family:
+        keys.add(f"receipt-batch {member}")
+        keys.add(f"usage {member}")
+
+    for training_run in statements["training-run"].values():
+        if not family.isdisjoint(_subject_digests(training_run)):
+            keys.update(str(dataset) for dataset in _list_field(training_run.predicate, "datasets"))
+
+    for entry, grant in statements["grant"].items():
+        if field_text(grant.predicate, "request", "weights") in family:
+            hub = field_text(grant.predicate, "request", "hub", "name")
+            keys.add(f"sha256:{leaf_hash(entry).hex()}")
+            keys.add(f"decision-root {hub}")
+
+    return keys
+
+
+def _statements_by_name(entries: Iterable[bytes], names: Iterable[str]) -> dict[str, dict[bytes, Statement]]:
+    """Parse the well-formed statements with these names. The result is keyed by name, and then by entry."""
+    statements: dict[str, dict[bytes, Statement]] = {name: {} for name in names}
+
     for entry in entries:
         payload = payload_of(entry)
         name = name_of(type_of(payload))
-        parsed = read_statement(payload) if name in {"derivation", "grant", "training-run"} else None
-        if parsed is None:
+        if name not in statements:
             continue
-        about = [str(subject.digest) for subject in parsed.subjects]
-        if name == "grant":
-            granted = field_text(parsed.predicate, "request", "weights")
-            hub = field_text(parsed.predicate, "request", "hub", "name")
-            grants.append((f"sha256:{leaf_hash(entry).hex()}", granted, hub))
-        elif name == "derivation":
-            parents = [field_text(parent, "weights") for parent in _list(parsed.predicate, "parents")]
-            edges += [(parent, child) for parent in parents for child in about]
-        else:
-            data += [(one, str(digest)) for one in about for digest in _list(parsed.predicate, "datasets")]
-    while found := {child for parent, child in edges if parent in family} - family:
-        family |= found
-    keys = {*_ALWAYS, *family, *(digest for one, digest in data if one in family)}
-    for grant, granted, hub in grants:
-        keys |= {grant, f"decision-root {hub}"} if granted in family else set()
-    return keys | {f"{kind} {one}" for kind in ("receipt-batch", "usage") for one in family}
+
+        statement = read_statement(payload)
+        if statement is not None:
+            statements[name][entry] = statement
+
+    return statements
 
 
-def _list(value: Json, name: str) -> list[Any]:
-    found = value.get(name)
-    return cast("list[Any]", found) if isinstance(found, list) else []
+def _with_descendants(weights: str, derivations: Iterable[Statement]) -> set[str]:
+    """Return the digest of these weights, and of all that were derived from them in any number of steps."""
+    children: dict[str, set[str]] = {}
+    for derivation in derivations:
+        for parent in _list_field(derivation.predicate, "parents"):
+            parent_digest = field_text(parent, "weights")
+            children.setdefault(parent_digest, set()).update(_subject_digests(derivation))
+
+    family = {weights}
+    unvisited = [weights]
+    while unvisited:
+        new_members = children.get(unvisited.pop(), set()) - family
+        family.update(new_members)
+        unvisited.extend(new_members)
+    return family
+
+
+def _subject_digests(statement: Statement) -> list[str]:
+    """Return the digests of a statement's subjects as text."""
+    return [str(subject.digest) for subject in statement.subjects]
+
+
+def _list_field(predicate: Json, name: str) -> list[Any]:
+    """Return a field that should be a list, or an empty list if it is anything else."""
+    value = predicate.get(name)
+    return cast("list[Any]", value) if isinstance(value, list) else []
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,63 +132,80 @@ class IndexProof:
             MalformedError: other fields or types, or keys out of order.
         """
         document = fields(value, "hashes", "shown", "size", what="the index")
+
         shown: dict[int, tuple[str, KeySummary]] = {}
-        for one in items(document["shown"], what="shown"):
-            row = fields(one, "acts", "chain", "key", "last", "place", what="a key")
-            acts, last = integer(row["acts"], what="acts"), integer(row["last"], what="last")
-            listed = KeySummary(acts, last, text(row["chain"], what="chain"))
-            shown[integer(row["place"], what="place")] = text(row["key"], what="key"), listed
-        names = [name for name, _ in shown.values()]
-        if list(shown) != sorted(shown) or any(a >= b for a, b in pairwise(names)):
+        for item in items(document["shown"], what="shown"):
+            row = fields(item, "acts", "chain", "key", "last", "place", what="a key")
+            summary = KeySummary(
+                acts=integer(row["acts"], what="acts"),
+                last=integer(row["last"], what="last"),
+                chain=text(row["chain"], what="chain"),
+            )
+            key = text(row["key"], what="key")
+            place = integer(row["place"], what="place")
+            shown[place] = (key, summary)
+
+        keys = [key for key, _ in shown.values()]
+        keys_out_of_order = any(earlier >= later for earlier, later in pairwise(keys))
+        if list(shown) != sorted(shown) or keys_out_of_order:
             raise MalformedError("the keys of the index are out of order")
+
         hashes = tuple(binary(item, what="a hash") for item in items(document["hashes"], what="hashes"))
         return cls(integer(document["size"], what="size"), shown, hashes)
 
     def to_json(self) -> Json:
-        """The JSON object for a dossier."""
+        """Return the JSON object for a dossier."""
         rows = [
-            {"acts": listed.acts, "chain": listed.chain, "key": key, "last": listed.last, "place": place}
-            for place, (key, listed) in self.shown.items()
+            {"acts": summary.acts, "chain": summary.chain, "key": key, "last": summary.last, "place": place}
+            for place, (key, summary) in self.shown.items()
         ]
-        return {"hashes": [encode64(one) for one in self.hashes], "shown": rows, "size": self.size}
+        hashes = [encode64(subtree_hash) for subtree_hash in self.hashes]
+        return {"hashes": hashes, "shown": rows, "size": self.size}
 
     def root(self) -> bytes:
-        """Compute the root of the whole index; raises `NotIncludedError`."""
-        leaves = {place: index_leaf(*item) for place, item in self.shown.items()}
+        """Compute the root of the whole index. Raises `NotIncludedError` if leaves and hashes do not fit."""
+        leaves = {place: index_leaf(key, summary) for place, (key, summary) in self.shown.items()}
         return joint_root(leaves, self.size, self.hashes)
 
     def find(self, key: str) -> KeySummary:
-        """The summary under a key; `NOTHING` if its neighbours prove that it is absent.
+        """Return the summary under a key, or `NOTHING` if its neighbours prove that it is absent.
 
         Raises:
             NotIncludedError: this part of the index proves neither presence nor absence.
         """
-        places, names = list(self.shown), [name for name, _ in self.shown.values()]
-        at = bisect_left(names, key)
-        if names[at : at + 1] == [key]:
-            return self.shown[places[at]][1]
-        before, after = [-1, *places][at], [*places, self.size][at]
-        if after != before + 1:
+        places = list(self.shown)
+        shown_keys = [shown_key for shown_key, _ in self.shown.values()]
+        position = bisect_left(shown_keys, key)
+
+        if position < len(places) and shown_keys[position] == key:
+            _, summary = self.shown[places[position]]
+            return summary
+
+        # The key is absent if the leaves before and after it are adjacent, or if it is beyond an end.
+        place_before = places[position - 1] if position > 0 else -1
+        place_after = places[position] if position < len(places) else self.size
+        if place_after != place_before + 1:
             raise NotIncludedError("the index proof does not cover this key", found=key[:100])
         return NOTHING
 
 
 def judges(note: Note, trust: Trust) -> list[str]:
-    """The organisations that signed an index header.
+    """Return the sorted names of the organisations that signed an index header with a key that may do so.
 
     Raises:
         BadSignatureError: a known key's signature is over another text.
         QuorumError: fewer than two organisations signed.
     """
-    known = {key.id: key for key in trust.keys.values()}
-    signed = [line.id for line in note.verified(known.values()) if line.id in known]
-    names = sorted(
-        {trust.organisations[keyid] for keyid in signed if any(trust.may([keyid], act) for act in JUDGING)}
-    )
-    if len(names) < JUDGES:
+    organisations: set[str] = set()
+    for signature in note.verified(trust.keys.values()):
+        if any(trust.may([signature.id], act) for act in INDEX_SIGNER_ACTS):
+            organisations.add(trust.organisations[signature.id])
+
+    names = sorted(organisations)
+    if len(names) < MIN_INDEX_SIGNERS:
         raise QuorumError(
             "too few organisations signed that no entry is left out",
-            expected=f"{JUDGES} with a key for {' or '.join(JUDGING)}",
+            expected=f"{MIN_INDEX_SIGNERS} with a key for {' or '.join(INDEX_SIGNER_ACTS)}",
             found=", ".join(names) or "none",
-        )  # fmt: skip
+        )
     return names

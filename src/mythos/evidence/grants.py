@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 from bisect import bisect_left
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from types import MappingProxyType
@@ -32,6 +33,11 @@ MARGIN: Final = 120
 
 KINDS: Final = frozenset({"approval", "grant", "release", "revocation", "refused"})
 """The statements that the status of a grant depends on."""
+
+
+_MICROS_PER_SECOND: Final = 10**6
+
+GrantState = Literal["granted", "expired", "revoked", "replaced"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,15 +69,21 @@ class WitnessedTime:
         cls, seconds: Mapping[VerifyKey, int], is_quorum: Callable[[Collection[VerifyKey]], bool]
     ) -> Self | None:
         """Find both times from the POSIX time of each witness's cosignature; None without a quorum."""
-        times = set(seconds.values())
-        since = [time for time in times if is_quorum([key for key in seconds if seconds[key] >= time])]
-        until = [time for time in times if is_quorum([key for key in seconds if seconds[key] <= time])]
-        if not since:
+        quorum_since: list[int] = []
+        quorum_until: list[int] = []
+        for time in set(seconds.values()):
+            if is_quorum([key for key in seconds if seconds[key] >= time]):
+                quorum_since.append(time)
+            if is_quorum([key for key in seconds if seconds[key] <= time]):
+                quorum_until.append(time)
+        if not quorum_since:
             return None
 
+        # Protocol 6.3, a checkpoint's time: the latest time since which the cosignatures are enough.
+        earliest = max(quorum_since)
+
         # If there are two separate quorums, the later one is also an upper bound.
-        earliest = max(since)
-        latest = max(earliest, min(until))
+        latest = max(earliest, min(quorum_until))
         return cls(Instant(0).plus(earliest), Instant(0).plus(latest))
 
 
@@ -97,7 +109,7 @@ class RequestTerms:
         return cls(
             digest=Digest.of(canonical(request)),
             weights=Digest.parse(request["weights"]),
-            hub=_name(request["hub"]["key"]),
+            hub=_key_name(request["hub"]["key"]),
             not_after=Instant.parse(request["notAfter"]),
             lease_seconds=integer(request["leaseSeconds"], what="leaseSeconds"),
             head_seconds=HEAD_SECONDS if head_seconds is None else integer(head_seconds, what="headSeconds"),
@@ -123,7 +135,7 @@ class GrantStatus:
 
     grant: Digest
     terms: RequestTerms
-    state: Literal["granted", "expired", "revoked", "replaced"]
+    state: GrantState
     revocations: tuple[GrantAct, ...]
     replacement: GrantAct | None
     end_witnessed: bool
@@ -155,6 +167,12 @@ class GrantStatus:
 
 @dataclass(frozen=True, slots=True)
 class _Approval:
+    """The parts of an approval that decide how a grant ends.
+
+    `shown` has the leaves of the revocations that the approver was shown, or is None if the approval lacks
+    that field.
+    """
+
     organisation: str
     not_after: Instant
     lease_seconds: int
@@ -163,10 +181,24 @@ class _Approval:
 
 @dataclass(frozen=True, slots=True)
 class _Grant:
+    """A logged grant. `holders` has the key name and organisation of each share, as the owner states them."""
+
     act: GrantAct
     terms: RequestTerms
     approvals: tuple[_Approval, ...]
-    holders: frozenset[tuple[str, str]]  # key name and organisation of each share, as the owner states them
+    holders: frozenset[tuple[str, str]]
+
+    @property
+    def not_after(self) -> Instant:
+        """The grant's end, which is the earliest of the request's and its approvals' (protocol 7.2)."""
+        approved_ends = [approval.not_after for approval in self.approvals]
+        return min([self.terms.not_after, *approved_ends])
+
+    @property
+    def lease_seconds(self) -> int:
+        """The lease length, which is the smallest of the request's and its approvals' (protocol 7.2)."""
+        approved_lengths = [approval.lease_seconds for approval in self.approvals]
+        return min([self.terms.lease_seconds, *approved_lengths])
 
 
 class GrantHistory:
@@ -183,15 +215,24 @@ class GrantHistory:
 
     def __init__(self, acts: Iterable[GrantAct], trusts: Sequence[tuple[int, Trust]]) -> None:
         self._trusts = trusts
+
+        # These are keyed by the leaf of the statement itself.
         self._grants: dict[Digest, _Grant] = {}
-        self._first_grants: dict[Digest, GrantAct] = {}
-        self._replacements: dict[str | None, GrantAct] = {}
         self._approvals: dict[str, _Approval] = {}
-        self._approvers: dict[str, set[str]] = {}
+        self._stated_times: dict[Digest, Instant] = {}
+
+        # These are keyed by the digest of a request.
+        self._first_grants: dict[Digest, GrantAct] = {}
+        self._approving_organisations: dict[str, set[str]] = {}
+
+        # These are keyed by the leaf of the grant that the statement names.
+        self._replacements: dict[str | None, GrantAct] = {}
+        self._confirmed_stops: dict[str, dict[str, Instant]] = {}
+        self._released_grants: set[str] = set()
+
+        # Each revocation stands beside the leaf or digest that it names.
         self._revocations: list[tuple[Digest, GrantAct]] = []
-        self._released: set[str] = set()
-        self._stops: dict[str, dict[str, Instant]] = {}
-        self._times: dict[Digest, Instant] = {}
+
         self.unreadable: list[GrantAct] = []
         for act in acts:
             try:
@@ -200,45 +241,71 @@ class GrantHistory:
                 self.unreadable.append(act)
 
     def _add(self, act: GrantAct) -> None:
-        body = act.body
+        """Record what one statement says. A malformed one raises an error."""
         if act.kind == "approval":
-            shown = None if body.get("revocations") is None else frozenset[str](body["revocations"])
-            lease, organisation = integer(body["maxLeaseSeconds"], what="a lease"), self.organisation_of(act)
-            approval = _Approval(organisation, Instant.parse(body["notAfter"]), lease, shown)
-            self._approvers.setdefault(body["request"], set()).add(organisation)
-            self._approvals[str(act.leaf)] = approval
+            self._add_approval(act)
         elif act.kind == "grant":
-            self._replacements.setdefault(body["request"].get("replaces"), act)
-            terms, leaves = RequestTerms.parse(body["request"]), [one["leaf"] for one in body["approvals"]]
-            approvals = tuple(self._approvals[leaf] for leaf in leaves if leaf in self._approvals)
-            holders = frozenset(
-                (_name(share["approver"]), text(share["organisation"], what="a name"))
-                for share in body["shares"]
-            )
-            self._times[act.leaf] = Instant.parse(body["grantedAt"])
-            self._first_grants.setdefault(terms.digest, act)
-            self._grants[act.leaf] = _Grant(act, terms, approvals, holders)
+            self._add_grant(act)
         elif act.kind == "revocation":
             self._add_revocation(act)
         elif act.kind == "release":
-            self._released.add(body["grant"])
-        elif act.kind == "refused" and body["code"] in {"revoked", "replaced"}:
-            stops = self._stops.setdefault(body["grant"], {})
-            stops.setdefault(_name(act.signers[0]), Instant.parse(body["refusedAt"]))
+            self._released_grants.add(act.body["grant"])
+        elif act.kind == "refused" and act.body["code"] in {"revoked", "replaced"}:
+            self._add_confirmed_stop(act)
+
+    def _add_approval(self, act: GrantAct) -> None:
+        """Record an approval, and that its signer's organisation approved the request."""
+        body = act.body
+        shown = None if body.get("revocations") is None else frozenset[str](body["revocations"])
+        lease_seconds = integer(body["maxLeaseSeconds"], what="a lease")
+        organisation = self.organisation_of(act)
+        not_after = Instant.parse(body["notAfter"])
+
+        self._approving_organisations.setdefault(body["request"], set()).add(organisation)
+        self._approvals[str(act.leaf)] = _Approval(organisation, not_after, lease_seconds, shown)
+
+    def _add_grant(self, act: GrantAct) -> None:
+        """Record a grant, with those of its approvals that were logged before it."""
+        body = act.body
+
+        # Protocol 6.3, unreadable statements: a grant replaces another even if the rest cannot be read.
+        self._replacements.setdefault(body["request"].get("replaces"), act)
+
+        terms = RequestTerms.parse(body["request"])
+        approval_leaves = [approved["leaf"] for approved in body["approvals"]]
+        approvals = tuple(self._approvals[leaf] for leaf in approval_leaves if leaf in self._approvals)
+        holders = frozenset(
+            (_key_name(share["approver"]), text(share["organisation"], what="a name"))
+            for share in body["shares"]
+        )
+
+        self._stated_times[act.leaf] = Instant.parse(body["grantedAt"])
+        self._first_grants.setdefault(terms.digest, act)
+        self._grants[act.leaf] = _Grant(act, terms, approvals, holders)
 
     def _add_revocation(self, act: GrantAct) -> None:
-        """Add a revocation. Only the grant that it names must be readable (protocol 6.3)."""
+        """Record a revocation, with defaults in place of the fields that cannot be read."""
+        # Protocol 6.3, unreadable statements: only the grant that a revocation names must be readable.
         target = Digest.parse(act.body["grant"])
         reason = act.body.get("reason")
-        body = {
+        readable_body = {
             **act.body,
             "reason": reason if isinstance(reason, str) else "the reason cannot be read",
             "bindsHub": act.body.get("bindsHub") is True,
         }
-        self._revocations.append((target, replace(act, body=body)))
+        self._revocations.append((target, replace(act, body=readable_body)))
 
         with contextlib.suppress(MythosError, KeyError, TypeError):
-            self._times[act.leaf] = Instant.parse(act.body["revokedAt"])
+            self._stated_times[act.leaf] = Instant.parse(act.body["revokedAt"])
+
+    def _add_confirmed_stop(self, act: GrantAct) -> None:
+        """Record when a release service confirmed that it no longer renews a grant."""
+        approver = _key_name(act.signers[0])
+        stopped_at = Instant.parse(act.body["refusedAt"])
+
+        # Protocol 12: if a service confirms twice, readers use the first statement.
+        stops = self._confirmed_stops.setdefault(act.body["grant"], {})
+        stops.setdefault(approver, stopped_at)
 
     @property
     def grants(self) -> list[Digest]:
@@ -256,34 +323,47 @@ class GrantHistory:
         The owner always may, and so may an organisation with a veto. An organisation that approved may
         withdraw the request until it is granted, and may revoke the grant if the request allows that.
         """
+        # Protocol 7.3: the signers may sign `revocation` under the root at the revocation's index.
         trust = trust_at(self._trusts, index)
-        if trust is None or not trust.may(signers, "revocation"):  # 7.3
+        if trust is None or not trust.may(signers, "revocation"):
             return False
-        if trust.may(signers, "grant"):  # 7.3 a
+
+        # Protocol 7.3, step a: they may sign `grant`.
+        if trust.may(signers, "grant"):
             return True
 
+        # Protocol 7.3, step b: one of them belongs to an organisation with a veto.
         organisations = {trust.organisations.get(signer) for signer in signers}
-        if not organisations.isdisjoint(trust.veto):  # 7.3 b
+        if not organisations.isdisjoint(trust.veto):
             return True
 
+        # Protocol 7.3, step c: one of them belongs to an organisation that approved, and may still withdraw.
         # Every approval counts, not only those that the grant names, because the owner chooses those.
-        approved = self._approvers.get(str(terms.digest), ())
-        granted = self._first_grants.get(terms.digest)
-        allowed = terms.approvers_revoke or granted is None or index <= granted.index
-        return allowed and not organisations.isdisjoint(approved)  # 7.3 c
+        approving = self._approving_organisations.get(str(terms.digest), ())
+        first_grant = self._first_grants.get(terms.digest)
+        not_yet_granted = first_grant is None or index <= first_grant.index
+        may_withdraw = terms.approvers_revoke or not_yet_granted
+        return may_withdraw and not organisations.isdisjoint(approving)
 
     def revocations(self, terms: RequestTerms) -> list[GrantAct]:
         """List the revocations of this request, and of any grant of the same weights to the same hub."""
-        listed: list[GrantAct] = []
-        for target, act in self._revocations:
-            if grant := self._grants.get(target):
-                revoked = grant.terms
-                applies = (revoked.weights, revoked.hub) == (terms.weights, terms.hub)
+        revocations: list[GrantAct] = []
+
+        for named_digest, revocation in self._revocations:
+            # Protocol 7.3: the target is the request of the grant that is named, or the request itself.
+            named_grant = self._grants.get(named_digest)
+            if named_grant is not None:
+                target = named_grant.terms
+            elif named_digest == terms.digest:
+                target = terms
             else:
-                revoked, applies = terms, target == terms.digest
-            if applies and self.may_end(act.signers, revoked, act.index):
-                listed.append(act)
-        return listed
+                continue
+
+            is_related = target.weights == terms.weights and target.hub == terms.hub
+            if is_related and self.may_end(revocation.signers, target, revocation.index):
+                revocations.append(revocation)
+
+        return revocations
 
     def ending_revocations(self, terms: RequestTerms, shown: Collection[Collection[str]]) -> list[GrantAct]:
         """List the revocations that end a request, given the revocations that each approver was `shown`.
@@ -291,13 +371,21 @@ class GrantHistory:
         These are the revocations of the request itself, and those that apply to its whole hub (`bindsHub`)
         and that one of the approvers was not shown.
         """
-        return [
-            act
-            for act in self.revocations(terms)
-            if (grant := self._grants.get(Digest.parse(act.body["grant"]))) is None
-            or grant.terms.digest == terms.digest
-            or (act.body.get("bindsHub") and not all(str(act.leaf) in leaves for leaves in shown))
-        ]
+        ending: list[GrantAct] = []
+
+        for revocation in self.revocations(terms):
+            # Protocol 7.3: a revocation ends the grant if its target is this request.
+            named_grant = self._grants.get(Digest.parse(revocation.body["grant"]))
+            targets_request = named_grant is None or named_grant.terms.digest == terms.digest
+
+            # Protocol 7.3: it also does if it binds the hub, and one of the approvals does not list it.
+            shown_to_all = all(str(revocation.leaf) in leaves for leaves in shown)
+            binds_request = revocation.body.get("bindsHub") and not shown_to_all
+
+            if targets_request or binds_request:
+                ending.append(revocation)
+
+        return ending
 
     def status(
         self, leaf: Digest, at: WitnessedTime | None, told: Mapping[str, Instant] = MappingProxyType({})
@@ -310,29 +398,54 @@ class GrantHistory:
             told: when release services, by key name, accepted a revocation that was sent to them directly.
         """
         grant = self._grants[leaf]
-        revocations = self.ending_revocations(grant.terms, [one.shown or () for one in grant.approvals])
-        revocation, replacement = next(iter(revocations), None), self._replacements.get(str(leaf))
-        endings = [*revocations, *filter(None, [replacement])]
+
+        # Protocol 7.2, step 2: the revocations that end the grant.
+        shown = [approval.shown or () for approval in grant.approvals]
+        revocations = self.ending_revocations(grant.terms, shown)
+
+        # Protocol 7.2, step 3: the grant that replaces it.
+        replacement = self._replacements.get(str(leaf))
+
+        endings = list(revocations)
+        if replacement is not None:
+            endings.append(replacement)
         end_witnessed = at is not None and any(act.witnessed for act in endings)
-        not_after = min([grant.terms.not_after, *(one.not_after for one in grant.approvals)])
-        lease = min([grant.terms.lease_seconds, *(one.lease_seconds for one in grant.approvals)])
-        if replacement and not (revocation and revocation.index < replacement.index):
-            state = "replaced"
-        elif revocation:
-            state = "revoked"
-        else:
-            state = "expired" if at and at.earliest >= not_after else "granted"
-        end: Instant | None = not_after
-        if end_witnessed and str(leaf) not in self._released:
-            end = None  # an approver logs its release, and reads the log again, before a share leaves
-        elif endings:
-            renewals = self._last_renewals(grant, endings, at if end_witnessed else None, told)
-            # In microseconds, because a request may name more seconds than a date can hold.
-            end = Instant(min([not_after.micros, *(last + lease * 10**6 for last in renewals)]))
-        closed = end is None or (at is not None and at.earliest.since(end) > MARGIN)
+
+        last_lease_end = self._last_lease_end(grant, endings, at if end_witnessed else None, told)
         return GrantStatus(
-            leaf, grant.terms, state, tuple(revocations), replacement, end_witnessed, end, closed
+            grant=leaf,
+            terms=grant.terms,
+            state=_state(grant, revocations, replacement, at),
+            revocations=tuple(revocations),
+            replacement=replacement,
+            end_witnessed=end_witnessed,
+            last_lease_end=last_lease_end,
+            closed=_is_closed(last_lease_end, at),
         )
+
+    def _last_lease_end(
+        self,
+        grant: _Grant,
+        endings: Sequence[GrantAct],
+        at: WitnessedTime | None,
+        told: Mapping[str, Instant],
+    ) -> Instant | None:
+        """Return the time after which no lease can run, or None if there can never have been one.
+
+        `endings` are the statements that ended the grant. `at` is when one of them was witnessed, if any was.
+        """
+        if not endings:
+            return grant.not_after
+
+        # Protocol 10, step 15: an approver logs its release and reads the log again before a share leaves.
+        # So if the end is witnessed and the log holds no release, no share has left, and none will.
+        if at is not None and str(grant.act.leaf) not in self._released_grants:
+            return None
+
+        # The sums are plain microseconds, because a request may name more seconds than a date can hold.
+        lease_micros = grant.lease_seconds * _MICROS_PER_SECOND
+        lease_ends = [renewal + lease_micros for renewal in self._last_renewals(grant, endings, at, told)]
+        return Instant(min([grant.not_after.micros, *lease_ends]))
 
     def _last_renewals(
         self,
@@ -345,24 +458,42 @@ class GrantHistory:
 
         A revocation alone gives no bound, because a disconnected release service does not receive it.
         """
-        head_age, times = grant.terms.head_seconds * 10**6, list[int]()
+        head_age = grant.terms.head_seconds * _MICROS_PER_SECOND
+        bounds: list[int] = []
+
+        # Protocol 11, step 4: a service stops when its checkpoint is too old, whatever its own clock says.
+        # Witnesses never cosign an older checkpoint again, so one that missed the end has one before `at`.
         if at is not None:
-            # Witnesses never cosign an older checkpoint again, so a service that missed the end has a
-            # checkpoint from before `at`. It stops when that is too old, whatever its own clock says.
-            times.append(at.latest.micros + head_age)
+            bounds.append(at.latest.micros + head_age)
+
+        # Up to release 0.2.0 a revocation was logged at once or not at all, and nobody confirmed it.
         if all(approval.shown is None for approval in grant.approvals):
-            # Up to release 0.2.0 a revocation was logged at once or not at all, and nobody confirmed it.
-            old = (act for act in endings if act.kind == "revocation" and not act.body.get("bindsHub"))
-            times += [self._times[act.leaf].micros + head_age for act in old if act.leaf in self._times]
+            for act in endings:
+                is_old_revocation = act.kind == "revocation" and not act.body.get("bindsHub")
+                if is_old_revocation and act.leaf in self._stated_times:
+                    bounds.append(self._stated_times[act.leaf].micros + head_age)
+
         # A service cannot have stopped before the grant ended, even if its clock says so.
-        ended = min(self._times.get(act.leaf, self._times[grant.act.leaf]) for act in endings)
-        confirmed = self._stops.get(str(grant.act.leaf), {})
-        stopped = set[str]()
-        for time, name in sorted((time, name) for name, time in (*confirmed.items(), *told.items())):
-            stopped.add(name)
+        quorum_lost_at = self._quorum_lost_at(grant, told)
+        if quorum_lost_at is not None:
+            granted_at = self._stated_times[grant.act.leaf]
+            ended_at = min(self._stated_times.get(act.leaf, granted_at) for act in endings)
+            bounds.append(max(quorum_lost_at, ended_at).micros)
+
+        return bounds
+
+    def _quorum_lost_at(self, grant: _Grant, told: Mapping[str, Instant]) -> Instant | None:
+        """Return when so many services had stopped that the rest were no quorum, or None if not yet."""
+        confirmed = self._confirmed_stops.get(str(grant.act.leaf), {})
+        stops = [*confirmed.items(), *told.items()]
+        stops_by_time = sorted((time, approver) for approver, time in stops)
+
+        stopped: set[str] = set()
+        for time, approver in stops_by_time:
+            stopped.add(approver)
             if not self._can_renew(grant, stopped):
-                return [*times, max(time, ended).micros]
-        return times
+                return time
+        return None
 
     def _can_renew(self, grant: _Grant, stopped: Collection[str]) -> bool:
         """Tell whether the approvers who have not stopped are still a quorum.
@@ -370,25 +501,66 @@ class GrantHistory:
         Any approver may renew for an organisation that holds a share. If the organisation holds several
         shares, two of its approvers must renew.
         """
-        first = max(bisect_left(self._trusts, grant.act.index, key=lambda item: item[0]) - 1, 0)
-        approvers = set(grant.holders)
-        for _, trust in self._trusts[first:]:
-            keyids = (
-                keyid for role in trust.roles.values() if "approval" in role.acts for keyid in role.keys
-            )
-            approvers |= {(_name(keyid), trust.organisations[keyid]) for keyid in keyids}
-        active = [organisation for name, organisation in approvers if name not in stopped]
-        holding = [organisation for _, organisation in grant.holders]
-        renewing = {name for name in holding if active.count(name) >= min(2, holding.count(name))}
+        approvers = grant.holders | self._approvers_since(grant.act.index)
+        active_approvers = Counter(organisation for name, organisation in approvers if name not in stopped)
+        shares = Counter(organisation for _, organisation in grant.holders)
+
+        renewing: set[str] = set()
+        for organisation, share_count in shares.items():
+            needed = 2 if share_count > 1 else 1
+            if active_approvers[organisation] >= needed:
+                renewing.add(organisation)
+
         return len(renewing) >= grant.terms.quorum and renewing >= grant.terms.required
+
+    def _approvers_since(self, index: int) -> set[tuple[str, str]]:
+        """Return the key name and organisation of each approver in the root at this index or a later one."""
+        first_position = max(_roots_before(self._trusts, index) - 1, 0)
+
+        approvers: set[tuple[str, str]] = set()
+        for _, trust in self._trusts[first_position:]:
+            for role in trust.roles.values():
+                if "approval" in role.acts:
+                    approvers.update((_key_name(keyid), trust.organisations[keyid]) for keyid in role.keys)
+        return approvers
+
+
+def _state(
+    grant: _Grant, revocations: Sequence[GrantAct], replacement: GrantAct | None, at: WitnessedTime | None
+) -> GrantState:
+    """Name what ended a grant first. A revocation or a replacement takes precedence over its expiry."""
+    if revocations and (replacement is None or revocations[0].index < replacement.index):
+        return "revoked"
+    if replacement is not None:
+        return "replaced"
+    if at is not None and at.earliest >= grant.not_after:
+        return "expired"
+    return "granted"
+
+
+def _is_closed(last_lease_end: Instant | None, at: WitnessedTime | None) -> bool:
+    """Tell whether there never was a lease, or the witnesses' time is safely past the end of the last."""
+    if last_lease_end is None:
+        return True
+    return at is not None and at.earliest.since(last_lease_end) > MARGIN
 
 
 def trust_at(trusts: Sequence[tuple[int, Trust]], index: int) -> Trust | None:
     """Return the trust root that was in force before the entry at an index."""
-    place = bisect_left(trusts, index, key=lambda item: item[0])
-    return trusts[place - 1][1] if place else None
+    # Protocol 5.2: the root at an index is the last that came into force at a lower index.
+    earlier_roots = _roots_before(trusts, index)
+    if earlier_roots == 0:
+        return None
+
+    _, trust = trusts[earlier_roots - 1]
+    return trust
 
 
-def _name(key: str) -> str:
+def _roots_before(trusts: Sequence[tuple[int, Trust]], index: int) -> int:
+    """Count the trust roots that came into force below this index of the log."""
+    return bisect_left(trusts, index, key=lambda indexed_root: indexed_root[0])
+
+
+def _key_name(key: str) -> str:
     """Return the name in a key or a key ID, which stays the same when the key is rotated."""
     return key.partition("+")[0]

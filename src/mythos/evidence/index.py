@@ -31,7 +31,7 @@ from hashlib import sha256
 from typing import Any, Final, NamedTuple, Self, cast
 
 from mythos.evidence.merkle import leaf_hash, root
-from mythos.evidence.note import Checkpoint, Note, Signature, SigningKey, decimal, decode64, encode64
+from mythos.evidence.note import Checkpoint, Note, SigningKey, decimal, decode64, encode64, sign_note
 from mythos.evidence.statement import (
     PREDICATE_BASE,
     Json,
@@ -49,28 +49,35 @@ COUNTED: Final = (*TRAFFIC, "screening-disposition")
 
 
 UNREAD: Final = "unread"
-_NAMED: Final = {
+"""The key of entries that might be revocations, but that this release cannot read."""
+
+_KEYS_BY_KIND: Final = {
     "trust-root": "trust-root",
     "directive": "directive",
     "directive-acknowledgement": "directive",
     "screening-disposition": "screening-disposition",
 }
+
 _VERSION: Final = "mythos-index/v1"
-_PAYLOAD: Final = b'{"payload":"'
-_TYPE: Final = b',"predicateType":"'
-_DIGEST: Final = re.compile(rb"(?<![0-9a-f])[0-9a-f]{64}(?![0-9a-f])")
+_ENVELOPE_START: Final = b'{"payload":"'
+_TYPE_FIELD: Final = b',"predicateType":"'
+_HEX_RUN: Final = re.compile(rb"(?<![0-9a-f])[0-9a-f]{64}(?![0-9a-f])")
 
 
 def is_counted(key: str) -> bool:
-    """Whether a dossier includes only the newest entry under this key, and a count."""
-    return key.partition(" ")[0] in COUNTED
+    """Tell whether a dossier includes only the newest entry under this key, and a count."""
+    kind = key.partition(" ")[0]
+    return kind in COUNTED
 
 
 def payload_of(entry: bytes) -> bytes:
     """Extract the payload of a canonical envelope without parsing it. Undefined for other input."""
+    start = len(_ENVELOPE_START)
     try:
-        return a2b_base64(entry[len(_PAYLOAD) : entry.index(b'"', len(_PAYLOAD))])
+        end = entry.index(b'"', start)
+        return a2b_base64(entry[start:end])
     except ValueError:
+        # Protocol 14: an entry whose payload cannot be decoded has an empty statement.
         return b""
 
 
@@ -80,45 +87,68 @@ def type_of(payload: bytes) -> str:
     The last unescaped `,"predicateType":"` is the statement's own: after it comes the subject, whose parts
     have two other names, and a quote within a text is escaped.
     """
-    start = payload.rfind(_TYPE) + len(_TYPE)
-    return payload[start : payload.find(b'"', start)].decode(errors="replace")
+    start = payload.rfind(_TYPE_FIELD) + len(_TYPE_FIELD)
+    end = payload.find(b'"', start)
+    return payload[start:end].decode(errors="replace")
 
 
 def name_of(kind: str) -> str:
-    """The statement name in a predicate type of any version, including unknown versions."""
-    return kind.removeprefix(PREDICATE_BASE).rpartition("/v")[0] if kind.startswith(PREDICATE_BASE) else ""
+    """Return the statement's name in a predicate type of any version, or "" if the type is not Mythos's."""
+    if not kind.startswith(PREDICATE_BASE):
+        return ""
+
+    name, _, _ = kind.removeprefix(PREDICATE_BASE).rpartition("/v")
+    return name
 
 
 def traffic_of(payload: bytes) -> tuple[str, ...] | None:
-    """The index keys of a hub's traffic statement; `None` for any other statement."""
-    keys = _traffic(payload[payload.rfind(_TYPE) :])
-    if keys == ():
-        parsed = read_statement(payload)
-        return () if parsed is None else (f"decision-root {field_text(parsed.predicate, 'hub')}",)
-    return keys
+    """Return the index keys of a hub's traffic statement, or `None` for any other statement."""
+    type_and_subjects = payload[payload.rfind(_TYPE_FIELD) :]
+    keys = _traffic_keys_by_subject(type_and_subjects)
+    if keys is None or len(keys) > 0:
+        return keys
+
+    # Protocol 14: a `decision-root` is listed under its hub, and under no key if it is not well formed.
+    statement = read_statement(payload)
+    if statement is None:
+        return ()
+    return (f"decision-root {field_text(statement.predicate, 'hub')}",)
 
 
 @lru_cache(maxsize=1024)
-def _traffic(end: bytes) -> tuple[str, ...] | None:
-    """Return the traffic keys from a statement's type and subjects; empty if they need the predicate."""
-    name = name_of(type_of(end))
+def _traffic_keys_by_subject(type_and_subjects: bytes) -> tuple[str, ...] | None:
+    """Return the keys that the end of a statement gives, which is the same in most of a hub's entries.
+
+    The result is `None` if the statement is not traffic, and empty if its key depends on the predicate.
+    """
+    name = name_of(type_of(type_and_subjects))
     if name not in TRAFFIC:
         return None
-    about = () if name == "decision-root" else _DIGEST.findall(end)
-    return tuple(f"{name} sha256:{digest.decode()}" for digest in about)
+    if name == "decision-root":
+        return ()
+
+    # Protocol 14: other traffic is listed only under its kind with each hex run from `predicateType` on.
+    return tuple(f"{name} sha256:{digest.decode()}" for digest in _HEX_RUN.findall(type_and_subjects))
 
 
 def keys_of(payload: bytes) -> set[str]:
-    """The index keys under which a statement is listed."""
-    if (traffic := traffic_of(payload)) is not None:
-        return set(traffic)
+    """Return the index keys under which a statement is listed."""
+    traffic_keys = traffic_of(payload)
+    if traffic_keys is not None:
+        return set(traffic_keys)
+
+    # Protocol 14: any other entry is listed under each hex run in its statement, and some under their kind.
+    keys = {f"sha256:{digest.decode()}" for digest in _HEX_RUN.findall(payload)}
     kind = type_of(payload)
     name = name_of(kind)
-    keys = {f"sha256:{digest.decode()}" for digest in _DIGEST.findall(payload)}
-    if name in _NAMED:
-        keys.add(_NAMED[name])
-    if read_statement(payload) is None or (name == "revocation" and kind != predicate_type(name)):
+    if name in _KEYS_BY_KIND:
+        keys.add(_KEYS_BY_KIND[name])
+
+    # Protocol 14: a malformed statement, and a revocation of another version than 1, are also `unread`.
+    is_unknown_revocation = name == "revocation" and kind != predicate_type(name)
+    if read_statement(payload) is None or is_unknown_revocation:
         keys.add(UNREAD)
+
     return keys
 
 
@@ -148,11 +178,14 @@ class KeySummary(NamedTuple):
     chain: str = ""
 
     def plus(self, place: int) -> KeySummary:
-        """A copy with one more entry."""
-        return KeySummary(self.acts + 1, place, sha256(f"{self.chain} {place}".encode()).hexdigest())
+        """Return a copy that also counts the entry at this index of the log."""
+        # Protocol 14: the new CHAIN is the hash of the previous one, a space and the entry's index.
+        chain = sha256(f"{self.chain} {place}".encode()).hexdigest()
+        return KeySummary(self.acts + 1, place, chain)
 
 
 NOTHING: Final = KeySummary()
+"""The summary of a key under which no entry is listed."""
 
 
 class Index:
@@ -162,11 +195,11 @@ class Index:
         self.listed = dict(listed or {})
 
     def copy(self) -> Index:
-        """An independent copy."""
+        """Return an independent copy."""
         return Index(self.listed)
 
     def add(self, place: int, payload: bytes) -> None:
-        """Add the entry with this statement."""
+        """Add the entry that has this statement, and stands at the index `place` of the log."""
         for key in keys_of(payload):
             if is_counted(key):
                 self.count(place, key)
@@ -175,11 +208,14 @@ class Index:
 
     def count(self, place: int, key: str) -> None:
         """Count an entry under a key of which a dossier includes only the newest."""
-        self.listed[key] = KeySummary(self.listed.get(key, NOTHING).acts + 1, place)
+        earlier = self.listed.get(key, NOTHING)
+        self.listed[key] = KeySummary(earlier.acts + 1, place)
 
     def head(self, log: Checkpoint) -> Head:
-        """The header that an approver signs after reading the log up to this checkpoint."""
-        return Head(log, len(self.listed), root(index_leaf(*item) for item in sorted(self.listed.items())))
+        """Return the header that an approver signs after reading the log up to this checkpoint."""
+        # Protocol 14: the index's root is the Merkle root over the summaries, sorted by key.
+        leaves = [index_leaf(key, summary) for key, summary in sorted(self.listed.items())]
+        return Head(log, len(leaves), root(leaves))
 
 
 def index_leaf(key: str, listed: KeySummary) -> bytes:
@@ -196,15 +232,18 @@ class Head:
     root: bytes
 
     @classmethod
-    def parse(cls, told: str) -> Self:
+    def parse(cls, note_text: str) -> Self:
         """Read the text of a note; `Head.parse(head.text) == head`."""
-        version, *log = told.split("\n")
-        if version != _VERSION or len(log) != 6 or log[5]:
+        version, *lines = note_text.split("\n")
+        if version != _VERSION or len(lines) != 6 or lines[-1]:
             raise MalformedError(
                 "not an index header that this verifier can read", expected=_VERSION, found=version[:40]
             )
-        head = Checkpoint.parse("\n".join([*log[:3], ""]))
-        return cls(head, decimal(log[3], what="keys"), decode64(log[4], what="root"))
+
+        # Protocol 14: then come the checkpoint's three lines, the number of keys, and the index's root.
+        origin, log_size, log_root, key_count, index_root, _ = lines
+        checkpoint = Checkpoint.parse(f"{origin}\n{log_size}\n{log_root}\n")
+        return cls(checkpoint, decimal(key_count, what="keys"), decode64(index_root, what="root"))
 
     @property
     def text(self) -> str:
@@ -212,6 +251,5 @@ class Head:
         return f"{_VERSION}\n{self.log.text}{self.keys}\n{encode64(self.root)}\n"
 
     def sign(self, key: SigningKey) -> Note:
-        """The header as a note signed by one key."""
-        signature = Signature(key.name, key.verify_key.key_id, key.sign(self.text.encode()))
-        return Note(self.text, (signature,))
+        """Return the header as a note signed by one key."""
+        return sign_note(key, self.text)

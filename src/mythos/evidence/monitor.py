@@ -36,7 +36,7 @@ from mythos.evidence.index import Index, KeySummary, payload_of, traffic_of, typ
 from mythos.evidence.merkle import Frontier, leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note, decode64, encode64
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import act_name
+from mythos.evidence.statement import Json, act_name
 
 PAGE: Final = 4_096
 """Entries that are held in memory at once."""
@@ -44,13 +44,14 @@ PAGE: Final = 4_096
 SAVE_INTERVAL_WHILE_READING: Final = 65_536
 """During a long read, progress is saved after this many entries."""
 
-MANY: Final = 1_024
-HOUR: Final = 3_600.0
+SAVE_AFTER_ENTRIES: Final = 1_024
+SAVE_AFTER_SECONDS: Final = 3_600.0
 """The cache is saved after this many entries or seconds, whichever comes first."""
 
 REPLACED: Final = "If the key of the log or of a witness was replaced, run: mythos trust policy"
+"""The advice for a checkpoint that does not satisfy the policy."""
 
-_HEADER: Final = b"mythos judged-log 2 "
+_CACHE_FORMAT: Final = b"mythos judged-log 2 "
 
 
 def act_of(entry: bytes) -> str | None:
@@ -89,16 +90,29 @@ class Monitor:
         clock: Callable[[], float] = time.monotonic,
         keep: Sequence[str] = (),
     ) -> None:
-        self._log, self._policy, self._path = log, policy, path
-        self._witnessed, self._clock, self._keep = witnessed, clock, keep
+        self._log = log
+        self._policy = policy
+        self._path = path
+        self._needs_quorum = witnessed
+        self._clock = clock
+        self._kept_traffic = keep
         self._lock = threading.Lock()
-        self._signer = ""
+
+        # What has been read and verified. The origin is empty until the first checkpoint names the log.
+        self._origin = ""
         self._note: Note | None = None
         self._frontier = Frontier()
         self._acts: list[tuple[int, bytes]] = []
-        self._traffic, self._index, self._indexed = Index(), Index(), 0
-        self._written = (0, clock() - HOUR)
-        self._stored: tuple[Note, int] | None = None
+        self._traffic = Index()
+
+        # The acts are added to their index only when somebody asks for it.
+        self._act_index = Index()
+        self._indexed_acts = 0
+
+        # The size and time of the last attempt to save, and the checkpoint and size that the cache holds.
+        self._last_save_size = 0
+        self._last_save_time = clock() - SAVE_AFTER_SECONDS
+        self._cached: tuple[Note, int] | None = None
 
     def read(
         self, checkpoint: str, since: int = 0, *, accept: Callable[[Reading], object] = lambda _reading: None
@@ -118,29 +132,33 @@ class Monitor:
         """
         with self._lock:
             note = Note.parse(checkpoint)
-            signer = self._verify(note)
-            if not self._signer:
-                self._load(signer)
-                self._signer = signer
-            if signer != self._signer:
+            origin = self._verify(note)
+
+            if not self._origin:
+                self._load(origin)
+                self._origin = origin
+            if origin != self._origin:
                 raise NotTrustedError(
-                    "the checkpoint belongs to another log", expected=self._signer, found=signer
+                    "the checkpoint belongs to another log", expected=self._origin, found=origin
                 )
+
             return self._follow(note, since, accept)
 
     def remembered(self, since: int = 0) -> Reading | None:
         """Return what was read last, by this process or an earlier one, without asking the log."""
         with self._lock:
             if self._note is None:
-                self._load(self._signer)
-            if self._note is None or Checkpoint.parse(self._note.text).size != self._frontier.size:
+                self._load(self._origin)
+
+            note = self._reached_checkpoint()
+            if note is None:
                 return None
-            return Reading(self._note, self._frontier.copy(), self._acts[since:])
+            return Reading(note, self._frontier.copy(), self._acts[since:])
 
     def save(self) -> None:
         """Write the cache now, if it is behind. Raises `OSError` if that fails."""
         with self._lock:
-            if self._note is not None and self._stored != (self._note, self._frontier.size):
+            if self._note is not None and self._cached != (self._note, self._frontier.size):
                 self._save(self._note)
 
     def trust(self, policy: Policy) -> None:
@@ -148,86 +166,144 @@ class Monitor:
         self._policy = policy
 
     def listed(self) -> tuple[Note, Index]:
-        """The index of everything that was read, and the checkpoint that covers it.
+        """Return the index of everything that was read, and the checkpoint that covers it.
 
         Raises:
             LogError: nothing was read yet, or reading has not reached that checkpoint.
         """
         with self._lock:
-            if self._note is None or Checkpoint.parse(self._note.text).size != self._frontier.size:
+            note = self._reached_checkpoint()
+            if note is None:
                 raise LogError("the log has not been read up to a checkpoint yet", code="unread")
-            for index, entry in self._acts[self._indexed :]:
-                self._index.add(index, payload_of(entry))
-            self._indexed = len(self._acts)
-            return self._note, Index({**self._index.listed, **self._traffic.listed})
+
+            for index, entry in self._acts[self._indexed_acts :]:
+                self._act_index.add(index, payload_of(entry))
+            self._indexed_acts = len(self._acts)
+
+            return note, Index({**self._act_index.listed, **self._traffic.listed})
+
+    def _reached_checkpoint(self) -> Note | None:
+        """Return the last checkpoint, unless there is none or a long read stopped before reaching it."""
+        if self._note is None or Checkpoint.parse(self._note.text).size != self._frontier.size:
+            return None
+        return self._note
 
     def _verify(self, note: Note) -> str:
         """Verify the log's signature and the quorum of cosignatures, and return the log's origin."""
         if self._policy is None:
             return note.signatures[0].name
-        logs = {key.id for key in self._policy.logs}
-        signed = [line.name for line in note.verified(self._policy.logs) if line.id in logs]
-        if not signed:
+
+        # Protocol 6.3, step 2: a `log` key of the policy signed the checkpoint.
+        log_signatures = note.verified(self._policy.logs)
+        if not log_signatures:
             raise NotTrustedError(
                 "the checkpoint is not signed by the trusted log",
                 found=Checkpoint.parse(note.text).origin,
                 advice=REPLACED,
             )
+
+        # Protocol 6.3, step 3: its cosignatures satisfy the policy's quorum.
         witnesses = {key.id: key for key in self._policy.witnesses.values()}
-        cosigned = [witnesses[line.id] for line in note.verified(witnesses.values()) if line.id in witnesses]
-        if self._witnessed and not self._policy.met(cosigned):
+        cosigners = [witnesses[signature.id] for signature in note.verified(witnesses.values())]
+        if self._needs_quorum and not self._policy.met(cosigners):
             raise QuorumError(
                 "too few parties cosigned the log's checkpoint",
                 expected=f"quorum `{self._policy.quorum}`",
-                found=", ".join(key.name for key in cosigned) or "none",
+                found=", ".join(key.name for key in cosigners) or "none",
                 advice=REPLACED,
             )
-        return signed[0]
+
+        return log_signatures[0].name
 
     def _follow(self, note: Note, since: int, accept: Callable[[Reading], object]) -> Reading:
-        head = Checkpoint.parse(note.text)
-        if head.size < self._frontier.size:
-            self._check_consistency(head.size, self._frontier.size, head.root, self._frontier.root())
+        """Read the log up to a checkpoint whose signatures are verified. The arguments are as in `read`."""
+        checkpoint = Checkpoint.parse(note.text)
+
+        # Protocol 6.3, step 4: a smaller checkpoint must be a beginning of the view, which is then kept.
+        if checkpoint.size < self._frontier.size:
+            self._check_consistency(
+                checkpoint.size, self._frontier.size, checkpoint.root, self._frontier.root()
+            )
             reading = Reading(self._note or note, self._frontier.copy(), self._acts[since:])
             accept(reading)
             return reading
 
-        frontier, acts, traffic = self._frontier.copy(), list[tuple[int, bytes]](), self._traffic.copy()
-        while frontier.size < head.size:
-            entries = self._log.entries(frontier.size, min(head.size, frontier.size + PAGE))
+        # Protocol 6.3, step 5: all new entries arrive, and they lead to the checkpoint's root.
+        frontier, new_acts, traffic = self._fetch_up_to(note, checkpoint)
+        if frontier.root() != checkpoint.root:
+            raise self._inconsistent(f"another root over {checkpoint.size} entries")
+
+        new_acts_seen = max(0, since - len(self._acts))
+        unseen_acts = self._acts[since:] + new_acts[new_acts_seen:]
+        reading = Reading(note, frontier.copy(), unseen_acts)
+
+        # Protocol 6.3, step 8: the checkpoint becomes the view only if the caller's checks pass too.
+        accept(reading)
+        self._adopt(note, frontier, new_acts, traffic)
+        return reading
+
+    def _fetch_up_to(
+        self, note: Note, checkpoint: Checkpoint
+    ) -> tuple[Frontier, list[tuple[int, bytes]], Index]:
+        """Fetch and hash the new entries. Return the frontier, the acts not yet adopted, and the traffic.
+
+        A long read adopts its progress from time to time, once the log has proven that it leads to the
+        checkpoint. Otherwise the monitor's own state is unchanged.
+        """
+        frontier = self._frontier.copy()
+        traffic = self._traffic.copy()
+        new_acts: list[tuple[int, bytes]] = []
+
+        while frontier.size < checkpoint.size:
+            page_end = min(checkpoint.size, frontier.size + PAGE)
+            entries = self._log.entries(frontier.size, page_end)
             if not entries:
                 raise self._inconsistent("entries are missing")
-            for entry in entries:
-                keys = traffic_of(payload_of(entry))
-                if keys is None or (self._keep and act_of(entry) in self._keep):
-                    acts.append((frontier.size, entry))
-                for key in keys or ():
-                    traffic.count(frontier.size, key)
-                frontier.append(leaf_hash(entry))
-            if (
-                frontier.size - self._frontier.size >= SAVE_INTERVAL_WHILE_READING
-                and frontier.size < head.size
-            ):
-                self._check_consistency(frontier.size, head.size, frontier.root(), head.root)
-                self._adopt(note, frontier.copy(), acts, traffic.copy())
-                acts = []
-        if frontier.root() != head.root:
-            raise self._inconsistent(f"another root over {head.size} entries")
+            new_acts += self._add_entries(entries, frontier, traffic)
 
-        unseen = [*self._acts[since:], *acts[max(0, since - len(self._acts)) :]]
-        reading = Reading(note, frontier.copy(), unseen)
-        accept(reading)
-        self._adopt(note, frontier, acts, traffic)
-        return reading
+            unadopted_entries = frontier.size - self._frontier.size
+            if unadopted_entries >= SAVE_INTERVAL_WHILE_READING and frontier.size < checkpoint.size:
+                self._check_consistency(frontier.size, checkpoint.size, frontier.root(), checkpoint.root)
+                self._adopt(note, frontier.copy(), new_acts, traffic.copy())
+                new_acts = []
+
+        return frontier, new_acts, traffic
+
+    def _add_entries(
+        self, entries: Sequence[bytes], frontier: Frontier, traffic: Index
+    ) -> list[tuple[int, bytes]]:
+        """Append entries to `frontier`, count those about `traffic`, and return the acts among them."""
+        acts: list[tuple[int, bytes]] = []
+
+        for entry in entries:
+            index = frontier.size
+            frontier.append(leaf_hash(entry))
+
+            traffic_keys = traffic_of(payload_of(entry))
+            if traffic_keys is None:
+                acts.append((index, entry))
+                continue
+
+            for key in traffic_keys:
+                traffic.count(index, key)
+            if self._kept_traffic and act_of(entry) in self._kept_traffic:
+                acts.append((index, entry))
+
+        return acts
 
     def _adopt(self, note: Note, frontier: Frontier, acts: list[tuple[int, bytes]], traffic: Index) -> None:
         """Accept verified state, and save it if enough entries or time have passed."""
-        self._note, self._frontier, self._traffic = note, frontier, traffic
+        self._note = note
+        self._frontier = frontier
+        self._traffic = traffic
         self._acts += acts
-        size, at = self._written
-        due = frontier.size - size >= MANY or self._clock() - at >= HOUR
-        if due and self._stored != (note, frontier.size):  # newer cosignatures count too
-            with contextlib.suppress(OSError):  # a full disk only makes the next start slower
+
+        many_entries = frontier.size - self._last_save_size >= SAVE_AFTER_ENTRIES
+        long_ago = self._clock() - self._last_save_time >= SAVE_AFTER_SECONDS
+        cache_is_behind = self._cached != (note, frontier.size)  # Newer cosignatures count too.
+
+        if cache_is_behind and (many_entries or long_ago):
+            with contextlib.suppress(OSError):  # A full disk only makes the next start slower.
                 self._save(note)
 
     def _check_consistency(self, old: int, new: int, old_root: bytes, new_root: bytes) -> None:
@@ -238,6 +314,7 @@ class Monitor:
             raise self._inconsistent(str(error)) from error
 
     def _inconsistent(self, reason: str) -> InconsistentError:
+        """Build the error for a log that does not continue what this monitor has read."""
         cache_advice = f"; then move {self._path} away to read it from the start" if self._path else ""
         return InconsistentError(
             "the log does not continue what was read before: it was forked, or restored from an older copy",
@@ -249,37 +326,54 @@ class Monitor:
     # --- the cache file
 
     def _save(self, note: Note) -> None:
-        self._written = (self._frontier.size, self._clock())
+        """Write the cache file, whose format is in docs/reference/evidence-formats.md."""
+        self._last_save_size = self._frontier.size
+        self._last_save_time = self._clock()
         if self._path is None:
             return
-        document = {
+
+        # The acts are formatted by hand for speed. They are in base64, which needs no JSON escaping.
+        acts = ",".join(f'[{index},"{encode64(entry)}"]' for index, entry in self._acts)
+        other_fields = {
             "checkpoint": str(note),
             "edge": encode64(self._frontier.pack()),
             "size": self._frontier.size,
             "traffic": self._traffic.listed,
         }
-        # Formatted by hand for speed: the entries are base64, which needs no JSON escaping.
-        acts = ",".join(f'[{index},"{encode64(entry)}"]' for index, entry in self._acts)
-        body = f'{{"acts":[{acts}],{json.dumps(document, separators=(",", ":"))[1:]}'.encode()
-        write_private(self._path, _HEADER + hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
-        self._stored = (note, self._frontier.size)
+        rest_of_object = json.dumps(other_fields, separators=(",", ":")).removeprefix("{")
+        body = f'{{"acts":[{acts}],{rest_of_object}'.encode()
 
-    def _load(self, signer: str) -> None:
-        """Load the cache file, if it is intact and from the log `signer` (if empty: any trusted log)."""
-        try:
-            header, _, body = (self._path.read_bytes() if self._path else b"").partition(b"\n")
-            if header != _HEADER + hashlib.sha256(body).hexdigest().encode():
-                return
-            cached = strict_json.loads(body)
-            note, acts = Note.parse(cached["checkpoint"]), cached["acts"]
-            origin = self._verify(note)
-            if signer not in {"", origin}:
-                return
-            frontier = Frontier.unpack(cached["size"], decode64(cached["edge"]))
-            self._acts = [(index, decode64(entry)) for index, entry in acts]
-            self._traffic = Index({key: KeySummary(*listed) for key, listed in cached["traffic"].items()})
-            self._signer, self._note, self._frontier = origin, note, frontier
-            self._written = (frontier.size, self._written[1])
-            self._stored = (note, frontier.size)
-        except (OSError, MythosError, ValueError, KeyError, TypeError):
+        write_private(self._path, _cache_header(body) + b"\n" + body)
+        self._cached = (note, self._frontier.size)
+
+    def _load(self, expected_origin: str) -> None:
+        """Load the cache file, if it is intact and from this log. An empty origin means any trusted log."""
+        if self._path is None:
             return
+
+        with contextlib.suppress(OSError, MythosError, ValueError, KeyError, TypeError):
+            header, _, body = self._path.read_bytes().partition(b"\n")
+            if header == _cache_header(body):
+                self._restore(strict_json.loads(body), expected_origin)
+
+    def _restore(self, cache: Json, expected_origin: str) -> None:
+        """Take over the state in a cache file, if its checkpoint satisfies the policy and is of this log."""
+        note = Note.parse(cache["checkpoint"])
+        origin = self._verify(note)
+        if expected_origin and origin != expected_origin:
+            return
+
+        frontier = Frontier.unpack(cache["size"], decode64(cache["edge"]))
+        self._acts = [(index, decode64(entry)) for index, entry in cache["acts"]]
+        self._traffic = Index({key: KeySummary(*summary) for key, summary in cache["traffic"].items()})
+        self._origin = origin
+        self._note = note
+        self._frontier = frontier
+
+        self._last_save_size = frontier.size
+        self._cached = (note, frontier.size)
+
+
+def _cache_header(body: bytes) -> bytes:
+    """Return the first line of a cache file, which has the format's version and the hash of the rest."""
+    return _CACHE_FORMAT + hashlib.sha256(body).hexdigest().encode()

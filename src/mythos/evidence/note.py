@@ -27,21 +27,34 @@ from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
 
 from mythos.proof_errors import BadSignatureError, MalformedError
 
+# Protocol 3: the type bytes of signing keys.
 NOTE: Final = 0x01
 COSIGNATURE: Final = 0x04
 COSIGNATURE_44: Final = 0x06
+
 MAX_NOTE: Final = 128 * 1024
 """Room for 16 signatures of 5 kB, which every verifier must accept."""
 
 MAX_SIGNATURES: Final = 64
-_PUBLIC: Final = {NOTE: 32, COSIGNATURE: 32, COSIGNATURE_44: 1312}
-_SIGNED: Final = {NOTE: 64, COSIGNATURE: 8 + 64, COSIGNATURE_44: 8 + 2420}
+
+_MAX_NAME_LENGTH: Final = 255
+_KEY_HASH_BYTES: Final = 4
+_SEED_BYTES: Final = 32
+_ROOT_BYTES: Final = 32
+_TIME_BYTES: Final = 8
+
+_PUBLIC_KEY_BYTES: Final = {NOTE: 32, COSIGNATURE: 32, COSIGNATURE_44: 1312}
+_SIGNATURE_BYTES: Final = {NOTE: 64, COSIGNATURE: _TIME_BYTES + 64, COSIGNATURE_44: _TIME_BYTES + 2420}
+
+_NUMBER_LIMIT: Final = 1 << 63
+"""Tree sizes and times are below this, so that they fit a signed 64-bit integer."""
+
 _DECIMAL: Final = re.compile(r"(?:0|[1-9][0-9]{0,18})\Z", re.ASCII)
 _DASH: Final = "\u2014 "
 
 
 def encode64(data: bytes) -> str:
-    """Standard base64 with padding (RFC 4648 section 4)."""
+    """Write standard base64 with padding (RFC 4648 section 4)."""
     return base64.b64encode(data).decode("ascii")
 
 
@@ -55,6 +68,8 @@ def decode64(text: str, *, what: str = "base64") -> bytes:
         data = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError) as error:
         raise MalformedError(f"{what} is not base64", found=repr(text[:60])) from error
+
+    # Protocol 2: encoding the decoded bytes again must give the same text.
     if encode64(data) != text:
         raise MalformedError(f"{what} is not canonical base64", expected=encode64(data)[:60], found=text[:60])
     return data
@@ -62,22 +77,29 @@ def decode64(text: str, *, what: str = "base64") -> bytes:
 
 def decimal(text: str, *, what: str = "number") -> int:
     """Read an ASCII decimal below 2**63 without leading zeroes."""
-    if _DECIMAL.match(text) is None or (value := int(text)) >= 1 << 63:
+    if _DECIMAL.match(text) is None or int(text) >= _NUMBER_LIMIT:
         raise MalformedError(f"{what} is not a canonical decimal", found=repr(text[:40]))
-    return value
+    return int(text)
 
 
 def check_name(name: str) -> str:
     """Validate a key name: not empty, and without Unicode spaces, plus signs or control characters."""
-    if not name or len(name) > 255 or "+" in name or any(c.isspace() or ord(c) < 0x20 for c in name):
+    if not 1 <= len(name) <= _MAX_NAME_LENGTH or any(map(_is_forbidden_in_name, name)):
         raise MalformedError("not a key name", expected="text without spaces or plus", found=repr(name[:80]))
     return name
 
 
+def _is_forbidden_in_name(character: str) -> bool:
+    """Tell whether this is white space, a control character or a plus sign (protocol 3)."""
+    return character.isspace() or character < " " or character == "+"
+
+
 @lru_cache(maxsize=1024)
-def _public(kind: int, data: bytes) -> Ed25519PublicKey | MLDSA44PublicKey:
+def _load_public_key(kind: int, data: bytes) -> Ed25519PublicKey | MLDSA44PublicKey:
+    """Turn the bytes of a public key into the object with which `cryptography` verifies."""
     if kind != COSIGNATURE_44:
         return Ed25519PublicKey.from_public_bytes(data)
+
     try:
         return MLDSA44PublicKey.from_public_bytes(data)
     except UnsupportedAlgorithm as error:
@@ -87,8 +109,10 @@ def _public(kind: int, data: bytes) -> Ed25519PublicKey | MLDSA44PublicKey:
         ) from error
 
 
-def _key_id(name: str, kind: int, public: bytes) -> bytes:
-    return hashlib.sha256(name.encode() + b"\n" + bytes([kind]) + public).digest()[:4]
+def _key_hash(name: str, kind: int, public: bytes) -> bytes:
+    """Compute the short hash that tells keys of the same name apart (protocol 3)."""
+    hashed = name.encode() + b"\n" + bytes([kind]) + public
+    return hashlib.sha256(hashed).digest()[:_KEY_HASH_BYTES]
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,13 +126,14 @@ class VerifyKey:
 
     def __post_init__(self) -> None:
         check_name(self.name)
-        if len(self.public) != _PUBLIC.get(self.kind):
+        if len(self.public) != _PUBLIC_KEY_BYTES.get(self.kind):
             raise MalformedError(
                 "not a supported verifier key",
                 expected="Ed25519 (type 0x01 or 0x04) or ML-DSA-44 (type 0x06)",
                 found=f"type {self.kind:#04x}, {len(self.public)} bytes",
             )
-        object.__setattr__(self, "key_id", _key_id(self.name, self.kind, self.public))
+
+        object.__setattr__(self, "key_id", _key_hash(self.name, self.kind, self.public))
 
     @classmethod
     def parse(cls, vkey: str) -> Self:
@@ -116,10 +141,17 @@ class VerifyKey:
         parts = vkey.split("+", 2)
         if len(parts) != 3:
             raise MalformedError("not a verifier key", expected="NAME+HASH+BASE64", found=repr(vkey[:80]))
-        data = decode64(parts[2], what="verifier key") or b"\0"
-        key = cls(parts[0], data[1:], data[0])
-        if key.key_id.hex() != parts[1]:
-            raise MalformedError("the verifier key's hash differs", expected=key.key_id.hex(), found=parts[1])
+        name, stated_hash, encoded = parts
+
+        # The first byte is the key's type. Empty data gets the type 0, which the constructor refuses.
+        data = decode64(encoded, what="verifier key") or b"\0"
+        key = cls(name, public=data[1:], kind=data[0])
+
+        # Protocol 3: a reader must check the hash.
+        if key.key_id.hex() != stated_hash:
+            raise MalformedError(
+                "the verifier key's hash differs", expected=key.key_id.hex(), found=stated_hash
+            )
         return key
 
     @property
@@ -133,9 +165,9 @@ class VerifyKey:
         return self.kind != NOTE
 
     def verify(self, signature: bytes, message: bytes) -> bool:
-        """Whether the raw signature is valid: Ed25519 (RFC 8032) or ML-DSA-44 (FIPS 204)."""
+        """Tell whether the raw signature is valid: Ed25519 (RFC 8032) or ML-DSA-44 (FIPS 204)."""
         try:
-            _public(self.kind, self.public).verify(signature, message)
+            _load_public_key(self.kind, self.public).verify(signature, message)
         except InvalidSignature:
             return False
         return True
@@ -155,8 +187,9 @@ class SigningKey:
     _private: Ed25519PrivateKey = field(init=False, compare=False, repr=False)
 
     def __post_init__(self) -> None:
-        if len(self.seed) != 32 or self.kind not in {NOTE, COSIGNATURE}:
+        if len(self.seed) != _SEED_BYTES or self.kind not in {NOTE, COSIGNATURE}:
             raise MalformedError("not an Ed25519 signing key", expected="a seed of 32 bytes")
+
         private = Ed25519PrivateKey.from_private_bytes(self.seed)
         public = private.public_key().public_bytes_raw()
         object.__setattr__(self, "_private", private)
@@ -164,7 +197,7 @@ class SigningKey:
 
     @classmethod
     def generate(cls, name: str, *, cosigner: bool = False) -> Self:
-        """A new key; `cosigner` makes a witness's key (0x04), which can sign nothing but cosignatures."""
+        """Make a new key. With `cosigner` it is a witness's key (0x04), which signs only cosignatures."""
         seed = Ed25519PrivateKey.generate().private_bytes_raw()
         return cls(name, seed, COSIGNATURE if cosigner else NOTE)
 
@@ -174,16 +207,20 @@ class SigningKey:
         parts = text.strip().split("+", 4)
         if len(parts) != 5 or parts[:2] != ["PRIVATE", "KEY"]:
             raise MalformedError("not a signing key", expected="PRIVATE+KEY+NAME+HASH+BASE64")
-        data = decode64(parts[4], what="signing key")
-        if len(data) != 33:
+        name, stated_hash, encoded = parts[2:]
+
+        # The first byte is the key's type.
+        data = decode64(encoded, what="signing key")
+        if len(data) != 1 + _SEED_BYTES:
             raise MalformedError("not a signing key", expected="33 bytes", found=f"{len(data)} bytes")
-        key = cls(parts[2], data[1:], data[0])
-        if key.verify_key.key_id.hex() != parts[3]:
-            raise MalformedError("the signing key's hash differs", found=parts[3])
+        key = cls(name, seed=data[1:], kind=data[0])
+
+        if key.verify_key.key_id.hex() != stated_hash:
+            raise MalformedError("the signing key's hash differs", found=stated_hash)
         return key
 
     def to_text(self) -> str:
-        """The text of the key file; keep it 0600."""
+        """Return the text of the key file, which is secret and must have the mode 0600."""
         return f"PRIVATE+KEY+{self.verify_key.id}+{encode64(bytes([self.kind]) + self.seed)}"
 
     @property
@@ -192,7 +229,7 @@ class SigningKey:
         return self.verify_key.id
 
     def sign(self, message: bytes) -> bytes:
-        """The 64-byte Ed25519 signature (RFC 8032, deterministic)."""
+        """Return the 64-byte Ed25519 signature (RFC 8032, deterministic)."""
         return self._private.sign(message)
 
 
@@ -212,10 +249,12 @@ class Signature:
             raise MalformedError(
                 "not a signature line", expected=f"{_DASH}NAME BASE64", found=repr(line[:80])
             )
-        data = decode64(parts[1], what="signature")
-        if len(data) < 5:
+        name, encoded = parts
+
+        data = decode64(encoded, what="signature")
+        if len(data) <= _KEY_HASH_BYTES:
             raise MalformedError("a signature is truncated", found=f"{len(data)} bytes")
-        return cls(check_name(parts[0]), data[:4], data[4:])
+        return cls(check_name(name), key_id=data[:_KEY_HASH_BYTES], data=data[_KEY_HASH_BYTES:])
 
     @property
     def id(self) -> str:
@@ -225,18 +264,23 @@ class Signature:
     @property
     def time(self) -> int:
         """The POSIX time of a cosignature, in seconds."""
-        return int.from_bytes(self.data[:8], "big")
+        return int.from_bytes(self.data[:_TIME_BYTES], "big")
 
     def holds(self, key: VerifyKey, text: str) -> bool:
-        """Whether `key` made this signature over the note text."""
-        if len(self.data) != _SIGNED[key.kind]:
+        """Tell whether `key` made this signature over the note text."""
+        # Protocol 6.2: the key's type decides the signature's length and the message that is signed.
+        if len(self.data) != _SIGNATURE_BYTES[key.kind]:
             return False
         if not key.cosigns:
             return key.verify(self.data, text.encode())
-        if self.time >= 1 << 63:
+
+        if self.time >= _NUMBER_LIMIT:
             return False
-        message = _cosigned if key.kind == COSIGNATURE else _cosigned_44
-        return key.verify(self.data[8:], message(key.name, text, self.time))
+        if key.kind == COSIGNATURE:
+            message = _ed25519_cosigned_message(text, self.time)
+        else:
+            message = _mldsa_cosigned_message(key.name, text, self.time)
+        return key.verify(self.data[_TIME_BYTES:], message)
 
     def __str__(self) -> str:
         return f"{_DASH}{self.name} {encode64(self.key_id + self.data)}"
@@ -256,47 +300,63 @@ class Note:
         Raises:
             MalformedError: not UTF-8, a control character, no blank line, no signature, or too large.
         """
-        if len(data) > MAX_NOTE:
-            raise MalformedError("the note is too large", expected=f"at most {MAX_NOTE} bytes")
-        try:
-            whole = data.decode() if isinstance(data, bytes) else data
-            whole.encode()
-        except UnicodeError as error:
-            raise MalformedError("the note is not UTF-8") from error
-        if any(c < " " and c != "\n" for c in whole):
-            raise MalformedError("the note contains a control character")
-        text, blank, lines = whole.rpartition("\n\n")
-        if not blank or not text or not lines.endswith("\n"):
+        note = _decode_note(data)
+
+        # Protocol 6.2: the text, an empty line, and 1 to 64 signature lines that each end with a newline.
+        text, blank, signature_block = note.rpartition("\n\n")
+        if not blank or not text or not signature_block.endswith("\n"):
             raise MalformedError("not a signed note", expected="a text, a blank line and signature lines")
-        signatures = tuple(Signature.parse(line) for line in lines[:-1].split("\n"))
+
+        lines = signature_block.removesuffix("\n").split("\n")
+        signatures = tuple(Signature.parse(line) for line in lines)
         if len(signatures) > MAX_SIGNATURES:
             raise MalformedError("too many signatures", expected=f"at most {MAX_SIGNATURES}")
+
         return cls(text + "\n", signatures)
 
     def verified(self, keys: Iterable[VerifyKey]) -> tuple[Signature, ...]:
-        """The signatures made by `keys`; those of unknown keys are ignored.
+        """Return the signatures made by `keys`. Those of unknown keys are ignored.
 
         Raises:
             BadSignatureError: a line names one of `keys`, by name and id, and does not verify.
         """
-        known = {(key.name, key.key_id): key for key in keys}
-        good: list[Signature] = []
+        known_keys = {(key.name, key.key_id): key for key in keys}
+        valid: list[Signature] = []
+
+        # Protocol 6.2: a line of an unknown key is ignored, and a line of a known key must verify.
         for signature in self.signatures:
-            key = known.get((signature.name, signature.key_id))
+            key = known_keys.get((signature.name, signature.key_id))
             if key is None:
                 continue
             if not signature.holds(key, self.text):
                 raise BadSignatureError("a signature of a known key does not verify", found=signature.id)
-            good.append(signature)
-        return tuple(good)
+            valid.append(signature)
+
+        return tuple(valid)
 
     def with_signatures(self, more: Sequence[Signature]) -> Note:
-        """The same text with further lines; a key that already signed is replaced."""
-        named = {(s.name, s.key_id): s for s in (*self.signatures, *more)}
-        return Note(self.text, tuple(named.values()))
+        """Return the same text with further lines. A new line replaces an earlier one of the same key."""
+        lines_by_key = {(line.name, line.key_id): line for line in (*self.signatures, *more)}
+        return Note(self.text, tuple(lines_by_key.values()))
 
     def __str__(self) -> str:
         return self.text + "\n" + "".join(f"{signature}\n" for signature in self.signatures)
+
+
+def _decode_note(data: str | bytes) -> str:
+    """Return a note as text, if it is small enough, valid UTF-8, and has no control character but newline."""
+    if len(data) > MAX_NOTE:
+        raise MalformedError("the note is too large", expected=f"at most {MAX_NOTE} bytes")
+
+    try:
+        note = data.decode() if isinstance(data, bytes) else data
+        note.encode()  # This fails on a lone surrogate, which a `str` can hold.
+    except UnicodeError as error:
+        raise MalformedError("the note is not UTF-8") from error
+
+    if any(character < " " and character != "\n" for character in note):
+        raise MalformedError("the note contains a control character")
+    return note
 
 
 @dataclass(frozen=True, slots=True)
@@ -314,44 +374,69 @@ class Checkpoint:
     @classmethod
     def parse(cls, text: str) -> Self:
         """Read a note text of three lines or more, none of them empty."""
-        *lines, end = text.split("\n")
-        if len(lines) < 3 or end or not all(lines):
+        *lines, after_last_newline = text.split("\n")
+        if len(lines) < 3 or after_last_newline or not all(lines):
             raise MalformedError("not a checkpoint", expected="origin, size and root, one line each")
-        root = decode64(lines[2], what="root")
-        if len(root) != 32:
+
+        # Protocol 6.2: the lines are the origin, the number of entries, and the root hash.
+        origin, size_line, root_line, *extensions = lines
+        root = decode64(root_line, what="root")
+        if len(root) != _ROOT_BYTES:
             raise MalformedError("not a SHA-256 root", found=f"{len(root)} bytes")
-        return cls(lines[0], decimal(lines[1], what="tree size"), root, tuple(lines[3:]))
+
+        return cls(origin, decimal(size_line, what="tree size"), root, tuple(extensions))
 
     @property
     def text(self) -> str:
         """The note text: every line ended by a newline."""
-        return "".join(
-            f"{line}\n" for line in (self.origin, self.size, encode64(self.root), *self.extensions)
-        )
+        lines = (self.origin, self.size, encode64(self.root), *self.extensions)
+        return "".join(f"{line}\n" for line in lines)
 
     def sign(self, key: SigningKey) -> Note:
-        """The checkpoint as a note signed by the log."""
-        signature = Signature(key.name, key.verify_key.key_id, key.sign(self.text.encode()))
-        return Note(self.text, (signature,))
+        """Return the checkpoint as a note signed by the log."""
+        return sign_note(key, self.text)
+
+
+def sign_note(key: SigningKey, text: str) -> Note:
+    """Return a note with this text and the signature of one key."""
+    signature = Signature(key.name, key.verify_key.key_id, key.sign(text.encode()))
+    return Note(text, (signature,))
 
 
 def cosign(key: SigningKey, text: str, seconds: int) -> Signature:
-    """A witness's cosignature/v1 over a checkpoint's text at a POSIX time."""
-    if key.kind != COSIGNATURE or not 0 <= seconds < 1 << 63:
+    """Make a witness's cosignature/v1 over a checkpoint's text at a POSIX time."""
+    if key.kind != COSIGNATURE or not 0 <= seconds < _NUMBER_LIMIT:
         raise MalformedError("cannot cosign", expected="a witness key (type 0x04) and a time from 1970")
-    data = seconds.to_bytes(8, "big") + key.sign(_cosigned(key.name, text, seconds))
-    return Signature(key.name, key.verify_key.key_id, data)
+
+    timestamp = seconds.to_bytes(_TIME_BYTES, "big")
+    signature = key.sign(_ed25519_cosigned_message(text, seconds))
+    return Signature(key.name, key.verify_key.key_id, timestamp + signature)
 
 
-def _cosigned(_name: str, text: str, seconds: int) -> bytes:
+def _ed25519_cosigned_message(text: str, seconds: int) -> bytes:
+    """Return the message that a witness with a key of type 0x04 signs (protocol 6.2)."""
     return f"cosignature/v1\ntime {seconds}\n{text}".encode()
 
 
-def _cosigned_44(name: str, text: str, seconds: int) -> bytes:
-    """The `cosigned_message` of tlog-cosignature over a whole tree; extension lines are not part of it."""
-    head = Checkpoint.parse(text)
-    origin, cosigner = head.origin.encode(), name.encode()
-    if len(origin) > 255 or len(cosigner) > 255:
+def _mldsa_cosigned_message(name: str, text: str, seconds: int) -> bytes:
+    """Return the message that a witness with a key of type 0x06 signs (protocol 6.2).
+
+    It is the `cosigned_message` of tlog-cosignature for a whole tree. Extension lines are not part of it.
+    """
+    checkpoint = Checkpoint.parse(text)
+    origin = checkpoint.origin.encode()
+    cosigner = name.encode()
+    if len(origin) > _MAX_NAME_LENGTH or len(cosigner) > _MAX_NAME_LENGTH:
         raise MalformedError("a name is too long for an ML-DSA-44 cosignature", expected="at most 255 bytes")
-    named = bytes([len(cosigner)]) + cosigner + seconds.to_bytes(8, "big") + bytes([len(origin)]) + origin
-    return b"subtree/v1\n\0" + named + bytes(8) + head.size.to_bytes(8, "big") + head.root
+
+    first_leaf = 0
+    parts = [
+        b"subtree/v1\n\0",
+        bytes([len(cosigner)]) + cosigner,
+        seconds.to_bytes(_TIME_BYTES, "big"),
+        bytes([len(origin)]) + origin,
+        first_leaf.to_bytes(8, "big"),
+        checkpoint.size.to_bytes(8, "big"),
+        checkpoint.root,
+    ]
+    return b"".join(parts)

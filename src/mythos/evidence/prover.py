@@ -13,6 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from hashlib import sha256
+from typing import Final
 
 from mythos.evidence.completeness import IndexProof
 from mythos.evidence.index import Index, index_leaf
@@ -26,96 +27,117 @@ from mythos.evidence.merkle import (
 )
 from mythos.proof_errors import InputError
 
+_MAX_CACHED_RANGES: Final = 4096
+"""How many hashes of incomplete subtrees a tree keeps before it forgets them all."""
+
 
 class ProofBuilder:
     """Roots and proofs of a tree, for any size up to its own, from the hashes of its complete subtrees."""
 
-    __slots__ = ("_partial", "size")
+    __slots__ = ("_incomplete_subtrees", "size")
 
     def __init__(self) -> None:
-        self._partial: dict[tuple[int, int], bytes] = {}
+        self._incomplete_subtrees: dict[tuple[int, int], bytes] = {}
         self.size = 0
 
     def _node(self, level: int, index: int) -> bytes:
-        """The hash of the complete subtree of 2**level leaves at `index` of its level."""
+        """Return the hash of the complete subtree of 2**level leaves at `index` of its level."""
         raise NotImplementedError
 
     def leaf(self, index: int) -> bytes:
-        """The leaf hash at `index`."""
+        """Return the leaf hash at `index`."""
         return self._node(0, index)
 
     def root(self, size: int | None = None) -> bytes:
-        """The root of the first `size` leaves (default: all)."""
-        size = self._checked(self.size if size is None else size)
-        return self._range(0, size) if size else EMPTY_ROOT
+        """Return the root of the first `size` leaves, or by default of all."""
+        if size is None:
+            size = self.size
+        self._check_size(size)
+
+        return self._range_hash(0, size) if size else EMPTY_ROOT
 
     def inclusion(self, index: int, size: int) -> list[bytes]:
-        """The audit path of leaf `index` in the tree of `size` leaves (RFC 6962 section 2.1.1)."""
-        self._checked(size)
+        """Return the audit path of leaf `index` in the tree of `size` leaves (RFC 6962 section 2.1.1)."""
+        self._check_size(size)
         if not 0 <= index < size:
             raise InputError("no such leaf", expected=f"an index below {size}", found=str(index))
+
+        # Walk down from the root to the leaf, and collect the subtree that is left aside at each step.
         path: list[bytes] = []
-        start, end = 0, size
+        start = 0
+        end = size
         while end - start > 1:
             middle = start + left_size(end - start)
             if index < middle:
-                path.append(self._range(middle, end))
+                path.append(self._range_hash(middle, end))
                 end = middle
             else:
-                path.append(self._range(start, middle))
+                path.append(self._range_hash(start, middle))
                 start = middle
+
         path.reverse()
         return path
 
     def joint(self, indices: Sequence[int], size: int) -> list[bytes]:
-        """One proof for several leaves of the tree of `size`: the hashes of what lies between them."""
-        self._checked(size)
-        wanted = sorted(set(indices))
-        if wanted and not 0 <= wanted[0] <= wanted[-1] < size:
+        """Return one proof for several leaves of the tree of `size`: the hashes of what lies between them."""
+        self._check_size(size)
+        ordered = sorted(set(indices))
+        if not all(0 <= index < size for index in ordered):
             raise InputError(
-                "no such leaf", expected=f"indices below {size}", found=describe_values(wanted[-1])
+                "no such leaf", expected=f"indices below {size}", found=describe_values(ordered[-1])
             )
-        return [self._range(start, end) for start, end in subtrees_between(wanted, 0, size)]
+
+        return [self._range_hash(start, end) for start, end in subtrees_between(ordered, 0, size)]
 
     def consistency(self, size1: int, size2: int) -> list[bytes]:
-        """The proof that the first `size1` of `size2` leaves are the older tree (RFC 6962 section 2.1.2)."""
-        self._checked(size2)
+        """Prove that the first `size1` of `size2` leaves are the older tree (RFC 6962 section 2.1.2)."""
+        self._check_size(size2)
         if not 0 < size1 <= size2:
             raise InputError("no such pair of sizes", expected=f"1 to {size2}", found=str(size1))
+
+        # Walk down to the subtree that ends where the older tree ends, and collect what is left aside.
         proof: list[bytes] = []
-        start, end, whole = 0, size2, True
-        while size1 != end:
+        start = 0
+        end = size2
+        while end != size1:
             middle = start + left_size(end - start)
             if size1 <= middle:
-                proof.append(self._range(middle, end))
+                proof.append(self._range_hash(middle, end))
                 end = middle
             else:
-                proof.append(self._range(start, middle))
-                start, whole = middle, False
-        if not whole:
-            proof.append(self._range(start, end))
+                proof.append(self._range_hash(start, middle))
+                start = middle
+
+        # That subtree is part of the proof, unless it is the whole older tree, whose root the verifier has.
+        if start > 0:
+            proof.append(self._range_hash(start, end))
+
         proof.reverse()
         return proof
 
-    def _checked(self, size: int) -> int:
+    def _check_size(self, size: int) -> None:
+        """Refuse a size that this tree has never had."""
         if not 0 <= size <= self.size:
             raise InputError("no such tree size", expected=f"at most {self.size}", found=str(size))
-        return size
 
-    def _range(self, start: int, end: int) -> bytes:
-        """The hash of leaves `start` to `end`, where `start` is aligned to the range's largest subtree."""
+    def _range_hash(self, start: int, end: int) -> bytes:
+        """Return the hash of the leaves `start` to `end`. `start` is aligned to their largest subtree."""
         width = end - start
-        if width & (width - 1) == 0:
+        is_power_of_two = width & (width - 1) == 0
+        if is_power_of_two:
             level = width.bit_length() - 1
             return self._node(level, start >> level)
-        known = self._partial.get((start, end))
-        if known is None:
-            middle = start + left_size(width)
-            known = node_hash(self._range(start, middle), self._range(middle, end))
-            if len(self._partial) > 4096:
-                self._partial.clear()
-            self._partial[start, end] = known
-        return known
+
+        cached = self._incomplete_subtrees.get((start, end))
+        if cached is not None:
+            return cached
+
+        middle = start + left_size(width)
+        computed = node_hash(self._range_hash(start, middle), self._range_hash(middle, end))
+        if len(self._incomplete_subtrees) > _MAX_CACHED_RANGES:
+            self._incomplete_subtrees.clear()
+        self._incomplete_subtrees[start, end] = computed
+        return computed
 
 
 class Tree(ProofBuilder):
@@ -135,42 +157,59 @@ class Tree(ProofBuilder):
             if len(leaf) != SIZE:
                 raise InputError("not a leaf hash", expected="32 bytes", found=f"{len(leaf)} bytes")
             levels[0] += leaf
-        depth = 0
-        while len(levels[depth]) >= 2 * SIZE:
-            if depth + 1 == len(levels):
+
+        # On each level, every complete pair that has no parent yet gets one on the level above.
+        pair_bytes = 2 * SIZE
+        level = 0
+        while len(levels[level]) >= pair_bytes:
+            if level + 1 == len(levels):
                 levels.append(bytearray())
-            below, above = levels[depth], levels[depth + 1]
-            for start in range(2 * len(above), len(below) - 2 * SIZE + 1, 2 * SIZE):
-                above += sha256(b"\x01" + below[start : start + 2 * SIZE]).digest()
-            depth += 1
-        # Set last, so that other threads never see a size whose levels are incomplete.
+            children = levels[level]
+            parents = levels[level + 1]
+
+            first_new_pair = 2 * len(parents)
+            last_pair = len(children) - pair_bytes
+            for start in range(first_new_pair, last_pair + 1, pair_bytes):
+                parents += sha256(b"\x01" + children[start : start + pair_bytes]).digest()
+            level += 1
+
+        # The size is set last, so that other threads never see a size whose levels are incomplete.
         self.size = len(levels[0]) // SIZE
 
     def subtree(self, level: int, start: int, end: int) -> bytes:
-        """The hashes of the complete subtrees of 2**level leaves, `start` to `end` (exclusive), joined."""
-        return bytes(self._levels[level][start * SIZE : end * SIZE]) if level < len(self._levels) else b""
+        """Return the joined hashes of the complete subtrees of 2**level leaves, `start` to `end` - 1."""
+        if level >= len(self._levels):
+            return b""
+        return bytes(self._levels[level][start * SIZE : end * SIZE])
 
     def _node(self, level: int, index: int) -> bytes:
         return bytes(self._levels[level][index * SIZE : (index + 1) * SIZE])
 
 
 def inclusion_proof(leaf_hashes: Sequence[bytes], index: int, size: int | None = None) -> list[bytes]:
-    """The audit path for one leaf; for many proofs over the same leaves keep a `Tree`."""
+    """Return the audit path for one leaf. For many proofs over the same leaves keep a `Tree`."""
     return Tree(leaf_hashes).inclusion(index, len(leaf_hashes) if size is None else size)
 
 
 def consistency_proof(leaf_hashes: Sequence[bytes], size1: int, size2: int | None = None) -> list[bytes]:
-    """The consistency proof between two sizes; for many over the same leaves keep a `Tree`."""
+    """Return the consistency proof between two sizes. For many over the same leaves keep a `Tree`."""
     return Tree(leaf_hashes).consistency(size1, len(leaf_hashes) if size2 is None else size2)
 
 
 def prove_keys(index: Index, keys: Iterable[str] = ()) -> IndexProof:
     """Prove what is listed under these keys: by the key itself, or by its neighbours if it is absent."""
-    every, places = sorted(index.listed.items()), set[int]()
-    names = [name for name, _ in every]
+    rows = sorted(index.listed.items())
+    listed_keys = [key for key, _ in rows]
+
+    needed_places: set[int] = set()
     for key in keys:
-        at = bisect_left(names, key)
-        places |= {at} if names[at : at + 1] == [key] else {at - 1, at} & set(range(len(names)))
-    tree = Tree(index_leaf(*item) for item in every)
-    shown = {place: every[place] for place in sorted(places)}
-    return IndexProof(len(every), shown, tuple(tree.joint(sorted(places), len(every))))
+        place = bisect_left(listed_keys, key)
+        if key in index.listed:
+            needed_places.add(place)
+        else:
+            needed_places.update(neighbour for neighbour in (place - 1, place) if 0 <= neighbour < len(rows))
+
+    places = sorted(needed_places)
+    tree = Tree(index_leaf(key, summary) for key, summary in rows)
+    shown = {place: rows[place] for place in places}
+    return IndexProof(len(rows), shown, tuple(tree.joint(places, len(rows))))

@@ -37,23 +37,36 @@ SALT: Final = 32
 MAX_INTEGER: Final = (1 << 53) - 1
 MAX_DEPTH: Final = 32
 
+_MAX_INTEGER_CHARACTERS: Final = len(str(-MAX_INTEGER))
+_SIGNATURE_BYTES: Final = 64
+
+_NEWEST_VERSIONS: Final = {"decision-root": 2, "trust-root": 2}
+"""The newest version of an act that this release knows, where it is not 1."""
+
+_CANONICAL_ENCODER: Final = json.JSONEncoder(sort_keys=True, ensure_ascii=False, separators=(",", ":"))
+
 Json = dict[str, Any]
 
 
 def predicate_type(name: str, version: int = 1) -> str:
-    """The predicate type of an act: `seal` gives `https://mythos.example/seal/v1`."""
+    """Return the predicate type of an act: `seal` gives `https://mythos.example/seal/v1`."""
     return f"{PREDICATE_BASE}{name}/v{version}"
 
 
-_VERSIONS: Final = {"decision-root": 2, "trust-root": 2}
-"""The newest version of an act that this release knows, where it is not 1."""
-
-
 def act_name(kind: str) -> str | None:
-    """The act's name of a predicate type and version that this release knows; `None` for any other."""
-    name = kind.removeprefix(PREDICATE_BASE).rpartition("/v")[0]
-    known = range(1, _VERSIONS.get(name, 1) + 1)
-    return name if "/" not in name and any(kind == predicate_type(name, one) for one in known) else None
+    """Return the act's name in a predicate type, or `None` unless this release knows that version."""
+    name, _, _ = kind.removeprefix(PREDICATE_BASE).rpartition("/v")
+    if "/" in name:
+        return None
+
+    newest_version = _NEWEST_VERSIONS.get(name, 1)
+    for version in range(1, newest_version + 1):
+        if kind == predicate_type(name, version):
+            return name
+    return None
+
+
+# --- Canonical JSON (protocol 2)
 
 
 def canonical(value: Any) -> bytes:
@@ -62,9 +75,10 @@ def canonical(value: Any) -> bytes:
     Raises:
         InputError: a float, an integer beyond 2**53, a key that is not text, or nesting over 32 levels.
     """
-    _check(value, 0)
+    _check_encodable(value, depth=0)
+
     try:
-        return _dumps(value)
+        return _encode(value)
     except UnicodeEncodeError as error:
         raise InputError("the text contains a lone surrogate") from error
 
@@ -78,32 +92,34 @@ def parse_canonical(data: bytes, limit: int = MAX_ENTRY) -> Any:
     """
     if len(data) > limit:
         raise MalformedError("the JSON is too large", expected=f"at most {limit} bytes", found=f"{len(data)}")
+
     try:
         value: Any = json.loads(
-            data.decode(), parse_float=_refuse, parse_constant=_refuse, parse_int=_integer
+            data.decode(), parse_float=_refuse_number, parse_constant=_refuse_number, parse_int=_parse_integer
         )
-        again = _dumps(value)
+        encoded_again = _encode(value)
     except UnicodeError as error:
         raise MalformedError("the JSON is not UTF-8") from error
     except (ValueError, RecursionError) as error:
         raise MalformedError("not JSON", found=str(error)[:120]) from error
-    if again != data:
-        raise MalformedError("the JSON is not canonical", found=_difference(again, data))
+
+    # Protocol 2: a reader encodes what it parsed again, and refuses the input if any byte differs.
+    if encoded_again != data:
+        raise MalformedError("the JSON is not canonical", found=_describe_difference(encoded_again, data))
     return value
 
 
-_ENCODER: Final = json.JSONEncoder(sort_keys=True, ensure_ascii=False, separators=(",", ":"))
+def _encode(value: Any) -> bytes:
+    return _CANONICAL_ENCODER.encode(value).encode()
 
 
-def _dumps(value: Any) -> bytes:
-    return _ENCODER.encode(value).encode()
-
-
-def _check(value: Any, depth: int) -> None:
+def _check_encodable(value: Any, depth: int) -> None:
+    """Raise `InputError` if a value, which is nested `depth` levels deep, has no canonical JSON."""
     if depth > MAX_DEPTH:
         raise InputError("nested too deeply", expected=f"at most {MAX_DEPTH} levels")
     if value is None or isinstance(value, str | bool):
         return
+
     if isinstance(value, int):
         if abs(value) > MAX_INTEGER:
             raise InputError(
@@ -113,10 +129,10 @@ def _check(value: Any, depth: int) -> None:
         for key, child in cast("dict[Any, Any]", value).items():
             if not isinstance(key, str):
                 raise InputError("a key that is not text", found=repr(key))
-            _check(child, depth + 1)
+            _check_encodable(child, depth + 1)
     elif isinstance(value, list | tuple):
         for child in cast("list[Any]", value):
-            _check(child, depth + 1)
+            _check_encodable(child, depth + 1)
     else:
         raise InputError(
             f"{type(value).__name__} has no canonical JSON",
@@ -126,24 +142,37 @@ def _check(value: Any, depth: int) -> None:
         )
 
 
-def _refuse(text: str) -> NoReturn:
+def _refuse_number(text: str) -> NoReturn:
+    """Stop the JSON parser at a fraction, an exponent, `NaN` or `Infinity`."""
     raise ValueError(f"the number {text} is not a whole number")
 
 
-def _integer(text: str) -> int:
-    if len(text) > 17 or abs(value := int(text)) > MAX_INTEGER:
-        raise ValueError(f"the number {text[:20]} is beyond 2**53")
-    return value
+def _parse_integer(text: str) -> int:
+    """Convert an integer for the JSON parser. The length is checked first, since long ones convert slowly."""
+    if len(text) <= _MAX_INTEGER_CHARACTERS:
+        value = int(text)
+        if abs(value) <= MAX_INTEGER:
+            return value
+    raise ValueError(f"the number {text[:20]} is beyond 2**53")
 
 
-def _difference(expected: bytes, found: bytes) -> str:
-    at = next((i for i, (a, b) in enumerate(zip(expected, found, strict=False)) if a != b), len(expected))
-    near = found[max(0, at - 12) : at + 12].decode(errors="replace")
-    return f"byte {at}, near {near!r} (duplicate or unsorted keys, spaces, or a needless escape)"
+def _describe_difference(expected: bytes, actual: bytes) -> str:
+    """Say where JSON first differs from its canonical form, and quote the bytes around that place."""
+    offset = len(expected)
+    for position, (expected_byte, actual_byte) in enumerate(zip(expected, actual, strict=False)):
+        if expected_byte != actual_byte:
+            offset = position
+            break
+
+    excerpt = actual[max(0, offset - 12) : offset + 12].decode(errors="replace")
+    return f"byte {offset}, near {excerpt!r} (duplicate or unsorted keys, spaces, or a needless escape)"
+
+
+# --- Reading parsed JSON. In each function, `what` names the value in the error message.
 
 
 def fields(value: Any, *names: str, what: str) -> Json:
-    """`value` as an object with exactly these keys.
+    """Return `value`, which must be an object with exactly these keys.
 
     Raises:
         MalformedError: another type, a missing or an unknown key.
@@ -160,36 +189,39 @@ def fields(value: Any, *names: str, what: str) -> Json:
 
 
 def text(value: Any, *, what: str) -> str:
-    """`value` as text, or `MalformedError`."""
+    """Return `value` if it is text, and otherwise raise `MalformedError`."""
     if not isinstance(value, str):
         raise MalformedError(f"{what} is not text", found=type(value).__name__)
     return value
 
 
 def integer(value: Any, *, what: str) -> int:
-    """`value` as a whole number from 0, or `MalformedError`."""
+    """Return `value` if it is a whole number from 0, and otherwise raise `MalformedError`."""
     if not isinstance(value, int) or isinstance(value, bool) or value < 0:
         raise MalformedError(f"{what} is not a whole number from 0", found=repr(value)[:40])
     return value
 
 
 def mapping(value: Any, *, what: str) -> Json:
-    """`value` as an object with any keys, or `MalformedError`."""
+    """Return `value` if it is an object with any keys, and otherwise raise `MalformedError`."""
     if not isinstance(value, dict):
         raise MalformedError(f"{what} is not an object", found=type(value).__name__)
     return cast("Json", value)
 
 
 def items(value: Any, *, what: str) -> list[Any]:
-    """`value` as a list, or `MalformedError`."""
+    """Return `value` if it is a list, and otherwise raise `MalformedError`."""
     if not isinstance(value, list):
         raise MalformedError(f"{what} is not a list", found=type(value).__name__)
     return cast("list[Any]", value)
 
 
 def binary(value: Any, *, what: str) -> bytes:
-    """The bytes that `value` is the base64 of, or `MalformedError`."""
+    """Decode `value` if it is canonical base64, and otherwise raise `MalformedError`."""
     return decode64(text(value, what=what), what=what)
+
+
+# --- Statements and envelopes (protocol 4)
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,16 +241,17 @@ class Statement:
     predicate: Json
 
     def to_bytes(self) -> bytes:
-        """The canonical payload."""
-        subjects = [{"digest": {"sha256": s.digest.hex}, "name": s.name} for s in self.subjects]
-        return canonical(
-            {
-                "_type": STATEMENT_TYPE,
-                "predicate": self.predicate,
-                "predicateType": self.predicate_type,
-                "subject": subjects,
-            }
-        )
+        """Return the statement as canonical JSON, which is the payload of its envelope."""
+        subjects = [
+            {"digest": {"sha256": subject.digest.hex}, "name": subject.name} for subject in self.subjects
+        ]
+        document = {
+            "_type": STATEMENT_TYPE,
+            "predicate": self.predicate,
+            "predicateType": self.predicate_type,
+            "subject": subjects,
+        }
+        return canonical(document)
 
     @classmethod
     def parse(cls, payload: bytes) -> Self:
@@ -227,17 +260,21 @@ class Statement:
         Raises:
             MalformedError: not canonical, not a Statement v1, no subject, or a subject without SHA-256.
         """
-        names = ("_type", "predicate", "predicateType", "subject")
-        document = fields(parse_canonical(payload), *names, what="the statement")
+        # Protocol 4: a statement is canonical JSON with exactly these fields.
+        parsed = parse_canonical(payload)
+        document = fields(parsed, "_type", "predicate", "predicateType", "subject", what="the statement")
         if document["_type"] != STATEMENT_TYPE:
             raise MalformedError(
                 "not a statement", expected=STATEMENT_TYPE, found=repr(document["_type"])[:80]
             )
         if not isinstance(document["predicate"], dict):
             raise MalformedError("the predicate is not an object")
-        subjects = tuple(_subject(item) for item in items(document["subject"], what="subject"))
+
+        # Protocol 4: there is at least one subject.
+        subjects = tuple(_parse_subject(item) for item in items(document["subject"], what="subject"))
         if not subjects:
             raise MalformedError("a statement about nothing", expected="at least one subject")
+
         kind = text(document["predicateType"], what="predicateType")
         return cls(subjects, kind, cast("Json", document["predicate"]))
 
@@ -247,19 +284,23 @@ class Statement:
         return act_name(self.predicate_type)
 
 
-def _subject(value: Any) -> Subject:
-    document = fields(value, "digest", "name", what="a subject")
-    digest = text(fields(document["digest"], "sha256", what="a subject's digest")["sha256"], what="sha256")
+def _parse_subject(value: Any) -> Subject:
+    """Read one item of a statement's `subject`."""
+    subject = fields(value, "digest", "name", what="a subject")
+    digests = fields(subject["digest"], "sha256", what="a subject's digest")
+    hex_digits = text(digests["sha256"], what="sha256")
+    name = text(subject["name"], what="a subject's name")
+
     try:
-        return Subject(text(document["name"], what="a subject's name"), Digest.parse(f"sha256:{digest}"))
+        return Subject(name, Digest.parse(f"sha256:{hex_digits}"))
     except InputError as error:
-        raise MalformedError("a subject without a SHA-256 digest", found=digest[:80]) from error
+        raise MalformedError("a subject without a SHA-256 digest", found=hex_digits[:80]) from error
 
 
 def pae(payload_type: str, payload: bytes) -> bytes:
-    """What DSSE signs: `DSSEv1 LEN TYPE LEN PAYLOAD`, lengths in bytes."""
-    kind = payload_type.encode()
-    return b"DSSEv1 %d %b %d %b" % (len(kind), kind, len(payload), payload)
+    """Return the bytes that are signed: DSSE's pre-authentication encoding, `DSSEv1 LEN TYPE LEN PAYLOAD`."""
+    type_bytes = payload_type.encode()
+    return b"DSSEv1 %d %b %d %b" % (len(type_bytes), type_bytes, len(payload), payload)
 
 
 @dataclass(frozen=True, slots=True)
@@ -279,24 +320,28 @@ class Envelope:
         return envelope
 
     def add_signature(self, key: SigningKey) -> Envelope:
-        """A copy with one more signature; each key signs once."""
+        """Return a copy with this key's signature, in place of any that the key made before."""
         if key.kind != NOTE:
             raise InputError("a witness key cannot sign statements", found=key.id)
-        added = (key.id, key.sign(pae(self.payload_type, self.payload)))
-        others = [s for s in self.signatures if s[0] != key.id]
-        return Envelope(self.payload, tuple(sorted([*others, added])), self.payload_type)
+
+        signatures = [(keyid, signature) for keyid, signature in self.signatures if keyid != key.id]
+        signatures.append((key.id, key.sign(pae(self.payload_type, self.payload))))
+        return Envelope(self.payload, tuple(sorted(signatures)), self.payload_type)
 
     def to_bytes(self) -> bytes:
-        """The exact leaf.
+        """Return the exact bytes that the log stores and hashes.
 
         Raises:
             QuotaError: over 65,535 bytes; name larger things by their digest.
         """
-        signatures = [{"keyid": keyid, "sig": encode64(sig)} for keyid, sig in self.signatures]
-        data = canonical(
-            {"payload": encode64(self.payload), "payloadType": self.payload_type, "signatures": signatures}
-        )
-        return check_size(data)
+        document = {
+            "payload": encode64(self.payload),
+            "payloadType": self.payload_type,
+            "signatures": [
+                {"keyid": keyid, "sig": encode64(signature)} for keyid, signature in self.signatures
+            ],
+        }
+        return check_size(canonical(document))
 
     @classmethod
     def parse(cls, data: bytes) -> Self:
@@ -306,56 +351,68 @@ class Envelope:
             MalformedError: not canonical, another payload type, no signature, or signatures out of order.
             QuotaError: over 65,535 bytes.
         """
-        document = fields(
-            parse_canonical(check_size(data)), "payload", "payloadType", "signatures", what="the envelope"
-        )
+        # Protocol 4: an envelope has at most 65,535 bytes, and is canonical JSON with exactly these fields.
+        parsed = parse_canonical(check_size(data))
+        document = fields(parsed, "payload", "payloadType", "signatures", what="the envelope")
         if document["payloadType"] != PAYLOAD_TYPE:
             raise MalformedError(
                 "another payload type", expected=PAYLOAD_TYPE, found=repr(document["payloadType"])[:80]
             )
-        signatures = tuple(_signature(item) for item in items(document["signatures"], what="signatures"))
-        names = [keyid for keyid, _ in signatures]
-        if not names or names != sorted(set(names)):
+
+        # Protocol 4: there is at least one signature, they are sorted by key ID, and no ID appears twice.
+        signatures = tuple(
+            _parse_signature(item) for item in items(document["signatures"], what="signatures")
+        )
+        keyids = [keyid for keyid, _ in signatures]
+        if not keyids or keyids != sorted(set(keyids)):
             raise MalformedError(
-                "signatures are missing, duplicated or out of order", found=", ".join(names)[:200]
+                "signatures are missing, duplicated or out of order", found=", ".join(keyids)[:200]
             )
+
         return cls(binary(document["payload"], what="payload"), signatures)
 
     @property
     def signers(self) -> tuple[str, ...]:
-        """Who claims to have signed; proven only by `verify`."""
+        """The IDs of the keys that are said to have signed. Only `verify` proves that they did."""
         return tuple(keyid for keyid, _ in self.signatures)
 
     def statement(self) -> Statement:
-        """The statement inside."""
+        """Parse the statement in the payload."""
         return Statement.parse(self.payload)
 
     def verify(self, keys: Iterable[VerifyKey]) -> tuple[str, ...]:
-        """The ids (`NAME+HASH`) of `keys` that signed; unknown signers are left out.
+        """Return the IDs (`NAME+HASH`) of those `keys` that signed. Unknown signers are left out.
 
         Raises:
             BadSignatureError: one of `keys` is named and its signature is over other bytes.
         """
-        known = {key.id: key for key in keys}
+        known_keys = {key.id: key for key in keys}
         message = pae(self.payload_type, self.payload)
-        good: list[str] = []
+        signers: list[str] = []
+
         for keyid, signature in self.signatures:
-            key = known.get(keyid)
+            key = known_keys.get(keyid)
             if key is None or key.kind != NOTE:
                 continue
-            if len(signature) != 64 or not key.verify(signature, message):
+
+            # Protocol 4: the signature of a key that the reader checks must verify.
+            if len(signature) != _SIGNATURE_BYTES or not key.verify(signature, message):
                 raise BadSignatureError("the signature is for different bytes", found=keyid)
-            good.append(keyid)
-        return tuple(good)
+            signers.append(keyid)
+
+        return tuple(signers)
 
 
-def _signature(value: Any) -> tuple[str, bytes]:
+def _parse_signature(value: Any) -> tuple[str, bytes]:
+    """Read one item of an envelope's `signatures` as a key ID and the signature's bytes."""
     document = fields(value, "keyid", "sig", what="a signature")
-    return text(document["keyid"], what="keyid"), binary(document["sig"], what="sig")
+    keyid = text(document["keyid"], what="keyid")
+    signature = binary(document["sig"], what="sig")
+    return keyid, signature
 
 
 def commit(salt: bytes, label: str, data: bytes) -> bytes:
-    """SHA-256(salt || label || 0x00 || data): hides the data, and binds both data and label.
+    """Return SHA-256(salt || label || 0x00 || data), which hides the data and binds both data and label.
 
     Raises:
         InputError: the salt is not 32 bytes, or the label is empty or holds a zero byte.
@@ -366,7 +423,7 @@ def commit(salt: bytes, label: str, data: bytes) -> bytes:
 
 
 def check_size(data: bytes) -> bytes:
-    """`data` if it fits a leaf, else `QuotaError`."""
+    """Return `data` if it fits into an entry of the log, and otherwise raise `QuotaError`."""
     if len(data) > MAX_ENTRY:
         raise QuotaError(
             "the entry is too large",

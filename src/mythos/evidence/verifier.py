@@ -26,6 +26,11 @@ MODULES: Final = (
     "evidence/statement.py",
     "evidence/trust.py",
     "evidence/verify.py",
+    "evidence/verify_common.py",
+    "evidence/verify_dossier.py",
+    "evidence/verify_log.py",
+    "evidence/verify_receipt.py",
+    "evidence/verify_report.py",
     "proof_errors.py",
     "units.py",
 )

@@ -31,6 +31,7 @@ from mythos.evidence.note import (
     MAX_NOTE,
     Checkpoint,
     Note,
+    Signature,
     SigningKey,
     VerifyKey,
     cosign,
@@ -41,10 +42,14 @@ from mythos.evidence.note import (
 from mythos.units import Instant
 
 MAX_PROOF: Final = 63
+"""The most hashes that a consistency proof may have."""
+
 MAX_BODY: Final = MAX_NOTE + 4096
-_TEXT: Final = "text/plain"
-_SIZE: Final = "text/x.tlog.size"
-_FORMATS: Final = (
+"""The largest request, in bytes: a checkpoint, and room for the old size and the longest proof."""
+
+_PLAIN_TEXT: Final = "text/plain"
+_TREE_SIZE_TYPE: Final = "text/x.tlog.size"
+_MIGRATIONS: Final = (
     "CREATE TABLE IF NOT EXISTS heads (origin TEXT PRIMARY KEY, size INTEGER NOT NULL,"
     " root BLOB NOT NULL, seconds INTEGER NOT NULL, note TEXT NOT NULL)",
 )
@@ -68,20 +73,23 @@ class AddCheckpoint:
         """
         if len(body) > MAX_BODY:
             raise MalformedError("the request is too large", expected=f"at most {MAX_BODY} bytes")
-        head, blank, rest = body.partition(b"\n\n")
+
+        header, blank_line, signed_checkpoint = body.partition(b"\n\n")
         try:
-            first, *lines = head.decode().split("\n")
+            size_line, *proof_lines = header.decode().split("\n")
         except UnicodeError as error:
             raise MalformedError("the request is not UTF-8") from error
-        if not blank or not first.startswith("old ") or len(lines) > MAX_PROOF:
+        if not blank_line or not size_line.startswith("old ") or len(proof_lines) > MAX_PROOF:
             raise MalformedError("not an add-checkpoint request", expected="`old SIZE`, at most 63 hashes")
-        proof = tuple(decode64(line, what="a proof line") for line in lines)
-        return cls(decimal(first.removeprefix("old "), what="old size"), proof, Note.parse(rest))
+
+        proof = tuple(decode64(line, what="a proof line") for line in proof_lines)
+        old_size = decimal(size_line.removeprefix("old "), what="old size")
+        return cls(old_size, proof, Note.parse(signed_checkpoint))
 
     def to_bytes(self) -> bytes:
-        """The request body."""
-        lines = [f"old {self.old}", *(encode64(h) for h in self.proof)]
-        return ("\n".join(lines) + "\n\n" + str(self.note)).encode()
+        """Return the request body."""
+        header = "\n".join([f"old {self.old}", *map(encode64, self.proof)])
+        return f"{header}\n\n{self.note}".encode()
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +102,7 @@ class Seen:
 
 
 NOTHING: Final = Seen(0, EMPTY_ROOT, 0)
+"""What a witness has seen of a log before its first cosignature."""
 
 
 class ConflictError(InconsistentError):
@@ -113,7 +122,7 @@ def judge(
     note: Note,
     seconds: int,
 ) -> None:
-    """Check that `new` may be cosigned after `seen`. Pure; applies the tlog-witness rules in order.
+    """Check that `new` may be cosigned after `seen`. The rules are those of C2SP tlog-witness, in order.
 
     Raises:
         BadSignatureError: no trusted key of the log signed the checkpoint.
@@ -124,13 +133,30 @@ def judge(
     """
     if not note.verified(keys):
         raise BadSignatureError("no key of this log signed the checkpoint")
+
     if old > new.size:
         raise MalformedError("the old size is larger", expected=f"at most {new.size}", found=str(old))
     if old != seen.size:
         raise ConflictError(
             "the witness last cosigned a different size", seen.size, expected=str(seen.size), found=str(old)
         )
-    if old == new.size:
+
+    # Protocol 1: a witness cosigns a checkpoint only if it extends the last one that it saw.
+    _check_extends(seen, new, proof)
+
+    # Protocol 6.1: a witness of Mythos also refuses if its clock went backwards.
+    if seconds < seen.seconds:
+        last_cosigned = Instant(0).plus(seen.seconds)
+        raise ClockError(
+            "the clock went backwards",
+            expected=f"{last_cosigned} or later, when this log was cosigned last",
+            found=str(Instant(0).plus(seconds)),
+        )
+
+
+def _check_extends(seen: Seen, new: Checkpoint, proof: Sequence[bytes]) -> None:
+    """Check that the new tree is the one that was seen, or only appends to it."""
+    if seen.size == new.size:
         if new.root != seen.root:
             raise InconsistentError(
                 "the log has forked: same size, different root",
@@ -139,17 +165,11 @@ def judge(
             )
         if proof:
             raise InconsistentError("equal sizes need no proof", found=f"{len(proof)} hashes")
-    elif old == 0:
+    elif seen.size == 0:
         if proof:
             raise InconsistentError("a first checkpoint needs no proof", found=f"{len(proof)} hashes")
     else:
-        verify_consistency(old, new.size, list(proof), seen.root, new.root)
-    if seconds < seen.seconds:
-        raise ClockError(
-            "the clock went backwards",
-            expected=f"{Instant(seen.seconds * 1_000_000)} or later, when this log was cosigned last",
-            found=str(Instant(seconds * 1_000_000)),
-        )
+        verify_consistency(seen.size, new.size, list(proof), seen.root, new.root)
 
 
 class Witness:
@@ -165,10 +185,11 @@ class Witness:
         self.key = key
         self._logs = logs
         self._lock = threading.Lock()
+
         self._db = sqlite3.connect(database, isolation_level=None, check_same_thread=False, timeout=10)
         self._db.execute("PRAGMA journal_mode=WAL")
         self._db.execute("PRAGMA synchronous=FULL")
-        migrate(self._db.execute, database, _FORMATS)
+        migrate(self._db.execute, database, _MIGRATIONS)
 
     @property
     def origins(self) -> Collection[str]:
@@ -198,42 +219,54 @@ class Witness:
         """Answer one add-checkpoint request at a POSIX time: the HTTP status, content type and body."""
         try:
             request = AddCheckpoint.parse(body)
-            new = Checkpoint.parse(request.note.text)
-            keys = self._logs.get(new.origin)
-            if keys is None:
-                return Reply(404, _TEXT, b"unknown log\n")
-            return Reply(200, _TEXT, self._cosign(request, new, keys, seconds))
+            checkpoint = Checkpoint.parse(request.note.text)
+
+            log_keys = self._logs.get(checkpoint.origin)
+            if log_keys is None:
+                return Reply(404, _PLAIN_TEXT, b"unknown log\n")
+
+            cosignature = self._cosign(request, checkpoint, log_keys, seconds)
+            return Reply(200, _PLAIN_TEXT, f"{cosignature}\n".encode())
         except ConflictError as error:
-            return Reply(409, _SIZE, f"{error.size}\n".encode())
+            return Reply(409, _TREE_SIZE_TYPE, f"{error.size}\n".encode())
         except (EvidenceError, sqlite3.Error) as error:
-            return Reply(_status(error), _TEXT, f"{error}\n".encode())
+            return Reply(_http_status(error), _PLAIN_TEXT, f"{error}\n".encode())
 
     def seen(self, origin: str) -> Note | None:
-        """The last checkpoint this witness cosigned for a log, with the log's signature and its own."""
-        with self._lock:  # wait out any transaction: only durable state may be returned
+        """Return the last checkpoint cosigned for a log, with the log's signature and this witness's."""
+        # The lock waits for any transaction to end, because only durable state may be returned.
+        with self._lock:
             row = self._db.execute("SELECT note FROM heads WHERE origin = ?", (origin,)).fetchone()
         return None if row is None else Note.parse(row[0])
 
     def _cosign(
-        self, request: AddCheckpoint, new: Checkpoint, keys: Collection[VerifyKey], seconds: int
-    ) -> bytes:
+        self, request: AddCheckpoint, checkpoint: Checkpoint, log_keys: Collection[VerifyKey], seconds: int
+    ) -> Signature:
+        """Check, cosign and store a checkpoint in one transaction, so that no two forks can both pass."""
         with self._lock, transaction(self._db.execute):
-            row = self._db.execute(
-                "SELECT size, root, seconds FROM heads WHERE origin = ?", (new.origin,)
-            ).fetchone()
-            seen = Seen(*row) if row else NOTHING
-            judge(seen, request.old, request.proof, new, keys, request.note, seconds)
-            line = cosign(self.key, new.text, seconds)
-            logs = {key.id for key in keys}
-            stored = Note(new.text, (*(s for s in request.note.signatures if s.id in logs), line))
+            seen = self._last_cosigned(checkpoint.origin)
+            judge(seen, request.old, request.proof, checkpoint, log_keys, request.note, seconds)
+
+            cosignature = cosign(self.key, checkpoint.text, seconds)
+            log_key_ids = {key.id for key in log_keys}
+            log_signatures = [line for line in request.note.signatures if line.id in log_key_ids]
+            cosigned_note = Note(checkpoint.text, (*log_signatures, cosignature))
+
             self._db.execute(
                 "INSERT OR REPLACE INTO heads VALUES (?, ?, ?, ?, ?)",
-                (new.origin, new.size, new.root, seconds, str(stored)),
+                (checkpoint.origin, checkpoint.size, checkpoint.root, seconds, str(cosigned_note)),
             )
-        return f"{line}\n".encode()
+
+        return cosignature
+
+    def _last_cosigned(self, origin: str) -> Seen:
+        """Read what this witness last cosigned for a log. The caller holds the lock."""
+        row = self._db.execute("SELECT size, root, seconds FROM heads WHERE origin = ?", (origin,)).fetchone()
+        return Seen(*row) if row else NOTHING
 
 
-def _status(error: Exception) -> int:
+def _http_status(error: Exception) -> int:
+    """Return the status code with which a witness reports this error."""
     match error:
         case MalformedError():
             return 400
