@@ -584,7 +584,7 @@ def _remember(patch):
             admitted[key] = (*admit(policy, before, index, data), before)  # `before` is kept, and so its id
         return replace(admitted[key][0], index=index), admitted[key][1]
 
-    for module in ("evidence.policy", "evidence.verify", "custody.record"):
+    for module in ("evidence.policy", "evidence.verify_common", "custody.record"):
         patch.setattr(f"mythos.{module}.admit", admit_once)
     remember = functools.lru_cache(4096)
     for kind in (
@@ -619,7 +619,7 @@ def _remember(patch):
         ("evidence.monitor", "leaf_hash"),
         ("evidence.monitor", "encode64"),
         ("evidence.index", "payload_of"),
-        ("evidence.verify", "leaf_hash"),
+        ("evidence.verify_common", "leaf_hash"),
         ("evidence.monitor", "decode64"),
     ):
         module = importlib.import_module(f"mythos.{module}")
