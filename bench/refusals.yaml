@@ -9,7 +9,7 @@ Without a blank line the text is empty, which the next operand refuses:
 The verifier key that is made next refuses a 32-byte key of any other type:
   - "evidence/note.py SigningKey.__post_init__: or self.kind not in {NOTE, COSIGNATURE}"
 A root of format 1 names no witness's organisation, so its notice was refused just before:
-  - "evidence/trust.py _agreed: or before.notice is None"
+  - "evidence/trust_rotation.py _is_agreed: or not before.has_format_2"
 Without a trust root no entry is admitted, so the other operand or an earlier check refuses. The operand is there for the type checker:
   - "custody/grant.py _check_approval: or trust is None"
   - "custody/pod/state_key.py pair_keys: or record.trust is None"

@@ -14,7 +14,8 @@ import re
 from dataclasses import dataclass
 from typing import Final, Self
 
-from mythos.evidence.trust import HOST_NAME, Trust
+from mythos.evidence.trust import Trust
+from mythos.evidence.trust_fields import HOST_NAME
 
 LOG: Final = "log"
 """The name and the kind of the log's service. Every other service has the name of its key."""

@@ -9,13 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import pairwise
-from typing import Final
+from itertools import pairwise, product
+from typing import Final, TypeVar
 
 from mythos.evidence.predicates import InspectedMachine, Platform, Pod, TrustRoot
 
 SignedRoots = Sequence[tuple[TrustRoot, Collection[str]]]
 """Every trust root that came into force, oldest first, with the organisations that signed it."""
+
+_Item = TypeVar("_Item")
 
 _CHOSEN_BY_THE_HOST: Final = ("mrConfigId", "mrOwner", "mrOwnerConfig", "rtmr3")
 """The registers of TDX that a host or its firmware may set for each instance. They measure no guest."""
@@ -32,14 +34,22 @@ def approved_platforms(
         approvals: the organisation of each approval, and the version of the trust root that its approver was
             shown.
     """
-    approvals, allowed = list(approvals), dict[str, Platform]()
+    approvals = list(approvals)
+    if not roots:
+        return {}
+    current_root, _ = roots[-1]
+
+    # Protocol 13, step 5: a machine must match the current root's platform, and each approval's agreed one.
+    allowed: dict[str, Platform] = {}
     for name in names:
-        platform = _defined(roots[-1][0], name) if roots else None
+        platform = _definition(current_root, name)
         for organisation, version in approvals:
             agreed = last_agreed(name, roots, organisation, version)
             platform = intersection(platform, agreed) if platform and agreed else None
+
         if platform:
             allowed[name] = platform
+
     return allowed
 
 
@@ -48,15 +58,21 @@ def last_agreed(name: str, roots: SignedRoots, organisation: str, version: int) 
 
     A signature on a trust root that does not change the platform does not count as consent to the platform.
     """
-    agreed = next((_defined(root, name) for root, _ in roots if root.version == version), None)
-    for (before, _), (after, signers) in pairwise(roots):
-        changed = _defined(after, name) != _defined(before, name)
-        if changed and after.version > version and organisation in signers:
-            agreed = _defined(after, name)
+    # Protocol 13, agreed platform: at first it is the one in the root that the approver was shown.
+    shown_root = next((root for root, _ in roots if root.version == version), None)
+    agreed = _definition(shown_root, name) if shown_root else None
+
+    # Protocol 13, agreed platform: each later change to which the organisation consented replaces it.
+    for (before, _), (after, consenting) in pairwise(roots):
+        changed = _definition(after, name) != _definition(before, name)
+        if changed and after.version > version and organisation in consenting:
+            agreed = _definition(after, name)
+
     return agreed
 
 
-def _defined(root: TrustRoot, name: str) -> Platform | None:
+def _definition(root: TrustRoot, name: str) -> Platform | None:
+    """Return a trust root's platform of this name, or None if it has none."""
     return (root.platforms or {}).get(name)
 
 
@@ -64,47 +80,78 @@ def intersection(first: Platform, second: Platform) -> Platform | None:
     """Return the platform that admits a machine only if both do, or None if they have no image in common."""
     if first == second:
         return first
-    images = tuple(image for image in first.images if image in second.images)
+
+    images = _in_both(first.images, second.images)
     if first.kind != second.kind or not images:
         return None
-    if first.machines is None or second.machines is None:  # without a list, any machine and weakness passes
-        listed = second if first.machines is None else first
-        machines, allowed = listed.machines, listed.allowed
+
+    # A platform without a list of machines accepts any machine and any weakness, so the other one decides.
+    if first.machines is None:
+        machines = second.machines
+        weaknesses = second.allowed
+    elif second.machines is None:
+        machines = first.machines
+        weaknesses = first.allowed
     else:
-        common = (_common(one, other) for one in first.machines for other in second.machines)
-        machines = tuple(filter(None, common))
-        allowed = tuple(name for name in first.allowed if name in second.allowed)
+        machines = _common_machines(first.machines, second.machines)
+        weaknesses = _in_both(first.allowed, second.allowed)
+
+    # The versions are sorted, so that of two for the same part the higher comes last, and stays in a dict.
+    firmware_versions = sorted([*first.least.items(), *second.least.items()])
     gpu_versions = [*(first.least_gpu or {}).items(), *(second.least_gpu or {}).items()]
+    gpu_versions.sort(key=lambda part_and_version: gpu_version(part_and_version[1]))
+
     return Platform(
         kind=first.kind,
         images=images,
-        least=dict(sorted([*first.least.items(), *second.least.items()])),  # the higher one comes last
+        least=dict(firmware_versions),
         gpus=max(first.gpus, second.gpus),
-        tolerated=tuple(verdict for verdict in first.tolerated if verdict in second.tolerated),
+        tolerated=_in_both(first.tolerated, second.tolerated),
         machines=machines,
-        required=tuple(dict.fromkeys((*first.required, *second.required))),
-        least_gpu=dict(sorted(gpu_versions, key=lambda item: gpu_version(item[1]))) or None,
-        allowed=allowed,
+        required=_in_either(first.required, second.required),
+        least_gpu=dict(gpu_versions) or None,
+        allowed=weaknesses,
         pods=_common_pods(first, second),
     )
 
 
-def _common(first: InspectedMachine, second: InspectedMachine) -> InspectedMachine | None:
-    countries = {machine.inspection.country for machine in (first, second) if machine.inspection}
-    if first.chip != second.chip or len(countries) > 1:
-        return None
-    return replace(
-        first,
-        gpus=tuple(serial for serial in first.gpus if serial in second.gpus),
-        switches=tuple(serial for serial in first.switches if serial in second.switches),
-        inspection=second.inspection or first.inspection,
-    )
+def _in_both(first: Sequence[_Item], second: Sequence[_Item]) -> tuple[_Item, ...]:
+    """Return the items of the first list that the second has too."""
+    return tuple(item for item in first if item in second)
+
+
+def _in_either(first: Sequence[_Item], second: Sequence[_Item]) -> tuple[_Item, ...]:
+    """Return the items of both lists in their order, each once."""
+    return tuple(dict.fromkeys((*first, *second)))
+
+
+def _common_machines(
+    first: Sequence[InspectedMachine], second: Sequence[InspectedMachine]
+) -> tuple[InspectedMachine, ...]:
+    """Return the machines that both lists have, each with only the devices that both give it."""
+    common: list[InspectedMachine] = []
+
+    for machine, other in product(first, second):
+        countries = {listed.inspection.country for listed in (machine, other) if listed.inspection}
+        if machine.chip != other.chip or len(countries) > 1:
+            continue
+
+        narrowed = replace(
+            machine,
+            gpus=_in_both(machine.gpus, other.gpus),
+            switches=_in_both(machine.switches, other.switches),
+            inspection=other.inspection or machine.inspection,
+        )
+        common.append(narrowed)
+
+    return tuple(common)
 
 
 def _common_pods(first: Platform, second: Platform) -> tuple[Pod, ...]:
     """Return the pods of both platforms. A guest admits more reports than its image, so both must list it."""
-    pods = dict.fromkeys((*first.pods, *second.pods))
-    return tuple(pod for pod in pods if not pod.registers or (pod in first.pods and pod in second.pods))
+    listed_by_both = _in_both(first.pods, second.pods)
+    pods = _in_either(first.pods, second.pods)
+    return tuple(pod for pod in pods if not pod.registers or pod in listed_by_both)
 
 
 def pod_of(platform: Platform, registers: Mapping[str, str]) -> Pod | None:

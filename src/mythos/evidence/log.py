@@ -45,7 +45,7 @@ from mythos.evidence.predicates import PREDICATES
 from mythos.evidence.statement import Envelope, check_size
 from mythos.evidence.store import Connection, Head, IdempotentBatch, Store, connect
 from mythos.evidence.tree import StoredTree
-from mythos.evidence.trust import refuse_weakening
+from mythos.evidence.trust_rotation import refuse_weakening
 
 GATHER: Final = 256
 """The most entries that are combined into one group commit."""

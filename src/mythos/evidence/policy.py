@@ -25,12 +25,20 @@ from typing import Any, Final, Self
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import VerifyKey, decimal
 from mythos.evidence.statement import Envelope, Statement
-from mythos.evidence.trust import ROOT_ROLE, TRUST_ROOT, TRUST_ROOT_2, Role, Trust, read_key, rotate
+from mythos.evidence.trust import ROOT_ROLE, TRUST_ROOT, TRUST_ROOT_2, Trust
+from mythos.evidence.trust_fields import Role, read_key
+from mythos.evidence.trust_rotation import rotate
 from mythos.proof_errors import EvidenceError, FormatError, MalformedError, NotTrustedError
 
 __all__ = ["MAX_POLICY", "TRUST_ROOT", "Entry", "Group", "Policy", "Role", "Trust", "admit"]
 
 MAX_POLICY: Final = 1 << 20
+"""The size of the largest policy that is read, in bytes."""
+
+_CONTROL_CHARACTER: Final = re.compile(rb"[\x00-\x08\x0b-\x1f\x7f]")
+"""Any ASCII control character but the tab and the line feed."""
+
+_WORD: Final = re.compile(r"[^ \t]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,22 +70,26 @@ class Policy:
                 line.
         """
         try:
-            return cls(**_Reader().read(data))
+            return cls(**_PolicyReader().read(data))
         except MalformedError as error:
             raise FormatError(f"no trust policy can be read: {error}") from error
 
     def met(self, cosigners: Collection[VerifyKey]) -> bool:
-        """Whether these witnesses are a quorum."""
-        return self.quorum == "none" or self._counts(self.quorum, frozenset(cosigners))
+        """Tell whether these witnesses satisfy the policy's quorum."""
+        # Protocol 5.1: `quorum none` is always satisfied.
+        return self.quorum == "none" or self._is_satisfied(self.quorum, frozenset(cosigners))
 
-    def _counts(self, name: str, cosigners: frozenset[VerifyKey]) -> bool:
+    def _is_satisfied(self, name: str, cosigners: frozenset[VerifyKey]) -> bool:
+        """Tell whether the named witness cosigned, or enough members of the named group are satisfied."""
         if name in self.witnesses:
             return self.witnesses[name] in cosigners
+
         group = self.groups[name]
-        return sum(self._counts(member, cosigners) for member in group.members) >= group.threshold
+        satisfied_members = sum(self._is_satisfied(member, cosigners) for member in group.members)
+        return satisfied_members >= group.threshold
 
 
-class _Reader:
+class _PolicyReader:
     """Reads a policy line by line; later lines may only use names of earlier ones."""
 
     def __init__(self) -> None:
@@ -91,28 +103,19 @@ class _Reader:
         self.threshold: int | None = None
 
     def read(self, data: bytes | str) -> dict[str, Any]:
-        octets = data.encode(errors="surrogateescape") if isinstance(data, str) else data
-        if len(octets) > MAX_POLICY:
-            raise MalformedError("the policy is too large", expected=f"at most {MAX_POLICY} bytes")
-        if any((byte < 0x20 and byte not in b"\t\n") or byte == 0x7F for byte in octets):
-            raise MalformedError("a control character", advice="Save it with LF line endings.")
-        for number, line in enumerate(octets.decode(errors="surrogateescape").split("\n"), 1):
-            words = [word for word in re.split(r"[ \t]+", line) if word]
-            if words and not words[0].startswith("#"):
-                try:
-                    self._line(words)
-                except MalformedError as error:
-                    raise MalformedError(f"policy line {number}: {error}") from error
-        if self.quorum is None:
-            raise MalformedError(
-                "the policy has no quorum line", advice="Add `quorum NAME` or `quorum none`."
-            )
-        if bool(self.roots) != (self.threshold is not None) or (self.threshold or 0) > len(self.roots):
-            raise MalformedError(
-                "the policy's threshold does not fit its root keys",
-                expected=f"`threshold K` with K from 1 to {len(self.roots)}",
-                found=str(self.threshold),
-            )
+        """Read a whole policy, and return the arguments of `Policy`."""
+        for number, line in enumerate(_decode_policy(data).split("\n"), start=1):
+            # Protocol 5.1: empty lines, and lines that begin with `#`, are ignored.
+            words = _WORD.findall(line)
+            if not words or words[0].startswith("#"):
+                continue
+
+            try:
+                self._read_line(words)
+            except MalformedError as error:
+                raise MalformedError(f"policy line {number}: {error}") from error
+
+        self._check_complete()
         return {
             "logs": tuple(self.logs),
             "witnesses": self.witnesses,
@@ -123,56 +126,109 @@ class _Reader:
             "addresses": self.addresses,
         }
 
-    def _line(self, words: list[str]) -> None:
+    def _check_complete(self) -> None:
+        """Refuse a policy without a quorum, or whose `root` and `threshold` lines do not fit each other."""
+        # Protocol 5.1: a policy has exactly one `quorum` line.
+        if self.quorum is None:
+            raise MalformedError(
+                "the policy has no quorum line", advice="Add `quorum NAME` or `quorum none`."
+            )
+
+        # Protocol 5.1: it has exactly one `threshold` line if it has `root` lines.
+        lacks_threshold = self.threshold is None and len(self.roots) > 0
+        lacks_roots = self.threshold is not None and self.threshold > len(self.roots)
+        if lacks_threshold or lacks_roots:
+            raise MalformedError(
+                "the policy's threshold does not fit its root keys",
+                expected=f"`threshold K` with K from 1 to {len(self.roots)}",
+                found=str(self.threshold),
+            )
+
+    def _read_line(self, words: list[str]) -> None:
+        """Read one of the kinds of line in the table of protocol 5.1."""
         match words:
             case ["log", vkey, *url] if len(url) < 2:
-                self.logs.append(self._key(vkey, self.logs, url))
+                self.logs.append(self._read_key(vkey, self.logs, url))
+
             case ["witness", name, vkey, *url] if len(url) < 2:
-                self.witnesses[self._new(name)] = self._key(vkey, self.witnesses.values(), url, cosigner=True)
+                key = self._read_key(vkey, self.witnesses.values(), url, cosigner=True)
+                self._require_unused(name)
+                self.witnesses[name] = key
+
             case ["group", name, count, *members] if members:
-                self._group(name, count, members)
+                self._read_group(name, count, members)
+
             case ["quorum", name] if self.quorum is None:
-                self.quorum = name if name == "none" else self._defined(name)
+                if name != "none":
+                    self._require_defined(name)
+                self.quorum = name
+
             case ["root", vkey]:
-                self.roots.append(self._key(vkey, self.roots, []))
+                self.roots.append(self._read_key(vkey, self.roots, url=[]))
+
             case ["threshold", count] if self.threshold is None:
                 self.threshold = decimal(count, what="threshold")
-                if not self.threshold:
+                if self.threshold == 0:
                     raise MalformedError("a threshold of nobody", expected="at least 1")
+
             case _:
                 raise MalformedError("not a policy line", found=" ".join(words)[:80])
 
-    def _key(
+    def _read_key(
         self, vkey: str, others: Collection[VerifyKey], url: list[str], *, cosigner: bool = False
     ) -> VerifyKey:
+        """Parse a key that must differ from the `others` of its kind, and note its URL if it has one."""
         key = read_key(vkey, cosigner=cosigner)
         if any(other.public == key.public for other in others):
             raise MalformedError("a public key appears twice", found=key.id)
+
         if url:
             self.addresses[key.id] = url[0]
         return key
 
-    def _group(self, name: str, count: str, members: list[str]) -> None:
-        new = self._new(name)
-        for member in members:
-            if member == "none" or self._defined(member) in self.members:
-                raise MalformedError("a name can be a member of only one group, once", found=member)
-            self.members.add(member)
-        all_of = len(members)
-        threshold = {"any": 1, "all": all_of}.get(count) or decimal(count, what="threshold")
-        if not 1 <= threshold <= all_of:
-            raise MalformedError("no such threshold", expected=f"1 to {all_of}", found=count)
-        self.groups[new] = Group(threshold, tuple(members))
+    def _read_group(self, name: str, count: str, members: list[str]) -> None:
+        """Define a group of earlier witnesses or groups. `count` is a number, `any` or `all`."""
+        self._require_unused(name)
 
-    def _new(self, name: str) -> str:
+        for member in members:
+            if member == "none" or member in self.members:
+                raise MalformedError("a name can be a member of only one group, once", found=member)
+            self._require_defined(member)
+            self.members.add(member)
+
+        if count == "any":
+            threshold = 1
+        elif count == "all":
+            threshold = len(members)
+        else:
+            threshold = decimal(count, what="threshold")
+        if not 1 <= threshold <= len(members):
+            raise MalformedError("no such threshold", expected=f"1 to {len(members)}", found=count)
+
+        self.groups[name] = Group(threshold, tuple(members))
+
+    def _require_unused(self, name: str) -> None:
+        """Refuse a new witness or group whose name is reserved or already defined."""
         if name == "none" or name in self.witnesses or name in self.groups:
             raise MalformedError("the name is taken", found=name)
-        return name
 
-    def _defined(self, name: str) -> str:
+    def _require_defined(self, name: str) -> None:
+        """Refuse a name that no earlier line gave to a witness or a group."""
         if name not in self.witnesses and name not in self.groups:
             raise MalformedError("this name is not defined on an earlier line", found=name)
-        return name
+
+
+def _decode_policy(data: bytes | str) -> str:
+    """Return a policy as text, unless it is too large or has a control character."""
+    # The format allows any bytes above ASCII, so those that are not UTF-8 are carried along.
+    encoded = data.encode(errors="surrogateescape") if isinstance(data, str) else data
+
+    if len(encoded) > MAX_POLICY:
+        raise MalformedError("the policy is too large", expected=f"at most {MAX_POLICY} bytes")
+    if _CONTROL_CHARACTER.search(encoded):
+        raise MalformedError("a control character", advice="Save it with LF line endings.")
+
+    return encoded.decode(errors="surrogateescape")
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,7 +268,7 @@ class Repeats:
         self._signatures = set(signatures)
 
     def __contains__(self, entry: Entry) -> bool:
-        return not self._signatures.isdisjoint(_proven(entry))
+        return not self._signatures.isdisjoint(_verified_signatures(entry))
 
     def copy(self) -> Repeats:
         """Return an independent copy."""
@@ -222,14 +278,16 @@ class Repeats:
         """Take note of the next entry. Return it, as not trusted if it is a repeat."""
         if not entry.trusted:
             return entry
+
+        # Protocol 6.3, admitting an entry, step 5: none of its signatures is in an entry that was admitted.
         if entry in self:
             return replace(entry, trusted=False)
 
-        self._signatures.update(_proven(entry))
+        self._signatures.update(_verified_signatures(entry))
         return entry
 
 
-def _proven(entry: Entry) -> list[tuple[str, bytes]]:
+def _verified_signatures(entry: Entry) -> list[tuple[str, bytes]]:
     """Return the signatures that were verified. Anybody can add a retired root key's line to a trust root."""
     return [(keyid, signature) for keyid, signature in entry.envelope.signatures if keyid in entry.signers]
 
@@ -242,18 +300,21 @@ def admitted(policy: Policy, entries: Iterable[tuple[int, bytes]]) -> Iterator[E
     """
     trust: Trust | None = None
     repeats = Repeats()
+
     for index, data in entries:
         try:
             entry, trust = admit(policy, trust, index, data)
         except EvidenceError:
+            # Protocol 6.3: an entry that fails is ignored, with two exceptions.
             if is_newer_root(trust, data):
                 raise
-        else:
-            yield repeats.judge(entry)
+            continue
+
+        yield repeats.judge(entry)
 
 
 def is_newer_root(trust: Trust | None, data: bytes) -> bool:
-    """Whether an entry is the next trust root, signed by the current root role, and yet cannot be parsed.
+    """Tell whether an entry is the next trust root, signed by the current root role, and yet is malformed.
 
     A reader must stop there, because the root may be in force for readers of a later release. Any other bad
     entry can be ignored, since the log alone could have left it out. Without `trust`, the reader has nothing
@@ -295,22 +356,28 @@ def admit(policy: Policy, trust: Trust | None, index: int, data: bytes) -> tuple
         NotTrustedError: the first entry is not a trust root, a signer is unknown, or the signers lack the
             role that the statement needs.
     """
+    # Protocol 6.3, admitting an entry, step 1: envelope and statement are well formed.
     envelope = Envelope.parse(data)
     statement = envelope.statement()
+
+    # Protocol 6.3: a trust root is judged by section 5.3. If it is only announced, the old one stays.
     if statement.predicate_type in {TRUST_ROOT, TRUST_ROOT_2}:
-        after, signers = rotate(trust, envelope, statement, policy.roots, policy.threshold)
-        return Entry(index, data, envelope, statement, signers, trusted=after is not trust), after
+        in_force, signers = rotate(trust, envelope, statement, policy.roots, policy.threshold)
+        return Entry(index, data, envelope, statement, signers, trusted=in_force is not trust), in_force
+
+    # Protocol 6.3, admitting an entry, step 2: there is a root, it lists every signer, and all verify.
     if trust is None:
         raise NotTrustedError(
             "the log begins without a trust root", expected=TRUST_ROOT, found=statement.predicate_type[:120]
         )
-    signers = envelope.verify([trust.keys[name] for name in envelope.signers if name in trust.keys])
-    if signers != envelope.signers:
-        unknown = sorted(set(envelope.signers) - set(signers))
-        raise NotTrustedError("the trust root names no such key", found=", ".join(unknown)[:200])
+    signers = _verify_all_signers(envelope, trust)
+
+    # Protocol 6.3, admitting an entry, step 3: some role has this kind in its acts.
     act = statement.act
     if act is None or not trust.knows(act):
         return Entry(index, data, envelope, statement, signers, trusted=False), trust
+
+    # Protocol 6.3, admitting an entry, step 4: the signers may sign this kind.
     if not trust.may(signers, act):
         raise NotTrustedError(
             f"the signers are not authorised to sign {act}",
@@ -318,4 +385,16 @@ def admit(policy: Policy, trust: Trust | None, index: int, data: bytes) -> tuple
             found=", ".join(signers),
             advice="Sign with a key of that role, or add the key to it in a new trust root.",
         )
+
     return Entry(index, data, envelope, statement, signers, trusted=True), trust
+
+
+def _verify_all_signers(envelope: Envelope, trust: Trust) -> tuple[str, ...]:
+    """Verify every signature of an envelope with the trust root's keys, and return the signers."""
+    listed_keys = [trust.keys[keyid] for keyid in envelope.signers if keyid in trust.keys]
+    signers = envelope.verify(listed_keys)
+
+    if signers != envelope.signers:
+        unknown = sorted(set(envelope.signers) - set(signers))
+        raise NotTrustedError("the trust root names no such key", found=", ".join(unknown)[:200])
+    return signers

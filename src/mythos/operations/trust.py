@@ -38,7 +38,8 @@ from mythos.evidence.policy import Policy, admitted
 from mythos.evidence.predicates import Platform, TrustRoot
 from mythos.evidence.recovery import RECOVERY, consequence_of_losing, fatal_losses, refuse_sole_control
 from mythos.evidence.statement import Envelope, Statement, canonical
-from mythos.evidence.trust import Trust, cosigning_times, refuse_weakening, rotate
+from mythos.evidence.trust import Trust
+from mythos.evidence.trust_rotation import cosigning_times, refuse_weakening, rotate
 from mythos.home.keys import keys_in, own_keys
 from mythos.home.layout import Home, check_party
 from mythos.home.party import LOG_CACHE, WITNESSED_LOG_CACHE, Party, policy_of, read_log
