@@ -9,7 +9,7 @@ from threading import Thread
 import pytest
 
 from mythos.errors import EvidenceError, InconsistentError, LogError, NetworkError
-from mythos.evidence.merkle import leaf_hash, verify_consistency
+from mythos.evidence.merkle import leaf_hash, pack, verify_consistency
 from mythos.evidence.mirror import Mirror, Mirrored
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import Checkpoint, cosign
@@ -96,3 +96,16 @@ def test_a_damaged_copy_says_so(tmp_path: Path) -> None:
     tile.unlink()
     with pytest.raises(LogError, match="no tile/entries"):
         log.entries(0, 30)
+
+
+@pytest.mark.parametrize("kept", [0, 29])
+def test_a_mirror_whose_bundle_lacks_entries_is_refused_and_not_read_for_ever(
+    tmp_path: Path, kept: int
+) -> None:
+    data = entries(30)
+    publish(tmp_path / "m", data, 30)
+    (tmp_path / "m" / "tile" / "entries" / "000.p" / "30").write_bytes(pack(data[:kept]))
+    log = Mirrored(NOBODY, [Mirror(str(tmp_path / "m"))])
+
+    with pytest.raises(LogError, match=f"is incomplete; expected 30 entries; found {kept}"):
+        Monitor(log, samples.POLICY).read(log.checkpoint("witnessed"))

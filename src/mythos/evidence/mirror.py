@@ -60,13 +60,23 @@ class Mirror:
         return text
 
     def entries(self, start: int, end: int) -> list[bytes]:
-        """Return the exact bytes of entries `start` to `end` (exclusive), as far as the checkpoint goes."""
+        """Return the exact bytes of entries `start` to `end` (exclusive), as far as the checkpoint goes.
+
+        Raises:
+            LogError: a bundle is missing, or has fewer entries than the mirror's checkpoint promises.
+        """
         entries: list[bytes] = []
 
         while start + len(entries) < min(end, self._size):
             bundle_index, offset = divmod(start + len(entries), TILE)
             width = min(TILE, self._size - bundle_index * TILE)
             bundle = unpack(self.tile(None, bundle_index, width))
+            if len(bundle) < width:
+                raise LogError(
+                    f"{tile_path(None, bundle_index, width)} of the mirror {self.address} is incomplete",
+                    expected=f"{width} entries",
+                    found=str(len(bundle)),
+                )
             entries += bundle[offset:width]
 
         return entries[: end - start]
