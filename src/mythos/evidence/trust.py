@@ -245,8 +245,8 @@ class Trust:
 
         # Protocol 5.2, handover: a set that is empty, or equals this root's own, is left out.
         earlier_sets = before.handover | {frozenset(before.counted)}
-        handover = frozenset(earlier for earlier in earlier_sets if earlier and earlier != self.counted)
-        return replace(self, handover=handover)
+        left_out = {frozenset[str](), frozenset(self.counted)}
+        return replace(self, handover=earlier_sets - left_out)
 
     def cosigned(self, witnesses: Collection[VerifyKey], *, rules: int = RULES) -> bool:
         """Tell whether these witnesses are enough, besides what the reader's policy asks (protocol 6.3).
