@@ -10,7 +10,7 @@ import threading
 import time
 
 from mythos._base.linux import freeze, memory_file
-from mythos.engines import process
+from mythos.engines import answers, process
 from mythos.engines.frames import Frame
 from mythos.engines.process import Opened, run
 from mythos.errors import LeaseError
@@ -26,7 +26,7 @@ class PlainCustodian:
         return {}
 
     def open(self, frame: Frame) -> Opened:
-        process._GATHER = frame.get("gather", process._GATHER)
+        answers._GATHER_SECONDS = frame.get("gather", answers._GATHER_SECONDS)
         if frame.get("loads until renewed"):
             start = process._start_llama
             process._start_llama = lambda *given: self.renewed.wait() and start(*given)

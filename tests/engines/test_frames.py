@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from mythos.engines.answers import _Sender
 from mythos.engines.client import _gathered
 from mythos.engines.frames import FRESH, LIMIT, Decoder, Frame, encode
 from mythos.engines.generation import Delta
-from mythos.engines.process import _Sender
 from mythos.errors import EngineError
 
 text = st.text(st.characters(exclude_categories=["Cs"]))
@@ -99,7 +99,7 @@ def test_only_text_is_joined_for_a_front_that_is_behind() -> None:
 
 def test_the_first_token_leaves_at_once_and_fast_ones_together(monkeypatch: pytest.MonkeyPatch) -> None:
     sent, clock = [], SimpleNamespace()
-    monkeypatch.setattr("mythos.engines.process.time", clock)
+    monkeypatch.setattr("mythos.engines.answers.time", clock)
     sender = _Sender(SimpleNamespace(send=sent.append), "1", threading.Event())
     for count, (text, now) in enumerate({"a": 1.03, "b": 1.04, "c": 1.06, "d": 2.01, "e": 2.04}.items(), 1):
         clock.monotonic = lambda now=now: now

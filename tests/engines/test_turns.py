@@ -12,7 +12,7 @@ from tests.engines.families import FAMILIES, templates, write_file
 from mythos.custody.reader import SealedReader
 from mythos.custody.seal import seal
 from mythos.engines.cell.control import control_words
-from mythos.engines.cell.relay import allowed, encode_escaped
+from mythos.engines.cell.fields import allowed, encode_escaped
 from mythos.engines.frames import Abilities
 from mythos.engines.generation import JOINER, ControlTokens
 from mythos.engines.templates import ChatTemplate

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 from tests.estate import WEIGHTS
 
-from mythos.engines import process
+from mythos.engines.answers import Answers
 from mythos.evidence.statement import canonical
 from mythos.hub.backends.seeds import SeededAnswer
 from mythos.hub.protocol.dialects import fitted_to
@@ -42,9 +42,9 @@ def answer(engine, *, name="chatcmpl-1", epoch=EPOCH, secretly=None, frames=None
 
     async def generate(kind, body):
         sent = []
-        model, slots = SimpleNamespace(generate=generate_and_watch), threading.Semaphore()
+        model = SimpleNamespace(generate=generate_and_watch)
         frame = {"id": "1", "api": kind, "body": body}
-        process._generate(SimpleNamespace(send=sent.append), model, frame, threading.Event(), {}, slots)
+        Answers(SimpleNamespace(send=sent.append), slots=1).generate(model, frame, threading.Event())
         for frame in sent:
             yield frame
 

@@ -17,8 +17,8 @@ and times of files, sockets made through `io_uring`, and access to other process
 Two more are for a cell: `server_filter` for a stock server, which needs children, sockets and devices, and
 `confine_custodian` for the process that has started it.
 
-A later filter can only forbid more (seccomp(2)), so neither can be undone from inside. The filters are
-classic BPF, written here by hand so that no system library is needed.
+A later filter can only forbid more (seccomp(2)), so none can be undone from inside. This module says what
+each filter denies, and `seccomp` turns that into the kernel's instructions.
 """
 
 from __future__ import annotations
@@ -26,38 +26,21 @@ from __future__ import annotations
 import ctypes
 import errno
 import os
-import platform
 import resource
 import signal
-import struct
-from collections.abc import Iterable
+import socket
 from typing import Final
 
-from mythos._base.syscalls import AUDIT_ARCHITECTURE, UNIFIED, numbers
-from mythos.errors import MachineError
+from mythos._base.syscalls import UNIFIED, numbers
+from mythos.engines import seccomp
+from mythos.engines.seccomp import IF_ANY_BIT, IF_EQUAL, Rules
 
 _PR_GET_DUMPABLE: Final = 3
 _PR_SET_DUMPABLE: Final = 4
 _PR_GET_SECCOMP: Final = 21
-_PR_SET_NO_NEW_PRIVS: Final = 38
 _PR_GET_NO_NEW_PRIVS: Final = 39
 _PR_SET_PTRACER: Final = 0x59616D61
-_SECCOMP_SET_MODE_FILTER: Final = 1
-_SECCOMP_FILTER_FLAG_TSYNC: Final = 1
 _CLONE_THREAD: Final = 0x10000
-_AF_UNIX: Final = 1
-_AF_INET: Final = 2
-
-_KILL_PROCESS: Final = 0x8000_0000
-_ERRNO: Final = 0x0005_0000
-_ALLOW: Final = 0x7FFF_0000
-
-_LOAD: Final = 0x20  # BPF_LD | BPF_W | BPF_ABS
-_EQUAL: Final = 0x15  # BPF_JMP | BPF_JEQ | BPF_K
-_AT_LEAST: Final = 0x35  # BPF_JMP | BPF_JGE | BPF_K
-_ANY_BIT: Final = 0x45  # BPF_JMP | BPF_JSET | BPF_K
-_AND: Final = 0x54  # BPF_ALU | BPF_AND | BPF_K
-_RETURN: Final = 0x06  # BPF_RET | BPF_K
 
 _DENIED_OPEN_FLAGS: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 
@@ -97,14 +80,14 @@ _SERVER_DENIED_CALLS: Final = """
     unshare setns mount umount2 pivot_root chroot swapon open_by_handle_at init_module finit_module kexec_load
     kexec_file_load
 """.split()
-_SERVER_FAMILIES: Final = (1, 2, 10, 16)
-"""Unix, IPv4, IPv6 and netlink. A vsock would lead past the network namespace to a VM's host."""
-_SET_OWNER: Final = (("fcntl", 8), ("fcntl", 15), ("ioctl", 0x8901), ("ioctl", 0x8902))
-"""F_SETOWN, F_SETOWN_EX, FIOSETOWN and SIOCSPGRP, which make the kernel signal a process of one's choice."""
-_X32: Final = 0x4000_0000
-"""System call numbers from here on belong to x32, another ABI of the same architecture."""
+_AF_NETLINK: Final = 16
+_SERVER_FAMILIES: Final = (socket.AF_UNIX, socket.AF_INET, socket.AF_INET6, _AF_NETLINK)
+"""The sockets that a server may create. A vsock would lead past the network namespace to a VM's host."""
 
-_Program = list[tuple[int, int, int, int]]
+_SET_OWNER_COMMANDS: Final = (("fcntl", 8), ("fcntl", 15), ("ioctl", 0x8901), ("ioctl", 0x8902))
+"""F_SETOWN, F_SETOWN_EX, FIOSETOWN and SIOCSPGRP, which make the kernel signal a process of one's choice."""
+_FIRST_X32_CALL: Final = 0x4000_0000
+"""System call numbers from here on belong to x32, another ABI of the same architecture."""
 
 
 def confine_before_library() -> None:
@@ -115,14 +98,14 @@ def confine_before_library() -> None:
     """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     hide_memory()
-    load_filter(_assemble(_initial_filter()))
+    _load(_initial_rules(socket.AF_UNIX))
 
 
 def hide_memory() -> None:
     """Keep other processes of this user out of this one's memory, and let the lease's SIGALRM end it."""
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
-    _prctl(_PR_SET_DUMPABLE, 0)
+    seccomp.prctl(_PR_SET_DUMPABLE, 0)
 
 
 def server_filter(*, grouped: bool) -> bytes:
@@ -131,19 +114,20 @@ def server_filter(*, grouped: bool) -> bytes:
     Args:
         grouped: keep all its processes in one process group: `setsid` and `setpgid` succeed without effect.
     """
-    table, count = numbers(), len(_SERVER_FAMILIES)
-    program: _Program = [(_EQUAL, 0, count + 3, table["socket"]), (_LOAD, 0, 0, 16)]
-    program += [(_EQUAL, count - place, 0, family) for place, family in enumerate(_SERVER_FAMILIES)]
-    program += [(_RETURN, 0, 0, _ERRNO | errno.EAFNOSUPPORT), (_LOAD, 0, 0, 0)]
-    program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _DENIED_CLONE_FLAGS, errno.EPERM)
-    program += _deny(table, _SERVER_DENIED_CALLS, errno.EPERM)
-    program += _deny(table, ("setsid", "setpgid") if grouped else (), 0)
-    return _assemble(program + _deny_newer_calls(table))
+    rules = seccomp.deny_unless_among("socket", argument=0, values=_SERVER_FAMILIES, error=errno.EAFNOSUPPORT)
+    rules += seccomp.deny_if("clone", argument=0, test=IF_ANY_BIT, value=_DENIED_CLONE_FLAGS)
+    rules += seccomp.deny(_SERVER_DENIED_CALLS, errno.EPERM)
+    if grouped:
+        rules += seccomp.deny(("setsid", "setpgid"), error=0)
+    rules += _deny_newer_calls()
+
+    return seccomp.assemble(rules)
 
 
 def confine_custodian() -> None:
     """Deny, on all threads, what a cell's custodian needed only to start its server: programs and writing."""
-    load_filter(_assemble(_initial_filter(_AF_INET, but="sendmsg")))  # asyncio sends with it since 3.12
+    # It reaches its server over TCP, and asyncio sends with `sendmsg` since Python 3.12.
+    _load(_initial_rules(socket.AF_INET, allowed_call="sendmsg"))
 
 
 def confine_after_library(*, reading: bool = False) -> None:
@@ -155,16 +139,12 @@ def confine_after_library(*, reading: bool = False) -> None:
     Raises:
         MachineError: a thread could not be covered.
     """
-    table = numbers()
-    load_filter(
-        _assemble(
-            _deny(
-                table,
-                _DENIED_SOCKET_CALLS if reading else _DENIED_OPEN_CALLS + _DENIED_SOCKET_CALLS,
-                errno.EPERM,
-            )
-        )
-    )
+    rules: Rules = []
+    if not reading:
+        rules += seccomp.deny(_DENIED_OPEN_CALLS, errno.EPERM)
+    rules += seccomp.deny(_DENIED_SOCKET_CALLS, errno.EPERM)
+
+    _load(rules)
 
 
 def confine_reader() -> None:
@@ -176,18 +156,21 @@ def confine_reader() -> None:
     Raises:
         MachineError: a thread could not be covered.
     """
-    table = numbers()
-    program: _Program = []
-    program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _DENIED_CLONE_FLAGS, errno.EPERM)
-    for name in ("prlimit64", "sched_setaffinity"):  # allowed only on the calling process
-        program += _deny_if_argument(table[name], 0, _EQUAL, 0, errno.EPERM, refuse_match=False)
-    program += _deny_if_not_null(
-        table["utimensat"], 2, errno.EPERM
-    )  # a file's times may be set only to the present
-    program += _deny(
-        table, _READER_DENIED_FILE_CALLS + _READER_DENIED_PROCESS_CALLS + _DENIED_SOCKET_CALLS, errno.EPERM
-    )
-    load_filter(_assemble(program + _deny_newer_calls(table)))
+    rules = seccomp.deny_if("clone", argument=0, test=IF_ANY_BIT, value=_DENIED_CLONE_FLAGS)
+
+    # These are allowed only on the calling process, which the id 0 stands for.
+    for call in ("prlimit64", "sched_setaffinity"):
+        rules += seccomp.deny_unless(call, argument=0, test=IF_EQUAL, value=0)
+
+    # A file's times may be set only to the present, which a null pointer stands for.
+    rules += seccomp.deny_unless_null("utimensat", argument=2)
+
+    rules += seccomp.deny(_READER_DENIED_FILE_CALLS, errno.EPERM)
+    rules += seccomp.deny(_READER_DENIED_PROCESS_CALLS, errno.EPERM)
+    rules += seccomp.deny(_DENIED_SOCKET_CALLS, errno.EPERM)
+    rules += _deny_newer_calls()
+
+    _load(rules)
 
 
 def close_gaps(*, truncation: bool, signals: bool) -> None:
@@ -201,23 +184,16 @@ def close_gaps(*, truncation: bool, signals: bool) -> None:
     Raises:
         MachineError: a thread could not be covered.
     """
-    table = numbers()
     # These calls could do the same with arguments that the filter cannot inspect.
-    program = _deny(table, ("openat2", "io_uring_setup", "pidfd_send_signal"), errno.ENOSYS)
-    program += [(_AT_LEAST, 0, 1, _X32), (_RETURN, 0, 0, _ERRNO | errno.ENOSYS)]
+    rules = seccomp.deny(("openat2", "io_uring_setup", "pidfd_send_signal"), errno.ENOSYS)
+    rules += seccomp.deny_numbers_from(_FIRST_X32_CALL)
+
     if truncation:
-        program += _deny(table, ("truncate",), errno.EACCES)
-        for name, flags in (("open", 1), ("openat", 2)):
-            # Access mode 3 neither reads nor writes, so Landlock would ask for no right at all.
-            for mode in (os.O_RDONLY, os.O_ACCMODE) if name in table else ():
-                program += _deny_flags(table[name], flags, os.O_ACCMODE | os.O_TRUNC, mode | os.O_TRUNC)
+        rules += _deny_truncation()
     if signals:
-        for name in ("kill", "tgkill"):
-            program += _deny_if_argument(table[name], 0, _EQUAL, os.getpid(), errno.EPERM, refuse_match=False)
-        program += _deny(table, ("tkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo"), errno.EPERM)
-        for name, command in _SET_OWNER:
-            program += _deny_if_argument(table[name], 1, _EQUAL, command, errno.EPERM)
-    load_filter(_assemble(program))
+        rules += _deny_signals_to_others()
+
+    _load(rules)
 
 
 def confinement() -> dict[str, int]:
@@ -231,118 +207,69 @@ def confinement() -> dict[str, int]:
     }
 
 
-def _initial_filter(family: int = _AF_UNIX, but: str = "") -> _Program:
-    table = numbers()
-    program: _Program = []
-    for name, flags in (("open", 1), ("openat", 2)):
-        if name in table:
-            program += _deny_if_argument(table[name], flags, _ANY_BIT, _DENIED_OPEN_FLAGS, errno.EACCES)
-    program += _deny_if_argument(table["socket"], 0, _EQUAL, family, errno.EPERM, refuse_match=False)
-    # A child would inherit the weights but not the lease's timer: only threads may be made.
-    program += _deny_if_argument(table["clone"], 0, _ANY_BIT, _CLONE_THREAD, errno.EPERM, refuse_match=False)
-    program += _deny_if_argument(table["tgkill"], 0, _EQUAL, os.getpid(), errno.EPERM, refuse_match=False)
-    program += _deny_if_argument(table["prctl"], 0, _EQUAL, _PR_SET_DUMPABLE, errno.EPERM)
-    program += _deny_if_argument(table["prctl"], 0, _EQUAL, _PR_SET_PTRACER, errno.EPERM)
-    program += _deny_if_not_null(table["prlimit64"], 2, errno.EPERM)
-    program += _deny(
-        table, (c for c in _DENIED_FILE_CHANGES + _DENIED_PROCESS_CALLS if c != but), errno.EPERM
-    )
-    return program + _deny_newer_calls(table)
-
-
-def _deny_newer_calls(table: dict[str, int]) -> _Program:
-    """Deny calls newer than this filter, including `io_uring`, and calls of another ABI."""
-    program: _Program = []
-    for name in _ALLOWED_NEWER_CALLS:
-        program += [(_EQUAL, 0, 1, table[name]), (_RETURN, 0, 0, _ALLOW)]
-    # ENOSYS lets the C library fall back: clone3 to clone, openat2 to openat, where arguments can be seen.
-    return [*program, (_AT_LEAST, 0, 1, UNIFIED), (_RETURN, 0, 0, _ERRNO | errno.ENOSYS)]
-
-
-def _deny(table: dict[str, int], names: Iterable[str], code: int) -> _Program:
-    program: _Program = []
-    for name in names:
-        if name in table:
-            program += [(_EQUAL, 0, 1, table[name]), (_RETURN, 0, 0, _ERRNO | code)]
-    return program
-
-
-def _deny_if_argument(
-    number: int, argument: int, test: int, value: int, code: int, *, refuse_match: bool = True
-) -> _Program:
-    """Refuse call `number` when the low word of `argument` passes `test` (or when it does not)."""
-    when_true, when_false = (0, 1) if refuse_match else (1, 0)
-    return [
-        (_EQUAL, 0, 4, number),
-        (_LOAD, 0, 0, 16 + 8 * argument),
-        (test, when_true, when_false, value),
-        (_RETURN, 0, 0, _ERRNO | code),
-        (_LOAD, 0, 0, 0),
-    ]
-
-
-def _deny_flags(number: int, argument: int, mask: int, value: int) -> _Program:
-    """Refuse call `number` when the bits `mask` of `argument` equal `value`."""
-    return [
-        (_EQUAL, 0, 5, number),
-        (_LOAD, 0, 0, 16 + 8 * argument),
-        (_AND, 0, 0, mask),
-        (_EQUAL, 0, 1, value),
-        (_RETURN, 0, 0, _ERRNO | errno.EACCES),
-        (_LOAD, 0, 0, 0),
-    ]
-
-
-def _deny_if_not_null(number: int, argument: int, code: int) -> _Program:
-    """Refuse call `number` when `argument` is not NULL."""
-    return [
-        (_EQUAL, 0, 6, number),
-        (_LOAD, 0, 0, 16 + 8 * argument),
-        (_EQUAL, 0, 2, 0),
-        (_LOAD, 0, 0, 20 + 8 * argument),
-        (_EQUAL, 1, 0, 0),
-        (_RETURN, 0, 0, _ERRNO | code),
-        (_LOAD, 0, 0, 0),
-    ]
-
-
-def _assemble(body: _Program) -> bytes:
-    """The body between the architecture check and the final ALLOW, as an array of struct sock_filter."""
-    program: _Program = [
-        (_LOAD, 0, 0, 4),
-        (_EQUAL, 1, 0, AUDIT_ARCHITECTURE[platform.machine()]),
-        (_RETURN, 0, 0, _KILL_PROCESS),
-        (_LOAD, 0, 0, 0),
-        *body,
-        (_RETURN, 0, 0, _ALLOW),
-    ]
-    return b"".join(struct.pack("=HBBI", *step) for step in program)
-
-
-class _SockFprog(ctypes.Structure):
-    _fields_ = [("length", ctypes.c_ushort), ("filter", ctypes.c_char_p)]
-
-
-def load_filter(code: bytes) -> None:
-    """Add a filter to all threads of this process, which can gain no privileges from then on."""
-    _prctl(_PR_SET_NO_NEW_PRIVS, 1)
-    libc = ctypes.CDLL(None, use_errno=True)
-    program = _SockFprog(len(code) // 8, code)
-    result = libc.syscall(
-        ctypes.c_long(numbers()["seccomp"]),
-        ctypes.c_ulong(_SECCOMP_SET_MODE_FILTER),
-        ctypes.c_ulong(_SECCOMP_FILTER_FLAG_TSYNC),
-        ctypes.byref(program),
-    )
-    if result != 0:
-        raise MachineError(
-            "the kernel did not take the engine's filter",
-            found=f"{result}, {os.strerror(ctypes.get_errno())}",
-            advice="Enable CONFIG_SECCOMP_FILTER; in a container allow seccomp(2).",
+def _initial_rules(socket_family: int, allowed_call: str = "") -> Rules:
+    """Return the rules for a process that holds keys. It may create sockets of one family alone."""
+    rules: Rules = []
+    for call, flags_argument in _open_calls():
+        rules += seccomp.deny_if(
+            call, argument=flags_argument, test=IF_ANY_BIT, value=_DENIED_OPEN_FLAGS, error=errno.EACCES
         )
+    rules += seccomp.deny_unless("socket", argument=0, test=IF_EQUAL, value=socket_family)
+
+    # A child would inherit the weights but not the lease's timer, so only threads may be made.
+    rules += seccomp.deny_unless("clone", argument=0, test=IF_ANY_BIT, value=_CLONE_THREAD)
+    rules += seccomp.deny_unless("tgkill", argument=0, test=IF_EQUAL, value=os.getpid())
+
+    # The process cannot open its memory to others again, or raise its limit on core dumps.
+    rules += seccomp.deny_if("prctl", argument=0, test=IF_EQUAL, value=_PR_SET_DUMPABLE)
+    rules += seccomp.deny_if("prctl", argument=0, test=IF_EQUAL, value=_PR_SET_PTRACER)
+    rules += seccomp.deny_unless_null("prlimit64", argument=2)
+
+    denied_calls = [call for call in _DENIED_FILE_CHANGES + _DENIED_PROCESS_CALLS if call != allowed_call]
+    rules += seccomp.deny(denied_calls, errno.EPERM)
+    rules += _deny_newer_calls()
+    return rules
 
 
-def _prctl(option: int, value: int) -> None:
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.prctl(option, ctypes.c_ulong(value), 0, 0, 0) != 0:
-        raise MachineError("prctl failed", found=f"option {option}: {os.strerror(ctypes.get_errno())}")
+def _deny_truncation() -> Rules:
+    """Deny emptying a file, unless it is opened for writing, which every version of Landlock checks."""
+    rules = seccomp.deny(("truncate",), errno.EACCES)
+
+    mask = os.O_ACCMODE | os.O_TRUNC
+    for call, flags_argument in _open_calls():
+        # The access mode O_ACCMODE neither reads nor writes, so Landlock would ask for no right at all.
+        for mode in (os.O_RDONLY, os.O_ACCMODE):
+            rules += seccomp.deny_if_flags(call, argument=flags_argument, mask=mask, value=mode | os.O_TRUNC)
+    return rules
+
+
+def _deny_signals_to_others() -> Rules:
+    """Deny every way to send a signal to another process, or to have the kernel send one."""
+    rules: Rules = []
+    for call in ("kill", "tgkill"):
+        rules += seccomp.deny_unless(call, argument=0, test=IF_EQUAL, value=os.getpid())
+
+    rules += seccomp.deny(("tkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo"), errno.EPERM)
+
+    for call, command in _SET_OWNER_COMMANDS:
+        rules += seccomp.deny_if(call, argument=1, test=IF_EQUAL, value=command)
+    return rules
+
+
+def _deny_newer_calls() -> Rules:
+    """Deny calls newer than this filter, including `io_uring`, and calls of another ABI.
+
+    They fail with ENOSYS, so the C library falls back to older calls whose arguments a filter can see: from
+    `clone3` to `clone`, and from `openat2` to `openat`.
+    """
+    return seccomp.allow(_ALLOWED_NEWER_CALLS) + seccomp.deny_numbers_from(UNIFIED)
+
+
+def _open_calls() -> list[tuple[str, int]]:
+    """List this architecture's calls that open a file, each with the position of its flags argument."""
+    calls = [("open", 1), ("openat", 2)]
+    return [(call, flags_argument) for call, flags_argument in calls if call in numbers()]
+
+
+def _load(rules: Rules) -> None:
+    seccomp.load_filter(seccomp.assemble(rules))

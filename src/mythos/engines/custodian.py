@@ -6,7 +6,7 @@ if they rebuild the data keys to which the seal commits, and only real shares gi
 only if an approver whom those shares name signed it. The current time is the time that the approvers signed
 plus the kernel's boot clock since then, which includes suspend. The host's wall clock is not used.
 
-The comments name the steps of "Messages to the engine" in docs/reference/protocol.md.
+The comments name the steps of "Opening" and "Switching" in section 10 of docs/reference/protocol.md.
 """
 
 from __future__ import annotations
@@ -43,9 +43,8 @@ from mythos.weights.adapter import ADAPTER, LINEAGE, Lineage
 
 __all__ = ["SealedCustodian", "ServingCustodian"]
 
-_FORMAT: Final = "gguf"
-_FOREVER: Final = 1e9
-_FEWEST_ORGANISATIONS: Final = 2
+_MAX_LEASE_SECONDS: Final = 1e9
+_MIN_ORGANISATIONS: Final = 2
 
 
 class SealedCustodian:
@@ -68,13 +67,16 @@ class SealedCustodian:
         *,
         arm: Callable[[float], None] = lambda _seconds: None,
     ) -> None:
+        self._purpose = purpose
+        self._recipe = recipe
         self._arm = arm
         self.progress: Callable[[int, int], None] | None = None
-        self._recipe = recipe
+
         self._release = EngineRelease()
-        self._purpose = purpose
+        self._next_release: EngineRelease | None = None  # from `ask_anew` until `go_on`
+
+        # These are set when the weights are opened.
         self._lease: Lease | None = None
-        self._next: EngineRelease | None = None
         self._manifest: SealManifest | None = None
         self._key_fingerprint = b""
         self.weights = Digest(bytes(32))
@@ -97,12 +99,19 @@ class SealedCustodian:
     def organisations_in(self, root: Json) -> set[str]:
         """Return the organisations whose approvers in this trust root have signed a term of the lease."""
         signers = {str(term.approver) for term in self._current_lease().terms}
-        roles = [role for role in root["roles"].values() if "approval" in role["acts"]]
-        approvers = [root["keys"][key_id] for role in roles for key_id in role["keys"]]
-        return {key["organisation"] for key in approvers if key["vkey"] in signers}
+
+        organisations: set[str] = set()
+        for role in root["roles"].values():
+            if "approval" not in role["acts"]:
+                continue
+            for key_id in role["keys"]:
+                key = root["keys"][key_id]
+                if key["vkey"] in signers:
+                    organisations.add(key["organisation"])
+        return organisations
 
     def hello(self) -> Frame:
-        """The public key that shares are to be wrapped to."""
+        """Return the public key to which approvers encrypt their shares."""
         return {"publicKey": self._release.public}
 
     def open(self, frame: Frame) -> Opened | DecryptableFolder:
@@ -111,29 +120,34 @@ class SealedCustodian:
         manifest = read_manifest(folder)
         if library_for(manifest.formats) == LLAMA_CPP:
             return self.open_gguf(frame)
+
         from mythos.custody.checkpoint import SealedCheckpoint  # a GGUF engine does not load this reader
 
-        with self._released(frame, manifest) as deks:
-            checkpoint = SealedCheckpoint(folder, manifest, deks)
+        with self._data_keys(frame, manifest) as data_keys:
+            checkpoint = SealedCheckpoint(folder, manifest, data_keys)
         self.weights = manifest.weights.root
+
         size = sum(tensor.size for tensor in checkpoint.tensors.values())
-        return DecryptableFolder(checkpoint, self._facts(manifest, size))
+        return DecryptableFolder(checkpoint, self._opened_fields(manifest, size))
 
     def open_gguf(self, frame: Frame) -> Opened:
-        """Rebuild the data keys, open the model file, forget the keys.
+        """Rebuild the data keys, decrypt the model file into memory, and wipe the keys.
 
         Raises:
             CustodyError: shares, keyring, manifest or ciphertext are not what was granted.
             LeaseError: the lease is over already.
             WeightsError: the seal holds no model file that llama.cpp reads.
         """
-        manifest = read_manifest(Path(frame["folder"]))
-        file = _model(manifest)
-        with self._released(frame, manifest) as deks:
-            sealed = file.within(Path(frame["folder"]))
-            descriptor = open_into_memfd(sealed, file, deks[file.dek_id], progress=self.progress)
+        folder = Path(frame["folder"])
+        manifest = read_manifest(folder)
+        file = _only_gguf_file(manifest)
+
+        with self._data_keys(frame, manifest) as data_keys:
+            sealed_path = file.within(folder)
+            descriptor = open_into_memfd(sealed_path, file, data_keys[file.dek_id], progress=self.progress)
         self.weights = manifest.weights.root
-        return Opened(descriptor, self._facts(manifest, file.plaintext_bytes))
+
+        return Opened(descriptor, self._opened_fields(manifest, file.plaintext_bytes))
 
     def open_whole(self, frame: Frame) -> tuple[SealManifest, dict[str, bytes], Frame]:
         """Decrypt a small sealed folder, such as an adapter. Return manifest, contents and `opened` fields.
@@ -142,13 +156,17 @@ class SealedCustodian:
             CustodyError: shares, keyring, manifest or ciphertext are not what was granted.
             LeaseError: the lease is over already.
         """
-        manifest, plain = read_manifest(Path(frame["folder"])), dict[str, bytes]()
-        with self._released(frame, manifest) as deks:
+        folder = Path(frame["folder"])
+        manifest = read_manifest(folder)
+
+        contents: dict[str, bytes] = {}
+        with self._data_keys(frame, manifest) as data_keys:
             for file in manifest.files:
                 buffer = bytearray(file.plaintext_bytes)
-                open_into(file.within(Path(frame["folder"])), file, deks[file.dek_id], memoryview(buffer))
-                plain[file.path] = bytes(buffer)
-        return manifest, plain, self._facts(manifest, sum(f.plaintext_bytes for f in manifest.files))
+                open_into(file.within(folder), file, data_keys[file.dek_id], memoryview(buffer))
+                contents[file.path] = bytes(buffer)
+
+        return manifest, contents, self._opened_fields(manifest, _plaintext_bytes(manifest))
 
     def open_files(self, frame: Frame, below: str = "model") -> tuple[dict[str, SealedReader], Frame]:
         """Return a reader for each sealed file, by its path under `below`, and the `opened` frame's fields.
@@ -157,46 +175,59 @@ class SealedCustodian:
             CustodyError: shares, keyring or manifest are not what was granted, or a file is missing.
             LeaseError: the lease is over already.
         """
-        manifest = read_manifest(folder := Path(frame["folder"]))
-        with self._released(frame, manifest) as deks:
-            readers = readers_of(folder, manifest, deks)
-        self.weights = manifest.weights.root
-        facts = self._facts(manifest, sum(file.plaintext_bytes for file in manifest.files))
-        return {f"{below}/{path}": reader for path, reader in readers.items()}, facts
+        folder = Path(frame["folder"])
+        manifest = read_manifest(folder)
 
-    def _combine(
+        with self._data_keys(frame, manifest) as data_keys:
+            readers = readers_of(folder, manifest, data_keys)
+        self.weights = manifest.weights.root
+
+        readers_by_path = {f"{below}/{path}": reader for path, reader in readers.items()}
+        return readers_by_path, self._opened_fields(manifest, _plaintext_bytes(manifest))
+
+    @contextmanager
+    def _data_keys(self, frame: Frame, manifest: SealManifest) -> Generator[dict[str, bytearray]]:
+        """Lend the data keys to a block that opens sealed files. Only its success proves the lease."""
+        data_keys, lease = self._combine_shares(self._release, frame, manifest)
+        try:
+            # Protocol 10, Opening, step 4: the lease is not over, and its timer is set before any read.
+            self._arm(_require_time_left(lease))
+            self._lease = lease
+
+            # Protocol 10, Opening, step 5: each reader in the block checks its file's key commitment. If
+            # all pass, the shares are real, and a hash of the keys is kept for a later switch.
+            yield data_keys
+            self._manifest = manifest
+            self._key_fingerprint = _fingerprint(data_keys)
+        except BaseException:
+            self._lease = None
+            raise
+        finally:
+            _wipe_all(data_keys)
+
+    def _combine_shares(
         self, release: EngineRelease, frame: Frame, manifest: SealManifest
     ) -> tuple[dict[str, bytearray], Lease]:
+        """Return the data keys and the lease that a frame's answers give. Neither is proven yet."""
+        answers = [decode64(answer) for answer in frame["answers"]]
+        request = decode64(frame["request"])
+
+        # Protocol 10, Opening, step 1: each answer decrypts, and is signed by the approver in its share.
+        # Protocol 10, Opening, step 2: the answers agree with each other, this engine and the manifest.
+        # Protocol 10, Opening, step 3: the shares rebuild a KEK that decrypts the keyring.
         return release.combine(
-            [decode64(answer) for answer in frame["answers"]],
-            request=decode64(frame["request"]),
+            answers,
+            request=request,
             manifest=manifest.to_bytes(),
             purpose=self._purpose,
             recipe=self._recipe,
         )
 
-    @contextmanager
-    def _released(self, frame: Frame, manifest: SealManifest) -> Generator[dict[str, bytearray]]:
-        """Lend the data keys to a block that opens sealed files. Only its success proves the lease."""
-        deks, lease = self._combine(self._release, frame, manifest)  # opening, steps 1 to 3
-        try:
-            self._arm(_seconds_left(lease))  # step 4
-            self._lease = lease
-            yield deks  # step 5: every reader checks its file's key commitment
-            self._manifest = manifest
-            self._key_fingerprint = _fingerprint(deks)
-        except BaseException:
-            self._lease = None
-            raise
-        finally:
-            for dek in deks.values():
-                wipe(dek)
-
     def new_release_key(self, frame: Frame) -> Frame:
-        """A new public key, for shares under another grant of the same sealed weights."""
+        """Make a new public key, for shares under another grant of the same sealed weights."""
         del frame
-        self._next = EngineRelease()
-        return {"publicKey": self._next.public}
+        self._next_release = EngineRelease()
+        return {"publicKey": self._next_release.public}
 
     def switch_grant(self, frame: Frame) -> Frame:
         """Switch the open weights to another grant and return the lease status.
@@ -205,34 +236,34 @@ class SealedCustodian:
             CustodyError: the shares are not for this engine, or do not rebuild the keys of its weights.
             LeaseError: the present or the new lease is over. The present one stays in any case.
         """
+        # Protocol 10, Switching, step 1: this part is open and has a new key, which serves only once.
         manifest = self._manifest
-        release = self._next
-        self._next = None
-        if release is None or manifest is None:  # switching, step 1
+        release = self._next_release
+        self._next_release = None
+        if release is None or manifest is None:
             raise CustodyError("no key was asked for, or nothing is open", expected="ask_anew before go_on")
 
-        self.remaining()  # step 2
+        # Protocol 10, Switching, step 2: the present lease is not over, or this raises.
+        self.remaining()
 
-        deks, lease = self._combine(release, frame, manifest)  # step 3
-        fingerprint = _fingerprint(deks)
-        for dek in deks.values():
-            wipe(dek)
+        # Protocol 10, Switching, step 3: the answers pass steps 1 to 3 of an opening.
+        data_keys, new_lease = self._combine_shares(release, frame, manifest)
+        fingerprint = _fingerprint(data_keys)
+        _wipe_all(data_keys)
 
-        if not hmac.compare_digest(fingerprint, self._key_fingerprint):  # step 4
+        # Protocol 10, Switching, step 4: the data keys are those that opened the weights.
+        if not hmac.compare_digest(fingerprint, self._key_fingerprint):
             raise SealError(
                 "the shares do not rebuild the keys of the open weights, so they give no lease",
                 expected="answers from the release services of the grant's approvers",
                 code="seal_key",
             )
 
-        _seconds_left(lease)  # step 5
-
+        # Protocol 10, Switching, step 5: the new lease is not over, and replaces the present one.
+        _require_time_left(new_lease)
         self._release = release
-        self._lease = lease
+        self._lease = new_lease
         return self._lease_status()
-
-    def _facts(self, manifest: SealManifest, size: int) -> Frame:
-        return {"manifest": str(manifest.digest), "bytes": size, **self._lease_status()}
 
     def renew(self, frame: Frame) -> Frame:
         """Apply the approvers' renewals and report the new end of the lease.
@@ -240,16 +271,19 @@ class SealedCustodian:
         Raises:
             LeaseError: too few of them verify; the lease is unchanged.
         """
-        self._lease = self._current_lease().renewed_by_any(map(decode64, frame["renewals"]), boot_seconds())
+        # Protocol 10, Renewing: the lease checks each renewal, and takes those that count.
+        lease = self._current_lease()
+        renewals = map(decode64, frame["renewals"])
+        self._lease = lease.renewed_by_any(renewals, boot_seconds())
         return self._lease_status()
 
     def remaining(self) -> float:
-        """Seconds until the lease ends.
+        """Return the seconds until the lease ends.
 
         Raises:
             LeaseError: it is over.
         """
-        return _seconds_left(self._current_lease())
+        return _require_time_left(self._current_lease())
 
     def held(self) -> Frame:
         """Return the digest of the release request that the approvers answered."""
@@ -261,8 +295,14 @@ class SealedCustodian:
         return self._lease
 
     def _lease_status(self) -> Frame:
+        """Return the engine's own time and the end of its lease, for the front."""
         lease = self._current_lease()
-        return {"now": str(lease.now(boot_seconds())), "until": str(lease.until)}
+        now = lease.now(boot_seconds())
+        return {"now": str(now), "until": str(lease.until)}
+
+    def _opened_fields(self, manifest: SealManifest, size: int) -> Frame:
+        """Return the fields of the `opened` frame, for plain weights of `size` bytes."""
+        return {"manifest": str(manifest.digest), "bytes": size, **self._lease_status()}
 
 
 class ServingCustodian(SealedCustodian):
@@ -272,11 +312,15 @@ class ServingCustodian(SealedCustodian):
         self, recipe: Digest | None = None, *, arm: Callable[[float], None] = lambda _seconds: None
     ) -> None:
         super().__init__(recipe=recipe, arm=arm)
-        self._adapter = SealedCustodian(recipe=recipe, arm=lambda left: arm(min(left, self.remaining())))
-        self._open_adapters: list[SealedCustodian] = []
+
+        def arm_for_the_earlier_end(adapter_seconds: float) -> None:
+            arm(min(adapter_seconds, self.remaining()))
+
+        self._adapter = SealedCustodian(recipe=recipe, arm=arm_for_the_earlier_end)
+        self._open_adapters: list[SealedCustodian] = []  # holds `_adapter` once it has passed every step
 
     def hello(self) -> Frame:
-        """The public keys that the shares of the base and of an adapter are to be wrapped to."""
+        """Return the public keys to which the shares of the base and of an adapter are encrypted."""
         return {**super().hello(), "adapterKey": self._adapter.hello()["publicKey"]}
 
     def open(self, frame: Frame) -> Opened | DecryptableFolder:
@@ -288,35 +332,47 @@ class ServingCustodian(SealedCustodian):
         """
         if not frame.get("adapter"):
             return super().open(frame)
-        opened = self.open_gguf(frame)
-        _, plain, facts = self._adapter.open_whole(frame["adapter"][0])
+
+        base = self.open_gguf(frame)
+        _, adapter_files, adapter_fields = self._adapter.open_whole(frame["adapter"][0])
         self._require_approved_parts(frame)
-        if not {LINEAGE, ADAPTER} <= plain.keys():
+
+        # Protocol 10, Opening, step 7: the adapter has a lineage, which names the base's weights.
+        if LINEAGE not in adapter_files or ADAPTER not in adapter_files:
             raise WeightsError("this seal holds no adapter", expected=f"{ADAPTER} and {LINEAGE}")
-        Lineage.parse(plain[LINEAGE]).check_base(self.weights)
+        lineage = Lineage.parse(adapter_files[LINEAGE])
+        lineage.check_base(self.weights)
         self._open_adapters = [self._adapter]
-        descriptor = memory_file("adapter")
-        with os.fdopen(os.dup(descriptor), "wb") as file:
-            file.write(plain[ADAPTER])
-        return Opened(
-            descriptor=opened.descriptor, facts={**opened.facts, "adapter": [facts]}, adapter=descriptor
-        )
+
+        adapter_descriptor = memory_file("adapter")
+        with os.fdopen(os.dup(adapter_descriptor), "wb") as file:
+            file.write(adapter_files[ADAPTER])
+
+        fields = {**base.facts, "adapter": [adapter_fields]}
+        return Opened(descriptor=base.descriptor, facts=fields, adapter=adapter_descriptor)
 
     def open_files(self, frame: Frame, below: str = "model") -> tuple[dict[str, SealedReader], Frame]:
         """Unlock the base, and an adapter under `adapter/`. An adapter's lineage must name this base."""
-        readers, facts = super().open_files(frame, below)
+        base_readers, base_fields = super().open_files(frame, below)
         if not frame.get("adapter"):
-            return readers, facts
-        more, adapter_facts = self._adapter.open_files(frame["adapter"][0], "adapter")
+            return base_readers, base_fields
+
+        adapter_readers, adapter_fields = self._adapter.open_files(frame["adapter"][0], "adapter")
         self._require_approved_parts(frame)
-        if lineage := more.get(f"adapter/{LINEAGE}"):
-            Lineage.parse(lineage.read(0, lineage.file.plaintext_bytes)).check_base(self.weights)
+
+        # Protocol 10, Opening, step 7: a lineage names the base's weights. In a cell it may be absent.
+        lineage_reader = adapter_readers.get(f"adapter/{LINEAGE}")
+        if lineage_reader is not None:
+            lineage = Lineage.parse(lineage_reader.read(0, lineage_reader.file.plaintext_bytes))
+            lineage.check_base(self.weights)
         self._open_adapters = [self._adapter]
-        until = min(facts["until"], adapter_facts["until"], key=Instant.parse)
-        return readers | more, {**facts, "until": until, "adapter": [adapter_facts]}
+
+        earlier_end = min(base_fields["until"], adapter_fields["until"], key=Instant.parse)
+        fields = {**base_fields, "until": earlier_end, "adapter": [adapter_fields]}
+        return base_readers | adapter_readers, fields
 
     def _require_approved_parts(self, frame: Frame) -> None:
-        """Refuse a base and an adapter unless approvers of one trust root released both (opening, step 6).
+        """Refuse a base and an adapter unless approvers of one trust root released both.
 
         Keys prove nothing about a folder that the front has sealed itself. Without this check it could apply
         any adapter to a real base, or study a real adapter on a base of its own.
@@ -325,6 +381,7 @@ class ServingCustodian(SealedCustodian):
         digest = Digest.of(canonical(root))
 
         for name, part in (("base", self), ("adapter", self._adapter)):
+            # Protocol 10, Opening, step 6: the shares name the digest of the frame's trust root.
             if part.granted.trust_root != digest:
                 raise NotTrustedError(
                     f"the {name} was released under another trust root than the hub has sent",
@@ -332,55 +389,77 @@ class ServingCustodian(SealedCustodian):
                     found=str(digest),
                     advice="Start the hub again. Hub and cell must run the same release of Mythos.",
                 )
-            if len(part.organisations_in(root)) < _FEWEST_ORGANISATIONS:
+
+            # Protocol 10, Opening, step 6: approvers of two organisations in that root signed the answers.
+            if len(part.organisations_in(root)) < _MIN_ORGANISATIONS:
                 raise NotTrustedError(f"the {name} was not released by approvers of two organisations")
 
     def renew(self, frame: Frame) -> Frame:
         """Take the renewals of both leases; the earlier end counts."""
         status = super().renew(frame)
-        for one, tokens in zip(self._open_adapters, frame.get("adapterRenewals", ()), strict=True):
-            other = one.renew({"renewals": tokens})
-            status = min(status, other, key=lambda lease: Instant.parse(lease["until"]))
+
+        adapter_renewals = frame.get("adapterRenewals", ())
+        for adapter, renewals in zip(self._open_adapters, adapter_renewals, strict=True):
+            adapter_status = adapter.renew({"renewals": renewals})
+            if Instant.parse(adapter_status["until"]) < Instant.parse(status["until"]):
+                status = adapter_status
         return status
 
     def new_release_key(self, frame: Frame) -> Frame:
         """Return a new public key for the base model, or for the adapter if `part` is 1."""
-        return self._adapter.new_release_key(frame) if frame["part"] else super().new_release_key(frame)
+        if frame["part"]:
+            return self._adapter.new_release_key(frame)
+        return super().new_release_key(frame)
 
     def switch_grant(self, frame: Frame) -> Frame:
         """Switch the grant of the base model, or of the adapter if `part` is 1."""
-        return self._adapter.switch_grant(frame) if frame["part"] else super().switch_grant(frame)
+        if frame["part"]:
+            return self._adapter.switch_grant(frame)
+        return super().switch_grant(frame)
 
     def remaining(self) -> float:
-        """Seconds until the first of the leases ends."""
-        return min(super().remaining(), *(one.remaining() for one in self._open_adapters), _FOREVER)
+        """Return the seconds until the first of the leases ends."""
+        seconds = super().remaining()
+        for adapter in self._open_adapters:
+            seconds = min(seconds, adapter.remaining())
+        return min(seconds, _MAX_LEASE_SECONDS)
 
 
-def _seconds_left(lease: Lease) -> float:
+def _require_time_left(lease: Lease) -> float:
     """Return the seconds until a lease ends. Raises `LeaseError` if it is over."""
-    state = lease.check(lease.now(boot_seconds()))
-    if isinstance(state, Live):
-        return state.seconds
-    raise LeaseError(state.reason, code=state.code)
+    now = lease.now(boot_seconds())
+    state = lease.check(now)
+    if not isinstance(state, Live):
+        raise LeaseError(state.reason, code=state.code)
+    return state.seconds
 
 
-def _fingerprint(deks: Mapping[str, bytearray]) -> bytes:
+def _fingerprint(data_keys: Mapping[str, bytearray]) -> bytes:
     """Hash the data keys, so that they can be recognised after they were wiped."""
     hasher = hashlib.sha256(b"mythos data keys")
-    for dek_id, dek in sorted(deks.items()):
-        hasher.update(canonical([dek_id]))
-        hasher.update(dek)
+    for key_id, key in sorted(data_keys.items()):
+        hasher.update(canonical([key_id]))
+        hasher.update(key)
     return hasher.digest()
 
 
-def _model(manifest: SealManifest) -> SealedFile:
-    """The one file that llama.cpp loads."""
-    ggufs = [file for file in manifest.files if file.format == _FORMAT]
-    if len(ggufs) != 1:
+def _wipe_all(data_keys: Mapping[str, bytearray]) -> None:
+    for key in data_keys.values():
+        wipe(key)
+
+
+def _plaintext_bytes(manifest: SealManifest) -> int:
+    return sum(file.plaintext_bytes for file in manifest.files)
+
+
+def _only_gguf_file(manifest: SealManifest) -> SealedFile:
+    """Return the file that llama.cpp loads. Raises `WeightsError` unless there is exactly one."""
+    gguf_files = [file for file in manifest.files if file.format == "gguf"]
+    if len(gguf_files) != 1:
         raise WeightsError(
             "adapters need a base that is one GGUF file",
             expected="one",
-            found=f"{len(ggufs)} in the seal",
+            found=f"{len(gguf_files)} in the seal",
             advice="Convert the base with `mythos model export`, and seal that file.",
         )
-    return ggufs[0]
+    return gguf_files[0]

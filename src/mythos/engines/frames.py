@@ -32,8 +32,9 @@ __all__ = ["FRESH", "LIMIT", "Decoder", "Frame", "encode", "join_deltas"]
 
 LIMIT: Final = 64 << 20
 """Twice a hub's default request limit, because images may grow when they are re-encoded."""
-_BAR: Final = 20
-_WRITE: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+_LENGTH_BYTES: Final = 4
+_BAR_WIDTH: Final = 20
+_to_json: Final = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 FRESH: Final = b"\xff\xff\xff\xff\x00"
 """A marker that no frame can contain: UTF-8 has no byte 0xFF, and a length has at most three of them."""
 
@@ -79,13 +80,14 @@ class LoadProgress:
     total: int = 0
 
     def __str__(self) -> str:
-        amount = f", {Bytes(self.done).human} of {Bytes(self.total).human}" if self.total else ""
-        return self.stage + amount
+        if not self.total:
+            return self.stage
+        return f"{self.stage}, {Bytes(self.done).human} of {Bytes(self.total).human}"
 
     def bar(self) -> str:
         """Draw it for a terminal."""
-        filled = _BAR * self.done // self.total if self.total else 0
-        return f"[{'#' * filled:{_BAR}}] {self}"
+        filled = _BAR_WIDTH * self.done // self.total if self.total else 0
+        return f"[{'#' * filled:{_BAR_WIDTH}}] {self}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,39 +229,58 @@ def pieces_of(frame: DeltaFrame) -> list[Piece]:
     """List what a `delta` holds, in the order in which the model wrote it."""
     if "events" in frame:
         return frame["events"]
-    thought: list[Piece] = [("reasoning", reasoning)] if (reasoning := frame.get("reasoning")) else []
-    return [*thought, ("text", frame["text"])] if frame["text"] else thought
+
+    pieces: list[Piece] = []
+    if reasoning := frame.get("reasoning"):
+        pieces.append(("reasoning", reasoning))
+    if frame["text"]:
+        pieces.append(("text", frame["text"]))
+    return pieces
 
 
 def encode(frame: Mapping[str, Any]) -> bytes:
-    """One frame as bytes.
+    """Serialise a frame, with its length in front.
 
     Raises:
         EngineError: larger than `LIMIT`, or text that UTF-8 cannot carry.
     """
+    # msgspec is much faster, but writes NaN as null. A request is large, and its numbers are checked.
+    is_request = frame.get("kind") == "generate"
     try:
-        # msgspec is much faster, but writes NaN as null. A request is large, and its numbers are checked.
-        body = msgspec.json.encode(frame) if frame.get("kind") == "generate" else _WRITE(frame).encode()
+        body = msgspec.json.encode(frame) if is_request else _to_json(frame).encode()
     except ValueError as error:
         raise EngineError("a frame that JSON cannot carry", found=str(error)[:200]) from error
+
     if len(body) > LIMIT:
         raise EngineError(
             "a frame is too large", expected=f"at most {LIMIT} bytes", found=f"{len(body)}", code="too_large"
         )
-    return len(body).to_bytes(4, "big") + body
+    return len(body).to_bytes(_LENGTH_BYTES, "big") + body
 
 
 def join_deltas(pieces: list[Frame]) -> Frame:
-    """Merge consecutive `delta` frames of one answer."""
-    scores = [score for frame in pieces for score in frame.get("logprobs", ())]
-    whole = {name: value for frame in pieces for name, value in frame.items()}
-    whole["text"] = "".join(frame["text"] for frame in pieces)
-    if "reasoning" in whole or "events" in whole:
-        whole.pop("reasoning", None)
-        whole["events"] = [piece for frame in pieces for piece in pieces_of(cast("DeltaFrame", frame))]
-    for name in whole.keys() & {"calls", "tokens", "claims"}:
-        whole[name] = [item for frame in pieces for item in frame.get(name, ())]
-    return whole | ({"logprobs": scores} if scores else {})
+    """Merge consecutive `delta` frames of one answer. Their texts and their lists are joined."""
+    joined: Frame = {}
+    for delta in pieces:
+        joined.update(delta)
+
+    joined["text"] = "".join(delta["text"] for delta in pieces)
+
+    # Reasoning and text may alternate, and only `events` keeps their order.
+    if "reasoning" in joined or "events" in joined:
+        joined.pop("reasoning", None)
+        events: list[Piece] = []
+        for delta in pieces:
+            events += pieces_of(cast("DeltaFrame", delta))
+        joined["events"] = events
+
+    for name in joined.keys() & {"calls", "tokens", "claims", "logprobs"}:
+        items: list[Any] = []
+        for delta in pieces:
+            items += delta.get(name, ())
+        joined[name] = items
+
+    return joined
 
 
 class Decoder:
@@ -282,25 +303,39 @@ class Decoder:
             EngineError: a length over `LIMIT`, or a body that is not a JSON object with a `kind`. The stream
                 is then of no further use.
         """
-        seen = max(0, len(self._buffer) - len(FRESH) + 1)
+        # The marker may have begun in the bytes that came before.
+        search_from = max(0, len(self._buffer) - len(FRESH) + 1)
         self._buffer += data
-        if (marker_at := self._buffer.rfind(FRESH, seen)) >= 0:
+
+        marker_at = self._buffer.rfind(FRESH, search_from)
+        if marker_at >= 0:
             del self._buffer[: marker_at + len(FRESH)]
             self._lost = False
+
         if self._lost:
-            del self._buffer[: 1 - len(FRESH)]
+            del self._buffer[: 1 - len(FRESH)]  # keep only what could be the start of the marker
             return []
+
+        return self._take_whole_frames()
+
+    def _take_whole_frames(self) -> list[Frame]:
         frames: list[Frame] = []
-        while len(self._buffer) >= 4:
-            length = int.from_bytes(self._buffer[:4], "big")
+        while len(self._buffer) >= _LENGTH_BYTES:
+            # Protocol 10, Messages to the engine: a length in four bytes, then at most 64 MiB of JSON.
+            length = int.from_bytes(self._buffer[:_LENGTH_BYTES], "big")
             if length > LIMIT:
                 raise EngineError(
                     "a frame is too large", expected=f"at most {LIMIT} bytes", found=f"{length}"
                 )
-            if len(self._buffer) < 4 + length:
+
+            end = _LENGTH_BYTES + length
+            if len(self._buffer) < end:
                 break
-            frames.append(_parse(bytes(self._buffer[4 : 4 + length])))
-            del self._buffer[: 4 + length]
+
+            body = bytes(self._buffer[_LENGTH_BYTES:end])
+            frames.append(_parse(body))
+            del self._buffer[:end]
+
         return frames
 
 
@@ -309,6 +344,8 @@ def _parse(body: bytes) -> Frame:
         value: Any = msgspec.json.decode(body)
     except (ValueError, RecursionError, msgspec.DecodeError) as error:
         raise EngineError("a frame is not JSON", found=str(error)[:200]) from error
+
+    # Protocol 10, Messages to the engine: a frame is a JSON object with a `kind`.
     frame = cast("Frame", value) if isinstance(value, dict) else {}
     if not isinstance(frame.get("kind"), str):
         raise EngineError("a frame is not a JSON object with a kind", expected="an object")

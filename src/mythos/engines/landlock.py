@@ -27,21 +27,39 @@ from mythos.errors import MachineError
 
 __all__ = ["alone", "around", "of_databases"]
 
-_CREATE, _ADD, _RESTRICT = 444, 445, 446
-_VERSION: Final = 1
+# Landlock's system calls and their flags; see landlock(7).
+_CREATE_RULESET: Final = 444
+_ADD_RULE: Final = 445
+_RESTRICT_SELF: Final = 446
+_ASK_FOR_VERSION: Final = 1
 _PATH_BENEATH: Final = 1
-_PR_SET_NO_NEW_PRIVS: Final = 38
-_CAPABILITIES: Final = 0x20080522
-_CAP_DAC_READ_SEARCH: Final = 1 << 2
-_EXECUTE, _WRITE_FILE, _READ_FILE, _READ_DIR = 1 << 0, 1 << 1, 1 << 2, 1 << 3
-_RIGHTS: Final = ((1, 13), (2, 14), (3, 15), (5, 16))
-"""Pairs of a Landlock version and the number of file rights that it knows; each right is one bit."""
-_TRUNCATE, _DEVICE_CONTROL = 1 << 14, 1 << 15
-_OF_FILES: Final = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE | _DEVICE_CONTROL
-_TRUNCATION_SINCE, _SIGNALS_SINCE = 3, 6
+
+# Rights on files, one bit each.
+_EXECUTE: Final = 1 << 0
+_WRITE_FILE: Final = 1 << 1
+_READ_FILE: Final = 1 << 2
+_READ_DIR: Final = 1 << 3
+_TRUNCATE: Final = 1 << 14
+_DEVICE_CONTROL: Final = 1 << 15
+_ALL_RIGHTS: Final = ~0
+_RIGHTS_OF_FILES: Final = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE | _DEVICE_CONTROL
+"""The rights that a rule for a single file may have. The others apply to folders alone."""
+
+_RIGHT_COUNTS: Final = {1: 13, 2: 14, 3: 15, 5: 16}
+"""How many rights Landlock knows, from each of these versions on."""
+_TRUNCATION_SINCE: Final = 3
+_NETWORK_SINCE: Final = 4
+_SIGNALS_SINCE: Final = 6
 _SCOPES: Final = 0b11
 """Blocks abstract Unix sockets and signals to processes outside the sandbox, since version 6."""
-_SYSTEM: Final = (
+
+_PR_SET_NO_NEW_PRIVS: Final = 38
+_CAPABILITY_VERSION_3: Final = 0x20080522
+_CAPABILITY_SETS: Final = struct.Struct("=6I")
+"""The effective, permitted and inheritable sets: first their low words, then their high words."""
+_CAP_DAC_READ_SEARCH: Final = 1 << 2
+
+_SYSTEM_PATHS: Final = (
     *("/usr", "/lib", "/lib64", "/bin", "/sys", "/dev/urandom", "/dev/random"),
     *("/etc/ld.so.cache", "/etc/localtime", "/etc/alternatives", "/etc/passwd", "/etc/group"),
     *("/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf", "/etc/ssl", "/etc/pki"),
@@ -61,16 +79,18 @@ def around(writable: Iterable[Path], readable: Iterable[Path]) -> int:
     Raises:
         MachineError: the kernel has it and refused.
     """
-    if (version := available()) < _SIGNALS_SINCE:
+    version = available()
+    if version < _SIGNALS_SINCE:
         close_gaps(truncation=version < _TRUNCATION_SINCE, signals=True)
+
     package = Path(__file__).parents[1]
-    own = (sys.prefix, sys.base_prefix, sys.exec_prefix, package, *_SYSTEM)
+    programs = (sys.prefix, sys.base_prefix, sys.exec_prefix, package, *_SYSTEM_PATHS)
     return _restrict(
         ([package.parent], _READ_DIR),  # Python lists this folder to import the package
-        (own, _EXECUTE | _READ_FILE | _READ_DIR),
+        (programs, _EXECUTE | _READ_FILE | _READ_DIR),
         (["/proc"], _READ_FILE),  # DuckDB does not start without its `cgroup`
         (readable, _READ_FILE | _READ_DIR),
-        ((*writable, "/dev/null"), ~_EXECUTE),
+        ((*writable, "/dev/null"), _ALL_RIGHTS & ~_EXECUTE),
     )
 
 
@@ -82,44 +102,70 @@ def restrict_server(writable: Iterable[str | Path], readable: Iterable[str | Pat
     """
     if available() < _TRUNCATION_SINCE:
         close_gaps(truncation=True, signals=False)  # a server has to end its workers
-    if not _restrict(
-        ((*readable, *_SYSTEM, "/sbin", "/proc"), _EXECUTE | _READ_FILE | _READ_DIR),
+
+    version = _restrict(
+        ((*readable, *_SYSTEM_PATHS, "/sbin", "/proc"), _EXECUTE | _READ_FILE | _READ_DIR),
         # CUDA names its threads in /proc/PID/task/TID/comm, and a rule cannot name a future process.
         (["/proc"], _WRITE_FILE | _TRUNCATE),
-        ((*writable, "/dev/null", "/dev/zero"), ~0),
-    ):
-        raise _refused()
+        ((*writable, "/dev/null", "/dev/zero"), _ALL_RIGHTS),
+    )
+    if version == 0:
+        raise _refusal()
 
 
 def available() -> int:
     """Return the kernel's version of Landlock; 0 if it has none."""
-    return max(0, _call(_CREATE, None, 0, _VERSION))
+    version = _syscall(_CREATE_RULESET, None, 0, _ASK_FOR_VERSION)
+    return max(0, version)
 
 
 def _restrict(*allowed: tuple[Iterable[str | Path], int]) -> int:
-    if not (version := available()):
+    """Deny all but these rights on these paths. Return Landlock's version, or 0 if nothing was restricted."""
+    version = available()
+    if version == 0:
         return 0
-    rights = (1 << max(count for since, count in _RIGHTS if version >= since)) - 1
-    sizes = struct.pack("=QQQ", rights, 0, _SCOPES)[: 8 if version < 4 else 16 if version < 6 else 24]
-    ruleset = _call(_CREATE, sizes, len(sizes), 0)
-    if ruleset < 0:
-        raise _refused()
+
+    right_count = max(count for since, count in _RIGHT_COUNTS.items() if version >= since)
+    supported_rights = (1 << right_count) - 1
+
+    ruleset = _create_ruleset(version, supported_rights)
     try:
-        for paths, wanted in allowed:
-            _allow(ruleset, paths, wanted & rights)
-        _no_privileges()
-        if _call(_RESTRICT, ruleset, 0) < 0:
-            raise _refused()
+        for paths, rights in allowed:
+            for path in paths:
+                _allow(ruleset, path, rights & supported_rights)
+
+        _drop_privileges()
+        if _syscall(_RESTRICT_SELF, ruleset, 0) < 0:
+            raise _refusal()
     finally:
         os.close(ruleset)
+
     return version
 
 
+def _create_ruleset(version: int, denied_rights: int) -> int:
+    """Create an empty ruleset, and return its descriptor. A kernel gets only the fields that it knows."""
+    attributes = struct.pack("=Q", denied_rights)
+    if version >= _NETWORK_SINCE:
+        attributes += struct.pack("=Q", 0)  # the network is left to seccomp
+    if version >= _SIGNALS_SINCE:
+        attributes += struct.pack("=Q", _SCOPES)
+
+    ruleset = _syscall(_CREATE_RULESET, attributes, len(attributes), 0)
+    if ruleset < 0:
+        raise _refusal()
+    return ruleset
+
+
 def of_databases() -> list[Path]:
-    """The files in which libpq finds services, passwords and certificates."""
-    named = [os.environ.get(name) for name in ("PGSERVICEFILE", "PGPASSFILE", "PGSYSCONFDIR")]
-    at_home = [Path.home() / name for name in (".pg_service.conf", ".pgpass", ".postgresql")]
-    return [*at_home, Path("/etc/postgresql-common"), *(Path(name) for name in named if name)]
+    """List the files in which libpq finds services, passwords and certificates."""
+    paths = [Path.home() / name for name in (".pg_service.conf", ".pgpass", ".postgresql")]
+    paths.append(Path("/etc/postgresql-common"))
+
+    for variable in ("PGSERVICEFILE", "PGPASSFILE", "PGSYSCONFDIR"):
+        if value := os.environ.get(variable):
+            paths.append(Path(value))
+    return paths
 
 
 def alone() -> None:
@@ -128,42 +174,51 @@ def alone() -> None:
     Raises:
         MachineError: the kernel refused.
     """
-    _no_privileges()
+    _drop_privileges()
     confine_reader()
 
 
-def _no_privileges() -> None:
+def _drop_privileges() -> None:
     """Drop all capabilities except reading other users' files, which Landlock still limits."""
     libc = ctypes.CDLL(None, use_errno=True)
-    header = ctypes.create_string_buffer(struct.pack("=Ii", _CAPABILITIES, 0))
-    capabilities = ctypes.create_string_buffer(24)
-    if libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) or libc.capget(header, capabilities):
-        raise _refused()
-    retained = struct.unpack("=6I", capabilities.raw)[1] & _CAP_DAC_READ_SEARCH
-    if libc.capset(header, struct.pack("=6I", retained, retained, 0, 0, 0, 0)):
-        raise _refused()
+    if libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0:
+        raise _refusal()
+
+    header = ctypes.create_string_buffer(struct.pack("=Ii", _CAPABILITY_VERSION_3, 0))  # 0 is this thread
+    present_sets = ctypes.create_string_buffer(_CAPABILITY_SETS.size)
+    if libc.capget(header, present_sets) != 0:
+        raise _refusal()
+
+    _effective, permitted, *_ = _CAPABILITY_SETS.unpack(present_sets.raw)
+    retained = permitted & _CAP_DAC_READ_SEARCH
+    if libc.capset(header, _CAPABILITY_SETS.pack(retained, retained, 0, 0, 0, 0)) != 0:
+        raise _refusal()
 
 
-def _allow(ruleset: int, paths: Iterable[str | Path], rights: int) -> None:
-    for path in paths:
-        try:
-            opened = os.open(path, os.O_PATH | os.O_CLOEXEC)
-        except FileNotFoundError:
-            continue
-        try:
-            folder = stat.S_ISDIR(os.fstat(opened).st_mode)
-            rule = struct.pack("=Qi", rights if folder else rights & _OF_FILES, opened)
-            if _call(_ADD, ruleset, _PATH_BENEATH, rule, 0) < 0:
-                raise _refused()
-        finally:
-            os.close(opened)
+def _allow(ruleset: int, path: str | Path, rights: int) -> None:
+    """Add a rule for a file, or for a folder and all below it. A path that does not exist is skipped."""
+    try:
+        descriptor = os.open(path, os.O_PATH | os.O_CLOEXEC)
+    except FileNotFoundError:
+        return
+
+    try:
+        if not stat.S_ISDIR(os.fstat(descriptor).st_mode):
+            rights &= _RIGHTS_OF_FILES
+
+        rule = struct.pack("=Qi", rights, descriptor)
+        if _syscall(_ADD_RULE, ruleset, _PATH_BENEATH, rule, 0) < 0:
+            raise _refusal()
+    finally:
+        os.close(descriptor)
 
 
-def _call(number: int, *arguments: int | bytes | None) -> int:
+def _syscall(number: int, *arguments: int | bytes | None) -> int:
+    """Make a system call for which the C library has no function. A negative result is a failure."""
     libc = ctypes.CDLL(None, use_errno=True)
-    passed = [ctypes.c_long(each) if isinstance(each, int) else each for each in arguments]
-    return int(libc.syscall(ctypes.c_long(number), *passed))
+    c_arguments = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
+    return int(libc.syscall(ctypes.c_long(number), *c_arguments))
 
 
-def _refused() -> MachineError:
+def _refusal() -> MachineError:
     return MachineError("the kernel refused to restrict this process", found=os.strerror(ctypes.get_errno()))

@@ -19,19 +19,19 @@ import collections.abc
 import contextlib
 import os
 import socket
-import struct
 import sys
 import threading
-import time
 from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
+from mythos.engines.answers import Answers
+from mythos.engines.channel import Channel
 from mythos.engines.confine import confine_after_library, confine_before_library, confinement
-from mythos.engines.frames import FRESH, Decoder, Frame, encode, join_deltas
-from mythos.engines.generation import Delta, Failure, Finish, Generator, LoadOptions, Reading
+from mythos.engines.frames import Frame
+from mythos.engines.generation import Generator, LoadOptions
 from mythos.engines.libraries import explain_import_failure, prepare_library
 from mythos.engines.llama import Llama, set_environment
 from mythos.engines.opened import DecryptableFolder, Opened
@@ -41,15 +41,9 @@ from mythos.errors import EngineError, MythosError
 __all__ = ["Channel", "Custodian", "Opened", "arm", "attend", "expect_open", "main", "run"]
 
 PROTOCOL: Final = 1
-_READ: Final = 1 << 18
-_DESCRIPTORS: Final = 1024
-_REPORT: Final = 0.25
-_GATHER: Final = 0.05
-"""An answer sends one frame per period of this many seconds; further tokens wait for the next period.
-
-All answers share the periods, so the front wakes once for all of them. Waking is expensive, because the model
-has evicted the front from the CPU's caches by then.
-"""
+_AUDITED_DESCRIPTORS: Final = 1024
+_STANDARD_STREAMS: Final = (0, 1, 2)
+_QUOTED_CHARACTERS: Final = 40  # of a frame's kind, in an error
 _NICE: Final = 15
 """A lower priority than the front's, which must be able to end a stream at once while all cores compute.
 Niceness counts only within a session (sched(7), autogroup), so the engine stays in the front's session."""
@@ -92,51 +86,6 @@ class Custodian(Protocol):
 _C = TypeVar("_C", bound=Custodian)
 
 
-class Channel:
-    """The engine's connection to the front. Many threads write to it, and one reads."""
-
-    def __init__(self, sock: socket.socket) -> None:
-        self._sock = sock
-        self._decoder = Decoder()
-        self._lock = threading.Lock()
-        self._waiting: list[Frame] = []
-
-    def send(self, frame: Frame, *, fresh: bool = False) -> None:
-        """Send a frame to the front; `fresh` marks the first frame for a new front."""
-        data = (FRESH if fresh else b"") + encode(frame)
-        with self._lock:
-            self._sock.sendall(data)
-
-    def progress(self, stage: str) -> Callable[[int, int], None]:
-        """Make a callback that tells the front how far a stage of loading has come, a few times a second."""
-        due = 0.0
-
-        def report(done: int, total: int) -> None:
-            nonlocal due
-            if time.monotonic() >= due:
-                due = time.monotonic() + _REPORT
-                self.send({"kind": "loading", "stage": stage, "done": done, "total": total})
-
-        return report
-
-    def expect(self, seconds: float) -> None:
-        """Treat the front as gone once it has been silent for this long."""
-        limit = struct.pack("@ll", int(seconds), int(seconds % 1 * 1e6))
-        self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, limit)
-
-    def receive(self) -> Frame | None:
-        """Receive from the front; None if it is gone."""
-        while not self._waiting:
-            try:
-                data = self._sock.recv(_READ)
-            except BlockingIOError:
-                data = b""
-            if not data:
-                return None
-            self._waiting = self._decoder.feed(data)
-        return self._waiting.pop(0)
-
-
 def run(
     descriptor: int,
     make_custodian: Callable[[], _C],
@@ -153,32 +102,43 @@ def run(
     os.nice(_NICE)
     channel = Channel(socket.socket(fileno=descriptor))
     silence_standard_streams()
+
     with _exit_after(channel):
         confine_before_library()
         custodian = make_custodian()
+
+        # Protocol 10, Messages to the engine: the engine speaks first, and sends its new public key.
         channel.send({**hello(), **custodian.hello()})
-        frame = channel.receive()
-        if frame is not None:
-            (work or _answer)(channel, custodian, frame)
+        first_frame = channel.receive()
+        if first_frame is None:
+            return
+
+        if work is None:
+            _load_and_serve(channel, custodian, first_frame)
+        else:
+            work(channel, custodian, first_frame)
 
 
 @contextlib.contextmanager
 def _exit_after(channel: Channel) -> collections.abc.Generator[None]:
     """End the process with this block, in whichever thread it runs, and tell the front of an error."""
-    status = 0
+    exit_status = os.EX_OK
     try:
         yield
     except BaseException as error:  # noqa: BLE001 (whatever it is, the weights must go)
-        status = error.exit_status if isinstance(error, MythosError) else 70
-        _try_send(channel, {"kind": "ended", **describe_error(error)})
+        exit_status = error.exit_status if isinstance(error, MythosError) else os.EX_SOFTWARE
+        last_frame = {"kind": "ended", **describe_error(error)}
+        with contextlib.suppress(OSError, MythosError):
+            channel.send(last_frame)
     finally:
-        os._exit(status)
+        os._exit(exit_status)
 
 
 def describe_error(error: BaseException) -> dict[str, str]:
     """Describe an error for the front. A library's message may contain secrets, so only its type is given."""
     if isinstance(error, ImportError | OSError):  # ctypes raises the latter for a missing library
         error = explain_import_failure(str(error)) or error
+
     if isinstance(error, MythosError):
         return {"code": error.code, "message": str(error)}
     return {"code": "broken", "message": type(error).__name__}
@@ -189,74 +149,95 @@ def hello() -> Frame:
     return {"kind": "hello", "protocol": PROTOCOL, "pid": os.getpid()}
 
 
-def _answer(channel: Channel, custodian: Custodian, frame: Frame) -> None:
+def _load_and_serve(channel: Channel, custodian: Custodian, open_frame: Frame) -> None:
     """Open the weights and load them, while another thread already takes renewals."""
-    expect_open(frame)
+    expect_open(open_frame)
     custodian.progress = channel.progress("decrypting")
-    opened = custodian.open(frame)
+    weights = custodian.open(open_frame)
     arm(custodian.remaining())
-    channel.send({"kind": "opened", **opened.facts})
-    loaded: Future[Generator] = Future()
-    serving = threading.Thread(target=_exit_after(channel)(_serve), args=(channel, custodian, loaded, frame))
-    serving.start()
-    model = _start_llama(opened, frame) if isinstance(opened, Opened) else _start_transformers(opened, frame)
-    del opened
+    channel.send({"kind": "opened", **weights.facts})
+
+    # Loading can outlast a lease, so frames are read from now on.
+    future_model: Future[Generator] = Future()
+
+    def serve_and_exit() -> None:
+        with _exit_after(channel):
+            _serve(channel, custodian, future_model, open_frame)
+
+    serving_thread = threading.Thread(target=serve_and_exit)
+    serving_thread.start()
+
+    if isinstance(weights, Opened):
+        model = _start_llama(weights, open_frame)
+    else:
+        model = _start_transformers(weights, open_frame)
+    del weights
+
+    # No request reaches the model before the second filter is loaded.
     confine_after_library()
-    loaded.set_result(model)
+    future_model.set_result(model)
     channel.send({"kind": "ready", "abilities": asdict(model.abilities)})
-    serving.join()
+
+    serving_thread.join()
 
 
 def expect_open(frame: Frame) -> None:
     """Require the first frame to be `open`."""
     if frame["kind"] != "open":
-        raise EngineError(
-            "the engine is asked before it is opened", expected="open", found=frame["kind"][:40]
-        )
+        kind = frame["kind"][:_QUOTED_CHARACTERS]
+        raise EngineError("the engine is asked before it is opened", expected="open", found=kind)
 
 
-def _start_transformers(opened: DecryptableFolder, frame: Frame) -> Generator:
+def _start_transformers(weights: DecryptableFolder, open_frame: Frame) -> Generator:
+    """Load a safetensors folder. PyTorch is imported only now, so that a GGUF engine does without it."""
     prepare_library()
     from mythos.engines.hf.engine import TransformersEngine
 
-    with opened.checkpoint as checkpoint:
-        return TransformersEngine.start(checkpoint, LoadOptions(**frame["load"]))
+    with weights.checkpoint as checkpoint:
+        return TransformersEngine.start(checkpoint, LoadOptions(**open_frame["load"]))
 
 
-def _start_llama(opened: Opened, frame: Frame) -> Generator:
+def _start_llama(weights: Opened, open_frame: Frame) -> Generator:
+    """Load a GGUF model and its adapter, and close the memory files, which llama.cpp no longer needs."""
     llama = Llama.start(
-        opened.descriptor,
-        alias=frame["alias"],
-        listen=frame["listen"],
-        options=LoadOptions(**frame["load"]),
-        adapter=opened.adapter,
+        weights.descriptor,
+        alias=open_frame["alias"],
+        listen=open_frame["listen"],
+        options=LoadOptions(**open_frame["load"]),
+        adapter=weights.adapter,
     )
-    for descriptor in (opened.descriptor, opened.adapter):
-        if descriptor is not None:
-            os.close(descriptor)
+
+    os.close(weights.descriptor)
+    if weights.adapter is not None:
+        os.close(weights.adapter)
     return llama
 
 
-def _serve(channel: Channel, custodian: Custodian, loaded: Future[Generator], opening: Frame) -> None:
-    slots = threading.BoundedSemaphore(LoadOptions(**opening["load"]).slots)
-    running: dict[str, threading.Event] = {}
+def _serve(
+    channel: Channel, custodian: Custodian, future_model: Future[Generator], open_frame: Frame
+) -> None:
+    """Handle the front's frames until it goes away. Protocol 10, Messages to the engine, lists them."""
+    options = LoadOptions(**open_frame["load"])
+    answers = Answers(channel, options.slots)
+
     while (frame := channel.receive()) is not None:
         match frame["kind"]:
             case "generate":
-                arm(custodian.remaining())  # the timers' signals may be late by a moment
-                stop = running[frame["id"]] = threading.Event()
-                arguments = (channel, loaded.result(), frame, stop, running, slots)
-                threading.Thread(target=_generate, args=arguments, daemon=True).start()
+                # This raises if the lease is over: the timers' signals may be late by a moment.
+                arm(custodian.remaining())
+                answers.start(future_model.result(), frame)
+
             case "cancel":
-                if (known := running.get(frame["id"])) is not None:
-                    known.set()
-            case "here":  # the first comes once the model is loaded
-                channel.expect(opening.get("alone") or 0)
+                answers.cancel(frame["id"])
+
+            case "here":  # a heartbeat; the first comes once the model is loaded
+                channel.expect(open_frame.get("alone") or 0)
+
             case "take_up":
-                for stop in list(running.values()):  # whoever waited for these answers is gone
-                    stop.set()
-                abilities = {"abilities": asdict(loaded.result().abilities)}
-                channel.send({**hello(), **custodian.held(), **abilities}, fresh=True)
+                answers.cancel_all()  # the front that waited for them is gone
+                abilities = asdict(future_model.result().abilities)
+                channel.send({**hello(), **custodian.held(), "abilities": abilities}, fresh=True)
+
             case _:
                 attend(channel, custodian, frame)
 
@@ -268,110 +249,44 @@ def attend(channel: Channel, custodian: Custodian, frame: Frame) -> None:
             channel.send({"id": frame["id"], **_update_lease(custodian, frame)})
         case "audit":
             channel.send({"kind": "audited", "id": frame["id"], **_audit()})
-        case other:
-            raise EngineError("a frame that the engine does not know", found=other[:40])
+        case unknown_kind:
+            # Protocol 10, Messages to the engine: a frame of another kind ends the engine.
+            quoted_kind = unknown_kind[:_QUOTED_CHARACTERS]
+            raise EngineError("a frame that the engine does not know", found=quoted_kind)
 
 
 def _update_lease(custodian: Custodian, frame: Frame) -> Frame:
-    """Extend the lease; a frame that does not verify leaves it unchanged."""
+    """Pass a frame about the lease to the custodian, move the timer, and return the reply."""
     try:
         match frame["kind"]:
             case "renew":
                 status = custodian.renew(frame)
             case "ask_anew":
                 status = custodian.new_release_key(frame)
-            case _:
+            case _:  # `go_on`
                 status = custodian.switch_grant(frame)
+
         arm(custodian.remaining())
     except MythosError as error:
+        # Protocol 10, Messages to the engine: a failure is answered with `failed`, and the timer stays.
         return {"kind": "failed", "code": error.code, "message": str(error)}
+
     return {"kind": "taken", **status}
 
 
-class _Sender:
-    """Sends the `started` and `delta` frames of one answer."""
-
-    def __init__(self, channel: Channel, request: str, stop: threading.Event) -> None:
-        self._channel, self._request, self._stop = channel, request, stop
-        self._started = False
-        self._pending: list[Frame] = []
-        self._due = 0.0
-
-    def emit(self, event: Delta | Reading) -> bool:
-        if self._stop.is_set():
-            return True
-        if not self._started:
-            self._started = True
-            tokens = event.tokens if isinstance(event, Reading) else 0
-            self._channel.send({"kind": "started", "id": self._request, "promptTokens": tokens})
-        if isinstance(event, Delta):
-            optional: Frame = {
-                "generated": event.generated,
-                "tokens": event.tokens,
-                "logprobs": event.logprobs,
-            }
-            optional["reasoning"] = event.reasoning or None
-            given = {name: value for name, value in optional.items() if value is not None}
-            self._pending.append({"kind": "delta", "id": self._request, "text": event.text, **given})
-            if event.generated is None or time.monotonic() >= self._due:  # embeddings are too large to join
-                self.flush()
-        return self._stop.is_set()
-
-    def flush(self) -> None:
-        if self._pending:
-            self._channel.send(join_deltas(self._pending))
-            self._pending, self._due = [], (time.monotonic() // _GATHER + 1) * _GATHER
-
-
-def _generate(
-    channel: Channel,
-    model: Generator,
-    frame: Frame,
-    stop: threading.Event,
-    running: dict[str, threading.Event],
-    slots: threading.BoundedSemaphore,
-) -> None:
-    request = frame["id"]
-    sender = _Sender(channel, request, stop)
-    try:
-        with slots:
-            left = stop.is_set()  # while it waited for a slot
-            outcome = (
-                Finish("cancelled", 0, 0)
-                if left
-                else model.generate(frame["api"], frame["body"], sender.emit)
-            )
-        sender.flush()
-    except BaseException as error:  # noqa: BLE001 (one request's failure is not the engine's)
-        outcome = Failure("engine_failure", type(error).__name__)
-    running.pop(request, None)
-    if isinstance(outcome, Failure):
-        channel.send({"kind": "failed", "id": request, "code": outcome.code, "message": outcome.message})
-        return
-    channel.send(
-        {
-            "kind": "done",
-            "id": request,
-            "finish": outcome.reason,
-            "promptTokens": outcome.prompt_tokens,
-            "completionTokens": outcome.completion_tokens,
-            "cachedTokens": outcome.cached_tokens,
-            **({"reasoningTokens": outcome.reasoning_tokens} if outcome.reasoning_tokens else {}),
-            **({"stop": outcome.stop} if outcome.stop else {}),
-        }
-    )
-
-
 def _audit() -> dict[str, Any]:
+    """Describe this process's open files, its confinement and its timer, without any secret."""
     descriptors: dict[str, str] = {}
-    for number in range(_DESCRIPTORS):
+    for number in range(_AUDITED_DESCRIPTORS):
         try:
-            descriptors[str(number)] = str(Path(f"/proc/self/fd/{number}").readlink())
-        except OSError:
+            target = Path(f"/proc/self/fd/{number}").readlink()
+        except OSError:  # this descriptor is not open
             continue
+        descriptors[str(number)] = str(target)
+
     return {
         "descriptors": descriptors,
-        "environment": sorted(os.environ),
+        "environment": sorted(os.environ),  # the names alone
         "arguments": sys.argv,
         "confinement": confinement(),
         "seconds": remaining(),
@@ -381,16 +296,9 @@ def _audit() -> dict[str, Any]:
 def silence_standard_streams() -> None:
     """Redirect the standard streams to /dev/null, because libraries print prompts and grammars there."""
     null = os.open(os.devnull, os.O_RDWR)
-    for stream in (0, 1, 2):
+    for stream in _STANDARD_STREAMS:
         os.dup2(null, stream)
     os.close(null)
-
-
-def _try_send(channel: Channel, frame: Frame) -> None:
-    try:
-        channel.send(frame)
-    except (OSError, MythosError):
-        return
 
 
 def main() -> None:
@@ -399,7 +307,9 @@ def main() -> None:
 
     if len(sys.argv) != 2 or not sys.argv[1].isdigit():
         raise EngineError("this program is started by the hub", advice="Run: mythos serve")
-    run(int(sys.argv[1]), lambda: ServingCustodian(arm=arm))
+
+    descriptor = int(sys.argv[1])
+    run(descriptor, lambda: ServingCustodian(arm=arm))
 
 
 if __name__ == "__main__":

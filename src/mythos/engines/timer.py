@@ -17,9 +17,9 @@ from typing import Final
 from mythos._base import linux
 from mythos.errors import EngineError
 
-_KILL_AFTER: Final = 0.05
+_KILL_DELAY_SECONDS: Final = 0.05
 """Seconds between the two signals: enough for the first to be the one that ends a running process."""
-_NANOS: Final = 1_000_000_000
+_NANOSECONDS_PER_SECOND: Final = 1_000_000_000
 _SIGEVENT: Final = struct.Struct("=qii48x")  # value, signal, SIGEV_SIGNAL
 _ITIMERSPEC: Final = struct.Struct("=16xqq")  # no interval; seconds and nanoseconds
 
@@ -32,24 +32,34 @@ def arm(seconds: float) -> None:
     """
     if seconds <= 0:
         raise EngineError("the lease has ended", code="lease_ended")
-    for number, delay in ((signal.SIGKILL, _KILL_AFTER), (signal.SIGALRM, 0)):
-        nanos = max(1, int((seconds + delay) * _NANOS))  # zero would disarm it
-        linux.call(
-            "timer_settime", _timer(os.getpid(), number), 0, _ITIMERSPEC.pack(*divmod(nanos, _NANOS)), None
-        )
+
+    _set_timer(signal.SIGKILL, seconds + _KILL_DELAY_SECONDS)
+    _set_timer(signal.SIGALRM, seconds)
 
 
 def remaining() -> float:
     """Return the seconds until the timer ends this process; 0 if it is not armed."""
-    state = ctypes.create_string_buffer(_ITIMERSPEC.size)
-    linux.call("timer_gettime", _timer(os.getpid(), signal.SIGALRM), state)
-    seconds, nanos = _ITIMERSPEC.unpack(state.raw)
-    return seconds + nanos / _NANOS
+    timer_id = _timer_id(os.getpid(), signal.SIGALRM)
+    setting = ctypes.create_string_buffer(_ITIMERSPEC.size)
+    linux.call("timer_gettime", timer_id, setting)
+
+    seconds, nanoseconds = _ITIMERSPEC.unpack(setting.raw)
+    return seconds + nanoseconds / _NANOSECONDS_PER_SECOND
+
+
+def _set_timer(signal_number: int, seconds: float) -> None:
+    """Have the kernel send this signal in `seconds`, in place of any time that was set before."""
+    nanoseconds = max(1, int(seconds * _NANOSECONDS_PER_SECOND))  # zero would disarm the timer
+    setting = _ITIMERSPEC.pack(*divmod(nanoseconds, _NANOSECONDS_PER_SECOND))
+
+    timer_id = _timer_id(os.getpid(), signal_number)
+    linux.call("timer_settime", timer_id, 0, setting, None)
 
 
 @functools.cache
-def _timer(_pid: int, number: int) -> int:
-    """Create the timer for a signal, once in each process: a forked child inherits none."""
-    timer = ctypes.c_int()
-    linux.call("timer_create", time.CLOCK_BOOTTIME, _SIGEVENT.pack(0, number, 0), ctypes.byref(timer))
-    return timer.value
+def _timer_id(_pid: int, signal_number: int) -> int:
+    """Create the timer for a signal. The cache is keyed by process, because a forked child inherits none."""
+    event = _SIGEVENT.pack(0, signal_number, 0)
+    timer_id = ctypes.c_int()
+    linux.call("timer_create", time.CLOCK_BOOTTIME, event, ctypes.byref(timer_id))
+    return timer_id.value

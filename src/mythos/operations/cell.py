@@ -26,7 +26,8 @@ from mythos.engines.cell.folder import PlaintextFolder
 from mythos.engines.cell.loading import Loading
 from mythos.engines.cell.model_files import ModelFiles
 from mythos.engines.cell.relay import Relay
-from mythos.engines.cell.server import SandboxedServer, temporary_stage
+from mythos.engines.cell.server import SandboxedServer
+from mythos.engines.cell.stage import temporary_stage
 from mythos.engines.templates import ChatTemplate, ControlTokens
 from mythos.errors import InputError, MachineError, WeightsError
 from mythos.evidence.predicates import Recipe

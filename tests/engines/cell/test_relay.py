@@ -14,7 +14,7 @@ from tests.waiting import EVER
 
 from mythos.engines.cell.client import Cell
 from mythos.engines.cell.diagnosis import diagnose
-from mythos.engines.cell.relay import allowed, encode_escaped
+from mythos.engines.cell.fields import allowed, encode_escaped
 from mythos.engines.frames import EngineLoad
 from mythos.engines.templates import ControlTokens
 from mythos.errors import EngineError

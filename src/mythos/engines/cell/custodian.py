@@ -30,15 +30,17 @@ from mythos.engines.cell.folder import PlaintextFolder
 from mythos.engines.cell.loading import TICK, Loading
 from mythos.engines.cell.nodes import require_one_node
 from mythos.engines.cell.relay import Relay
-from mythos.engines.cell.server import SandboxedServer, enter_sandbox
+from mythos.engines.cell.server import SandboxedServer
+from mythos.engines.cell.stage import enter_sandbox
+from mythos.engines.channel import Channel
 from mythos.engines.custodian import ServingCustodian
 from mythos.engines.frames import Abilities, Frame
-from mythos.engines.process import Channel, attend, expect_open, hello
+from mythos.engines.process import attend, expect_open, hello
 from mythos.engines.timer import arm
 from mythos.errors import EngineError, GrantError, MachineError
 from mythos.evidence.predicates import Recipe
 
-_HEALTH_INTERVAL: Final = 5.0  # seconds between two health checks of a ready server
+_HEALTH_INTERVAL_SECONDS: Final = 5.0  # seconds between two health checks of a ready server
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,10 +67,14 @@ def prepare(recipe: Recipe, front: int, stage: Path, progress: Callable[[int, in
         InputError: the recipe needs several nodes.
         MachineError: this machine lacks a device, or the isolation level that the recipe demands.
     """
-    if fault := recipe_problem(recipe):
-        raise GrantError(f"the recipe {fault}", code="recipe")
-    offered, given = walls.probe(), devices.resolve(recipe.devices)
-    require_one_node(recipe.server, recipe.command, given.gpus)
+    if problem := recipe_problem(recipe):
+        raise GrantError(f"the recipe {problem}", code="recipe")
+
+    support = walls.probe()
+    recipe_devices = devices.resolve(recipe.devices)
+    require_one_node(recipe.server, recipe.command, recipe_devices.gpus)
+
+    # Protocol 10, Messages to the engine: on `prepare`, the server's files are checked against the recipe.
     installed = installation.examine(recipe.files, image=recipe.image, progress=progress)
     if installed.digest != recipe.digest:
         raise GrantError(
@@ -77,37 +83,58 @@ def prepare(recipe: Recipe, front: int, stage: Path, progress: Callable[[int, in
             advice="Install what was granted, or request a grant for what is here: mythos cell recipe",
             code="other_recipe",
         )
-    level, lacking = offered.level(front, installed.changeable)
+
+    level = _require_isolation(recipe, support, front, installed.changeable)
+
+    enter_sandbox(support, stage)
+    confine.hide_memory()
+    return RunnableRecipe(recipe, support, recipe_devices, level)
+
+
+def _require_isolation(
+    recipe: Recipe, support: walls.IsolationSupport, front: int, changeable: str | None
+) -> str:
+    """Return the isolation level that a recipe gets here. Raises `MachineError` if that is too weak.
+
+    `changeable` is a file of the server that another user could change, if there is one.
+    """
+    level, shortfall = support.level(front, changeable)
     if not isolation_suffices(level, recipe.walls):
         raise MachineError(
             "the grant demands stronger walls than a cell gets here",
             expected=recipe.walls,
-            found=f"{level}, because {lacking}",
+            found=f"{level}, because {shortfall}",
             advice="See mythos doctor.",
             code="weaker_walls",
         )
-    if offered.bubblewrap is None and not landlock.available():
-        raise MachineError("a cell needs namespaces or Landlock", found=lacking, code="weaker_walls")
-    if recipe.image and offered.user and installed.changeable:  # its setpriv would run as root
-        raise MachineError(
-            f"root runs no image that others can change, as {installed.changeable}", code="weaker_walls"
-        )
-    enter_sandbox(offered, stage)
-    confine.hide_memory()
-    return RunnableRecipe(recipe, offered, given, level)
+
+    if support.bubblewrap is None and not landlock.available():
+        raise MachineError("a cell needs namespaces or Landlock", found=shortfall, code="weaker_walls")
+
+    # The image's own `setpriv` would run as root.
+    if recipe.image and support.user and changeable:
+        raise MachineError(f"root runs no image that others can change, as {changeable}", code="weaker_walls")
+
+    return level
 
 
 class _Cell:
     """Starts, monitors and queries the server, in an event loop beside the thread that reads frames."""
 
     def __init__(self, channel: Channel, prepared: RunnableRecipe, stage: Path, trace: Frame) -> None:
-        self._channel, self._prepared, self._stage, self._trace = channel, prepared, stage, trace
+        self._channel = channel
+        self._prepared = prepared
+        self._stage = stage
+        self._trace = trace
         self._loop = asyncio.new_event_loop()
+
+        # These are set when the server is ready.
         self._relay: Relay | None = None
         self._abilities = Abilities()
-        self._answers: dict[str, asyncio.Task[None]] = {}
+
+        self._answers: dict[str, asyncio.Task[None]] = {}  # by the id of each unfinished request
         self._measuring: asyncio.Task[None] | None = None
-        self._memory_kills = memory_kills()
+        self._memory_kills_when_healthy = memory_kills()
 
     @property
     def facts(self) -> Frame:
@@ -122,45 +149,68 @@ class _Cell:
             end(error)
 
     async def _serve(self, readers: dict[str, SealedReader]) -> None:
-        prepared, folder = self._prepared, PlaintextFolder(self._stage / "weights", dict(readers))
+        """Show the weights, start the server and watch it. This ends only by raising what went wrong."""
+        prepared = self._prepared
+        folder = PlaintextFolder(self._stage / "weights", dict(readers))
         control = control_words(readers)
         readers.clear()  # the folder alone decides how long the keys are needed
-        showing = self._loop.run_in_executor(
-            None, functools.partial(folder.show, namespaces=bool(prepared.walls.bubblewrap))
-        )
-        while not (await asyncio.wait([showing], timeout=TICK))[0]:
-            self._report("decrypting", folder.done, folder.total)
-        showing.result()
+        await self._show_weights(folder)
+
         server = SandboxedServer(prepared.recipe, prepared.walls, prepared.devices, self._stage, folder)
         confine.confine_custodian()
         self._trace["groups"].append(server.process.pid)
         self._report("starting the engine", min(folder.done, folder.total), folder.total)
-        watching = asyncio.create_task(
-            self._watch(server, Relay(prepared.recipe, server.port, server.model, control), folder)
-        )
-        exited = self._loop.run_in_executor(None, server.wait)
-        await asyncio.wait([watching, exited], return_when=asyncio.FIRST_COMPLETED)
+
+        relay = Relay(prepared.recipe, server.port, server.model, control)
+        watching = asyncio.create_task(self._watch(server, relay, folder))
+        server_exit = self._loop.run_in_executor(None, server.wait)
+        await asyncio.wait([watching, server_exit], return_when=asyncio.FIRST_COMPLETED)
+
+        # A file that did not decrypt comes first, because it explains whatever else has happened.
         if folder.failure is not None:
             raise folder.failure
-        if exited.done():
-            kills = memory_kills() - self._memory_kills
-            served, recipe = self._relay is not None, prepared.recipe
-            raise diagnose(exited.result(), server.tail, served=served, memory_kills=kills, recipe=recipe)
+        if server_exit.done():
+            raise diagnose(
+                server_exit.result(),
+                server.tail,
+                served=self._relay is not None,
+                memory_kills=memory_kills() - self._memory_kills_when_healthy,
+                recipe=prepared.recipe,
+            )
         watching.result()
 
+    async def _show_weights(self, folder: PlaintextFolder) -> None:
+        """Provide the plain files in another thread, and report its progress until it is done."""
+        show = functools.partial(folder.show, namespaces=bool(self._prepared.walls.bubblewrap))
+        showing = self._loop.run_in_executor(None, show)
+
+        while True:
+            finished, _ = await asyncio.wait([showing], timeout=TICK)
+            if finished:
+                break
+            self._report("decrypting", folder.done, folder.total)
+
+        showing.result()
+
     async def _watch(self, server: SandboxedServer, relay: Relay, folder: PlaintextFolder) -> None:
+        """Wait until the server is ready, and then check its health until it stalls or a read fails."""
         patience = self._prepared.recipe.patience_seconds
-        self._abilities = await Loading(server, folder, patience, self._report).until_ready(relay)
+        loading = Loading(server, folder, patience, self._report)
+        self._abilities = await loading.until_ready(relay)
+
         if folder.failure is None:
             self._relay = relay
             self._channel.send({"kind": "ready", **self.facts})
-        well_at = time.monotonic()
+
+        healthy_at = time.monotonic()
         while folder.failure is None:
             if await relay.healthy(patience):
-                well_at, self._memory_kills = time.monotonic(), memory_kills()
-            elif time.monotonic() - well_at > patience:
+                healthy_at = time.monotonic()
+                self._memory_kills_when_healthy = memory_kills()
+            elif time.monotonic() - healthy_at > patience:
                 raise EngineError(f"the engine has not been healthy for {patience} s", code="stalled")
-            await asyncio.sleep(min(_HEALTH_INTERVAL, patience / 4))
+
+            await asyncio.sleep(min(_HEALTH_INTERVAL_SECONDS, patience / 4))
 
     def _report(self, stage: str, done: int, total: int) -> None:
         self._channel.send(
@@ -172,30 +222,45 @@ class _Cell:
         self._loop.call_soon_threadsafe(self._take, frame)
 
     def _take(self, frame: Frame) -> None:
-        if frame["kind"] == "generate":
-            self._answers[frame["id"]] = self._loop.create_task(self._answer(frame))
-            return
-        if frame["kind"] == "measure":
-            if self._relay and (self._measuring is None or self._measuring.done()):
-                self._measuring = self._loop.create_task(self._measure(self._relay, frame["id"]))
-            return
-        for name in [*self._answers] if frame["kind"] == "take_up" else [frame["id"]]:
-            if task := self._answers.pop(name, None):
-                task.cancel()
+        match frame["kind"]:
+            case "generate":
+                self._answers[frame["id"]] = self._loop.create_task(self._answer(frame))
 
-    async def _measure(self, relay: Relay, request: str) -> None:
+            case "measure":
+                is_measuring = self._measuring is not None and not self._measuring.done()
+                if self._relay is not None and not is_measuring:
+                    self._measuring = self._loop.create_task(self._measure(self._relay, frame["id"]))
+
+            case "take_up":  # the front that waited for the answers is gone
+                for request_id in list(self._answers):
+                    self._cancel(request_id)
+
+            case _:  # `cancel`
+                self._cancel(frame["id"])
+
+    def _cancel(self, request_id: str) -> None:
+        task = self._answers.pop(request_id, None)
+        if task is not None:
+            task.cancel()
+
+    async def _measure(self, relay: Relay, request_id: str) -> None:
         load = await relay.measure_load()
-        with contextlib.suppress(OSError):
-            self._channel.send({"kind": "measured", "id": request, "load": asdict(load) if load else None})
+        fields = None if load is None else asdict(load)
+
+        with contextlib.suppress(OSError):  # the front is gone
+            self._channel.send({"kind": "measured", "id": request_id, "load": fields})
 
     async def _answer(self, frame: Frame) -> None:
+        """Relay a `generate` frame to the server, and its answer to the front."""
+
         def send(reply: Mapping[str, Any]) -> None:
             self._channel.send({**reply, "id": frame["id"]})
 
         try:
             if self._relay is None:
                 raise EngineError("not ready")
-            send(await self._relay.answer(frame, send))
+            last_frame = await self._relay.answer(frame, send)
+            send(last_frame)
         except Exception as error:  # noqa: BLE001 (one request's failure is not the cell's)
             with contextlib.suppress(OSError):
                 send({"kind": "failed", "code": "engine_failure", "message": type(error).__name__})
@@ -216,32 +281,55 @@ def run_custodian(
         end: ends this process with an error, from any thread.
     """
     channel.send({**hello(), "trace": trace})
-    if (frame := channel.receive()) is None:
+
+    prepare_frame = channel.receive()
+    if prepare_frame is None:
         return
-    recipe = Recipe.from_dict(frame.get("recipe"))
+    recipe = Recipe.from_dict(prepare_frame.get("recipe"))
     prepared = prepare(recipe, front, stage, channel.progress("checking the engine"))
-    # Only now: a lease counts from the moment at which its key was made.
+
+    # The keys are made only now, because a lease counts from the moment at which its key was made.
+    # Protocol 10, Opening, step 2: the custodian takes only shares that name this recipe's digest.
     custodian = ServingCustodian(recipe_digest(recipe), arm=arm)
     channel.send({"kind": "prepared", "walls": prepared.level, **custodian.hello()})
-    if (frame := channel.receive()) is None:
+
+    open_frame = channel.receive()
+    if open_frame is None:
         return
-    expect_open(frame)
-    if bool(frame.get("adapter")) != any("{adapter}" in word for word in recipe.command):
+    expect_open(open_frame)
+    _require_adapter_as_in_recipe(open_frame, recipe)
+
+    readers, opened_fields = custodian.open_files(open_frame)
+    arm(custodian.remaining())
+    channel.send({"kind": "opened", **opened_fields})
+
+    cell = _Cell(channel, prepared, stage, trace)
+    threading.Thread(target=cell.run, args=(readers, end), daemon=True).start()
+    _serve_front(channel, custodian, cell, alone_seconds=open_frame.get("alone") or 0)
+
+
+def _require_adapter_as_in_recipe(open_frame: Frame, recipe: Recipe) -> None:
+    has_adapter = bool(open_frame.get("adapter"))
+    applies_adapter = any("{adapter}" in word for word in recipe.command)
+    if has_adapter != applies_adapter:
         raise GrantError(
             "the hub has an adapter and the recipe applies none, or the reverse", code="other_recipe"
         )
-    readers, facts = custodian.open_files(frame)
-    arm(custodian.remaining())
-    channel.send({"kind": "opened", **facts})
-    cell = _Cell(channel, prepared, stage, trace)
-    threading.Thread(target=cell.run, args=(readers, end), daemon=True).start()
-    alone = frame.get("alone") or 0
+
+
+def _serve_front(channel: Channel, custodian: ServingCustodian, cell: _Cell, alone_seconds: float) -> None:
+    """Handle the front's frames until it goes away. Protocol 10, Messages to the engine, lists them."""
     while (frame := channel.receive()) is not None:
-        if frame["kind"] in {"generate", "cancel", "take_up", "measure"}:
-            cell.take(frame)
-        elif frame["kind"] == "here":
-            channel.expect(alone)
-        else:
-            attend(channel, custodian, frame)
-        if frame["kind"] == "take_up":
-            channel.send({**hello(), **custodian.held(), **cell.facts}, fresh=True)
+        match frame["kind"]:
+            case "generate" | "cancel" | "measure":
+                cell.take(frame)
+
+            case "here":  # a heartbeat
+                channel.expect(alone_seconds)
+
+            case "take_up":
+                cell.take(frame)
+                channel.send({**hello(), **custodian.held(), **cell.facts}, fresh=True)
+
+            case _:
+                attend(channel, custodian, frame)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Final, Self
 
@@ -21,7 +21,7 @@ from mythos.errors import EngineError, MachineError, MythosError
 from mythos.units import Bytes
 
 _DATA_ONLY: Final = walls.READ_ONLY | walls.NO_SUID_NO_DEVICES | walls.NO_PROGRAMS
-_SLACK: Final = 2 << 20  # a file's last page may be a huge one
+_HUGE_PAGE_BYTES: Final = 2 << 20  # a file's last page may be a huge one
 
 
 class PlaintextFolder:
@@ -37,7 +37,7 @@ class PlaintextFolder:
         self.total = sum(reader.file.plaintext_bytes for reader in readers.values())
         self.descriptors: list[int] = []
         self._readers: Mapping[str, SealedReader] = readers
-        self._files: PlainFiles | None = None
+        self._fuse: PlainFiles | None = None
         self._decrypted = 0
 
     @classmethod
@@ -51,19 +51,20 @@ class PlaintextFolder:
         place.mkdir()
         (place / "model").symlink_to(model.resolve())
 
-        if links := [file for file in files if file.is_symlink()]:
+        links = [file for file in files if file.is_symlink()]
+        if links:
             (place / "blobs").symlink_to(links[0].resolve().parent)
         return folder
 
     @property
     def done(self) -> int:
         """Count the bytes that were decrypted so far; with FUSE, some more than once."""
-        return self._files.served if self._files else self._decrypted
+        return self._fuse.served if self._fuse else self._decrypted
 
     @property
     def failure(self) -> MythosError | None:
         """Return why a read through FUSE failed, if one did."""
-        return self._files.failure if self._files else None
+        return self._fuse.failure if self._fuse else None
 
     def show(self, *, namespaces: bool, fuse: bool = True) -> str:
         """Provide the files, and return how: `fuse`, `tmpfs` or `memfd`. The latter two then drop the keys.
@@ -75,7 +76,22 @@ class PlaintextFolder:
         self.place.mkdir()
         if namespaces and fuse and self._mount_fuse():
             return "fuse"
-        if self.total > (free := min([free_memory(), *memory_limits()])):
+
+        self._require_free_memory()
+        if namespaces:
+            self._show_in_tmpfs()
+            return "tmpfs"
+
+        self._show_in_memory_files()
+        return "memfd"
+
+    def hold(self) -> None:
+        """Point the links at this process's descriptors. The server's first process calls this."""
+        (self.place / "descriptors").symlink_to(f"/proc/{os.getpid()}/fd")
+
+    def _require_free_memory(self) -> None:
+        free = min([free_memory(), *memory_limits()])
+        if self.total > free:
             raise EngineError(
                 "the plain weights do not fit into memory",
                 expected=Bytes(self.total).human,
@@ -83,58 +99,84 @@ class PlaintextFolder:
                 advice="Give the cell namespaces and /dev/fuse: it then decrypts only what is read.",
                 code="out_of_memory",
             )
-        size = self.total + _SLACK * len(self._readers)
-        if not (namespaces and walls.mount_memory(self.place, size, 0o755, huge=True)) and swap():
-            raise MachineError(
-                "the plain weights could be written to swap",
-                advice="Run swapoff -a, or give the cell /dev/fuse.",
-            )
-        targets = {
-            reader: self._create(path, linked=not namespaces) for path, reader in self._readers.items()
-        }
-        decrypt_files(targets, self._count)
-        self._readers = {}
-        for descriptor in targets.values():
-            (os.close if namespaces else linux.freeze)(descriptor)
-        if namespaces:
-            walls.mount("", self.place, walls.REMOUNT | _DATA_ONLY)
-        return "tmpfs" if namespaces else "memfd"
 
-    def _count(self, done: int, _total: int) -> None:
+    def _show_in_tmpfs(self) -> None:
+        size = self.total + _HUGE_PAGE_BYTES * len(self._readers)
+        is_kept_out_of_swap = walls.mount_memory(self.place, size, 0o755, huge=True)
+        if not is_kept_out_of_swap:
+            _require_no_swap()
+
+        for descriptor in self._decrypt_all(self._create_file):
+            os.close(descriptor)
+        walls.mount("", self.place, walls.REMOUNT | _DATA_ONLY)
+
+    def _show_in_memory_files(self) -> None:
+        _require_no_swap()
+
+        for descriptor in self._decrypt_all(self._create_link_to_memory_file):
+            linux.freeze(descriptor)
+
+    def _decrypt_all(self, create: Callable[[Path], int]) -> list[int]:
+        """Decrypt each file into the descriptor that `create` opens for its path, and drop the keys."""
+        descriptors: dict[SealedReader, int] = {}
+        for name, reader in self._readers.items():
+            path = self.place / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            descriptors[reader] = create(path)
+
+        decrypt_files(descriptors, self._note_progress)
+        self._readers = {}
+        return list(descriptors.values())
+
+    def _note_progress(self, done: int, _total: int) -> None:
         self._decrypted = done
 
-    def _create(self, name: str, *, linked: bool) -> int:
-        path = self.place / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        if not linked:
-            return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o444)
-        self.descriptors.append(descriptor := linux.memory_file("weights"))
+    def _create_file(self, path: Path) -> int:
+        return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o444)
+
+    def _create_link_to_memory_file(self, path: Path) -> int:
+        """Create a memory file, and a link at `path` that leads to it once `hold` was called."""
+        descriptor = linux.memory_file("weights")
+        self.descriptors.append(descriptor)
         path.symlink_to(self.place / "descriptors" / str(descriptor))
         return descriptor
 
-    def hold(self) -> None:
-        """Point the links at this process's descriptors. The server's first process calls this."""
-        (self.place / "descriptors").symlink_to(f"/proc/{os.getpid()}/fd")
-
     def _mount_fuse(self) -> bool:
+        """Mount the file system that decrypts on demand, and tell whether this machine allowed it."""
         try:
             device = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
         except OSError:
             return False
+
         options = f"fd={device},rootmode=40000,user_id={os.getuid()},group_id={os.getgid()},allow_other"
         try:
             walls.mount("fuse", self.place, _DATA_ONLY, options)
         except OSError:
             os.close(device)
             return False
-        # Never stat the mount from here: a process that is killed while it waits for itself cannot end.
-        mounts = (line.split() for line in read_setting(Path("/proc/self/mountinfo")).splitlines())
-        number = next(
-            fields[2] for fields in mounts if fields[4] == str(self.place.parent.resolve() / self.place.name)
-        )
-        with contextlib.suppress(OSError):  # only root may; the kernel's 128 kB cost more requests
-            Path("/sys/class/bdi", number, "read_ahead_kb").write_text(
-                str(READ_AHEAD >> 10), encoding="ascii"
-            )
-        self._files = PlainFiles(device, self._readers, cores())
+
+        _raise_read_ahead(self.place)
+        self._fuse = PlainFiles(device, self._readers, cores())
         return True
+
+
+def _require_no_swap() -> None:
+    if swap():
+        raise MachineError(
+            "the plain weights could be written to swap",
+            advice="Run swapoff -a, or give the cell /dev/fuse.",
+        )
+
+
+def _raise_read_ahead(place: Path) -> None:
+    """Let the kernel read further ahead in a FUSE mount than its default of 128 kB, which costs requests."""
+    # Never stat the mount from here: a process that is killed while it waits for itself cannot end.
+    mount_point = str(place.parent.resolve() / place.name)
+
+    for line in read_setting(Path("/proc/self/mountinfo")).splitlines():
+        _id, _parent_id, device_number, _root, mounted_at, *_ = line.split()
+        if mounted_at == mount_point:
+            setting = Path("/sys/class/bdi", device_number, "read_ahead_kb")
+            with contextlib.suppress(OSError):  # only root may
+                setting.write_text(str(READ_AHEAD // 1024), encoding="ascii")
+            return

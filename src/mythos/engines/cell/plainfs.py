@@ -23,26 +23,53 @@ from mythos.custody.memory import allocate
 from mythos.custody.reader import SealedReader
 from mythos.errors import MythosError
 
-_LOOKUP, _GETATTR, _OPEN, _READ, _STATFS, _RELEASE, _INIT = 1, 3, 14, 15, 17, 18, 26
-_OPENDIR, _READDIR, _RELEASEDIR = 27, 28, 29
+# The kernel's operations.
+_LOOKUP: Final = 1
+_GETATTR: Final = 3
+_OPEN: Final = 14
+_READ: Final = 15
+_STATFS: Final = 17
+_RELEASE: Final = 18
+_INIT: Final = 26
+_OPENDIR: Final = 27
+_READDIR: Final = 28
+_RELEASEDIR: Final = 29
 _UNANSWERED: Final = frozenset({2, 36, 42})  # FORGET, INTERRUPT, BATCH_FORGET
-_KEEP_CACHE: Final = 2
+
+# The kernel's structures, under their names in `fuse.h`. The fields that are not used here are padding.
+_IN_HEADER: Final = struct.Struct("=IIQQ16x")  # length, operation, request id, node id
+_OUT_HEADER: Final = struct.Struct("=IiQ")  # length, negated error number, request id
+_READ_IN: Final = struct.Struct("=8xQI")  # offset, size
+_INIT_OUT: Final = struct.Struct("=IIIIHHIIH34x")  # see `_init_reply`
+_ENTRY_OUT: Final = struct.Struct("=QQQQ8x")  # node id, generation, seconds to cache the name and attributes
+_ATTR_OUT: Final = struct.Struct("=Q8x")  # seconds to cache the attributes
+_ATTR: Final = struct.Struct("=QQQ36xIIIIII4x")  # node id, size, blocks, mode, links, ids, device, block size
+_OPEN_OUT: Final = struct.Struct("=QI4x")  # file handle, flags
+_STATFS_OUT: Final = struct.Struct("=40xIII28x")  # block size, longest name, fragment size
+_DIRENT: Final = struct.Struct("=QQII")  # node id, offset of the next entry, length of the name, type
+
+_PROTOCOL_VERSION: Final = (7, 31)
 _FEATURES: Final = 1 | 1 << 22  # FUSE_ASYNC_READ, FUSE_MAX_PAGES
-_REQUEST: Final = struct.Struct("=IIQQ16x")  # length, operation, number, node
-_REPLY: Final = struct.Struct("=IiQ")
-_RANGE: Final = struct.Struct("=8xQI")
-_FOREVER: Final = 1 << 30
-_MAX_READ: Final = 1 << 20
+_KEEP_CACHE: Final = 2  # FOPEN_KEEP_CACHE
+_CACHE_SECONDS: Final = 1 << 30  # nothing here ever changes
+_ROOT_ID: Final = 1
+_PAGE_BYTES: Final = 4096
+_BLOCK_BYTES: Final = 512
+_DIRENT_ALIGNMENT: Final = 8
+_MAX_NAME_BYTES: Final = 255
+_MAX_REQUEST_BYTES: Final = 16 << 10
+_MAX_READ_BYTES: Final = 1 << 20
 _MAX_THREADS: Final = 32
 """More threads would exceed the memory bandwidth, and each needs a few segments of buffer."""
 READ_AHEAD: Final = 4 << 20
 
-_Key = tuple[SealedReader, int]
+_SegmentKey = tuple[SealedReader, int]
+"""A file, and the index of one of its segments."""
 
 
 @dataclass(slots=True)
 class _Node:
-    """A file (with a `reader`) or a folder. Its number is its place in the list of nodes, plus one."""
+    """A file, which has a `reader`, or a folder, which has the node id of each name in it."""
 
     reader: SealedReader | None = None
     children: dict[bytes, int] = field(default_factory=dict[bytes, int])
@@ -50,61 +77,93 @@ class _Node:
 
 @dataclass(slots=True)
 class _Segment:
+    """One segment of a file, in plaintext.
+
+    Attributes:
+        buffer: holds the plaintext once `decrypted` is done.
+        unread_bytes: how much of it the kernel has not been sent yet.
+        decrypted: raises if the segment did not decrypt.
+        users: how many requests are using the buffer now.
+    """
+
     buffer: memoryview
-    unread: int
-    filled: Future[None]
+    unread_bytes: int
+    decrypted: Future[None]
     users: int = 0
 
 
 class _Segments:
     """Decrypts segments on all cores, with read-ahead, in a bounded number of buffers."""
 
-    def __init__(self, size: int, threads: int) -> None:
-        self._size, self._ahead = size, threads
+    def __init__(self, segment_bytes: int, threads: int) -> None:
+        self._segment_bytes = segment_bytes
+        self._segments_ahead = threads
         self._capacity = 16 + 4 * threads  # eight workers of a server may each read another shard
+        self._history_length = 4 * self._capacity
         self._pool = ThreadPoolExecutor(threads)
+
         self._lock = threading.Lock()
-        self._held: OrderedDict[_Key, _Segment] = OrderedDict()
-        self._recent: OrderedDict[_Key, None] = OrderedDict()
-        self._free: list[memoryview] = []
+        self._buffered: OrderedDict[_SegmentKey, _Segment] = OrderedDict()  # the oldest first
+        self._recently_read: OrderedDict[_SegmentKey, None] = OrderedDict()
+        self._free_buffers: list[memoryview] = []
 
     def take(self, reader: SealedReader, index: int) -> _Segment:
-        """Return a segment, whose buffer is valid once it is `filled`, and until it is given back."""
-        key = reader, index
+        """Return a segment, whose buffer is valid once it is `decrypted`, and until it is given back."""
+        key = (reader, index)
         with self._lock:
-            segment = self._held.get(key) or self._begin(key)
+            segment = self._buffered.get(key) or self._start_decrypting(reader, index)
             segment.users += 1
-            if key not in self._recent:
-                self._recent[key] = None
-                if len(self._recent) > 4 * self._capacity:
-                    self._recent.popitem(last=False)
-                if (reader, index - 1) in self._recent:
-                    self._read_ahead(reader, index)
+
+            if key not in self._recently_read:
+                self._remember(key)
+                is_sequential = (reader, index - 1) in self._recently_read
+                if is_sequential:
+                    self._read_ahead(reader, index + 1)
+
         return segment
 
-    def give_back(self, key: _Key, segment: _Segment, read: int) -> None:
+    def give_back(self, key: _SegmentKey, segment: _Segment, bytes_read: int) -> None:
         """Reuse a buffer as soon as the kernel has all of it, while it is still in the processor's cache."""
         with self._lock:
             segment.users -= 1
-            segment.unread -= read
-            if segment.unread <= 0 and not segment.users:
-                self._free.append(self._held.pop(key).buffer)
+            segment.unread_bytes -= bytes_read
+            if segment.unread_bytes <= 0 and not segment.users:
+                self._free(key)
 
-    def _read_ahead(self, reader: SealedReader, index: int) -> None:
-        for later in range(index + 1, min(index + 1 + self._ahead, reader.file.layout.segments)):
-            if (reader, later) not in self._held and (reader, later) not in self._recent:
-                self._begin((reader, later))
+    def _remember(self, key: _SegmentKey) -> None:
+        self._recently_read[key] = None
+        if len(self._recently_read) > self._history_length:
+            self._recently_read.popitem(last=False)
 
-    def _begin(self, key: _Key) -> _Segment:
-        if len(self._held) >= self._capacity:
-            idle = (old for old, held in self._held.items() if not held.users and held.filled.done())
-            if (oldest := next(idle, None)) is not None:
-                self._free.append(self._held.pop(oldest).buffer)
-        buffer = self._free.pop() if self._free else allocate(self._size)
-        start, length = key[0].file.layout.plain(key[1])
-        filled = self._pool.submit(key[0].read_into, start, buffer[:length])
-        self._held[key] = segment = _Segment(buffer, length, filled)
+    def _read_ahead(self, reader: SealedReader, first_index: int) -> None:
+        end_index = min(first_index + self._segments_ahead, reader.file.layout.segments)
+        for index in range(first_index, end_index):
+            key = (reader, index)
+            if key not in self._buffered and key not in self._recently_read:
+                self._start_decrypting(reader, index)
+
+    def _start_decrypting(self, reader: SealedReader, index: int) -> _Segment:
+        if len(self._buffered) >= self._capacity:
+            self._free_oldest_idle()
+        buffer = self._free_buffers.pop() if self._free_buffers else allocate(self._segment_bytes)
+
+        start, length = reader.file.layout.plain(index)
+        decrypted = self._pool.submit(reader.read_into, start, buffer[:length])
+
+        segment = _Segment(buffer, unread_bytes=length, decrypted=decrypted)
+        self._buffered[reader, index] = segment
         return segment
+
+    def _free_oldest_idle(self) -> None:
+        """Free the oldest buffer that is neither being filled nor being sent, if there is one."""
+        for key, segment in self._buffered.items():
+            if not segment.users and segment.decrypted.done():
+                self._free(key)
+                return
+
+    def _free(self, key: _SegmentKey) -> None:
+        segment = self._buffered.pop(key)
+        self._free_buffers.append(segment.buffer)
 
 
 class PlainFiles:
@@ -123,102 +182,173 @@ class PlainFiles:
     def __init__(self, device: int, readers: Mapping[str, SealedReader], threads: int) -> None:
         self.served = 0
         self.failure: MythosError | None = None
-        self._device, self._nodes = device, [_Node()]
-        for path, reader in sorted(readers.items()):
-            node = self._nodes[0]
-            for name in os.fsencode(path).split(b"/"):
-                if name not in node.children:
-                    self._nodes.append(_Node())
-                    node.children[name] = len(self._nodes)
-                node = self._nodes[node.children[name] - 1]
-            node.reader = reader
+        self._device = device
+        self._nodes = _build_tree(readers)
+
         threads = min(threads, _MAX_THREADS)
-        self._segments = _Segments(max(reader.file.segment_bytes for reader in readers.values()), threads)
+        segment_bytes = max(reader.file.segment_bytes for reader in readers.values())
+        self._segments = _Segments(segment_bytes, threads)
+
         for _ in range(threads):
             threading.Thread(target=self._serve, daemon=True).start()
 
     def _serve(self) -> None:
-        request = bytearray(1 << 14)
+        """Read the kernel's requests and answer them, until the file system is unmounted."""
+        request = bytearray(_MAX_REQUEST_BYTES)
         while True:
             try:
                 os.readv(self._device, [request])
-            except FileNotFoundError:  # the reader was killed
+            except FileNotFoundError:  # the process that asked was killed
                 continue
             except OSError:  # unmounted
                 return
-            length, operation, number, node = map(int, _REQUEST.unpack_from(request))
-            body = request[_REQUEST.size : length]
+
+            length, operation, request_id, node_id = _IN_HEADER.unpack_from(request)
+            body = request[_IN_HEADER.size : length]
             try:
-                if operation == _READ and (reader := self._nodes[node - 1].reader):
-                    self._read(number, reader, *_RANGE.unpack_from(body))
-                elif operation not in _UNANSWERED:
-                    self._reply(number, [self._answer(operation, node, bytes(body))])
+                self._handle(operation, request_id, node_id, body)
             except MythosError as error:
                 self.failure = error
-                self._reply(number, [], errno.EIO)
+                self._reply(request_id, [], errno.EIO)
             except OSError as error:
-                self._reply(number, [], error.errno or errno.EIO)
+                self._reply(request_id, [], error.errno or errno.EIO)
 
-    def _reply(self, number: int, parts: list[bytes | memoryview], code: int = 0) -> None:
-        with contextlib.suppress(OSError):  # the reader was killed
-            os.writev(self._device, [_REPLY.pack(_REPLY.size + sum(map(len, parts)), -code, number), *parts])
+    def _handle(self, operation: int, request_id: int, node_id: int, body: bytearray) -> None:
+        if operation in _UNANSWERED:
+            return
 
-    def _read(self, number: int, reader: SealedReader, offset: int, size: int) -> None:
+        reader = self._nodes[node_id].reader if operation == _READ else None
+        if reader is not None:
+            offset, size = _READ_IN.unpack_from(body)
+            self._read(request_id, reader, offset, size)
+        else:
+            self._reply(request_id, [self._answer(operation, node_id, bytes(body))])
+
+    def _reply(self, request_id: int, parts: list[bytes | memoryview], error: int = 0) -> None:
+        length = _OUT_HEADER.size + sum(map(len, parts))
+        header = _OUT_HEADER.pack(length, -error, request_id)
+
+        with contextlib.suppress(OSError):  # the process that asked was killed
+            os.writev(self._device, [header, *parts])
+
+    def _read(self, request_id: int, reader: SealedReader, offset: int, size: int) -> None:
+        """Reply with a range of a file, straight from the buffers of the segments that cover it."""
         layout = reader.file.layout
         end = min(offset + size, layout.plaintext)
-        taken: list[tuple[_Key, _Segment, int]] = []
+        if end <= offset:
+            self._reply(request_id, [])
+            return
+
+        borrowed: list[tuple[int, _Segment, int]] = []
         parts: list[bytes | memoryview] = []
         try:
-            for index in layout.covering(offset, end) if end > offset else ():
-                start, length = layout.plain(index)
-                segment = self._segments.take(reader, index)
-                parts.append(segment.buffer[max(offset - start, 0) : min(end - start, length)])
-                taken.append(((reader, index), segment, len(parts[-1])))
-                segment.filled.result()
-            self._reply(number, parts)
-            self.served += max(0, end - offset)
-        finally:
-            for entry in taken:
-                self._segments.give_back(*entry)
+            for index in layout.covering(offset, end):
+                segment_start, segment_length = layout.plain(index)
+                part_start = max(offset - segment_start, 0)
+                part_end = min(end - segment_start, segment_length)
 
-    def _answer(self, operation: int, node: int, body: bytes) -> bytes:
+                segment = self._segments.take(reader, index)
+                borrowed.append((index, segment, part_end - part_start))
+
+                segment.decrypted.result()
+                parts.append(segment.buffer[part_start:part_end])
+
+            self._reply(request_id, parts)
+            self.served += end - offset
+        finally:
+            for index, segment, bytes_read in borrowed:
+                self._segments.give_back((reader, index), segment, bytes_read)
+
+    def _answer(self, operation: int, node_id: int, body: bytes) -> bytes:
+        """Return the reply to any operation but the reading of a file. A refusal is an `OSError`."""
         if operation == _INIT:
-            return struct.pack(
-                "=IIIIHHIIH34x", 7, 31, READ_AHEAD, _FEATURES, 64, 48, 4096, 1, _MAX_READ >> 12
-            )
+            return _init_reply()
+
         if operation == _LOOKUP:
-            child = self._nodes[node - 1].children.get(body.rstrip(b"\0"))
-            if child is None:
+            name = body.rstrip(b"\0")
+            child_id = self._nodes[node_id].children.get(name)
+            if child_id is None:
                 raise FileNotFoundError(errno.ENOENT, "")
-            return struct.pack("=QQQQ8x", child, 0, _FOREVER, _FOREVER) + self._attributes(child)
+            return _ENTRY_OUT.pack(child_id, 0, _CACHE_SECONDS, _CACHE_SECONDS) + self._attributes(child_id)
+
         if operation == _GETATTR:
-            return struct.pack("=Q8x", _FOREVER) + self._attributes(node)
-        if operation in {_OPEN, _OPENDIR}:
-            return struct.pack("=QI4x", 0, _KEEP_CACHE if operation == _OPEN else 0)
+            return _ATTR_OUT.pack(_CACHE_SECONDS) + self._attributes(node_id)
+
+        if operation == _OPEN:
+            return _OPEN_OUT.pack(0, _KEEP_CACHE)
+
+        if operation == _OPENDIR:
+            return _OPEN_OUT.pack(0, 0)
+
         if operation == _READDIR:
-            return self._listing(self._nodes[node - 1], *_RANGE.unpack_from(body))
+            first_entry, max_bytes = _READ_IN.unpack_from(body)
+            return self._listing(self._nodes[node_id], first_entry, max_bytes)
+
         if operation == _STATFS:
-            return struct.pack("=40xIII28x", 4096, 255, 4096)
+            return _STATFS_OUT.pack(_PAGE_BYTES, _MAX_NAME_BYTES, _PAGE_BYTES)
+
         if operation in {_RELEASE, _RELEASEDIR}:
             return b""
+
         raise OSError(errno.ENOSYS, "")
 
-    def _listing(self, folder: _Node, start: int, room: int) -> bytes:
+    def _listing(self, folder: _Node, first_entry: int, max_bytes: int) -> bytes:
+        """List as many of a folder's entries as fit. The kernel asks again for the rest."""
+        children = list(folder.children.items())
+
         listing = bytearray()
-        for place, (name, node) in enumerate(list(folder.children.items())[start:], start + 1):
-            kind = stat.S_IFREG if self._nodes[node - 1].reader else stat.S_IFDIR
-            entry = struct.pack("=QQII", node, place, len(name), kind >> 12) + name + bytes(-len(name) % 8)
-            if len(listing) + len(entry) > room:
+        for index in range(first_entry, len(children)):
+            name, node_id = children[index]
+            mode = stat.S_IFREG if self._nodes[node_id].reader else stat.S_IFDIR
+            entry_type = mode >> 12  # IFTODT in dirent.h
+            padding = bytes(-len(name) % _DIRENT_ALIGNMENT)
+            entry = _DIRENT.pack(node_id, index + 1, len(name), entry_type) + name + padding
+
+            if len(listing) + len(entry) > max_bytes:
                 break
             listing += entry
+
         return bytes(listing)
 
-    def _attributes(self, node: int) -> bytes:
-        reader = self._nodes[node - 1].reader
-        size, mode = (
-            (reader.file.plaintext_bytes, stat.S_IFREG | 0o444) if reader else (0, stat.S_IFDIR | 0o555)
-        )
-        blocks = -(-size // 512)
-        return struct.pack(
-            "=QQQ36xIIIIII4x", node, size, blocks, mode, 1, os.getuid(), os.getgid(), 0, _MAX_READ
-        )
+    def _attributes(self, node_id: int) -> bytes:
+        """Describe a node as `stat` shows it: everybody may read it, and nobody may write."""
+        reader = self._nodes[node_id].reader
+        if reader is None:
+            size = 0
+            mode = stat.S_IFDIR | 0o555
+        else:
+            size = reader.file.plaintext_bytes
+            mode = stat.S_IFREG | 0o444
+
+        blocks = (size + _BLOCK_BYTES - 1) // _BLOCK_BYTES
+        return _ATTR.pack(node_id, size, blocks, mode, 1, os.getuid(), os.getgid(), 0, _MAX_READ_BYTES)
+
+
+def _build_tree(readers: Mapping[str, SealedReader]) -> dict[int, _Node]:
+    """Make a node for each file and for each folder above it, and return them by their ids."""
+    nodes = {_ROOT_ID: _Node()}
+    for path, reader in sorted(readers.items()):
+        node = nodes[_ROOT_ID]
+        for name in os.fsencode(path).split(b"/"):
+            if name not in node.children:
+                new_id = _ROOT_ID + len(nodes)
+                nodes[new_id] = _Node()
+                node.children[name] = new_id
+            node = nodes[node.children[name]]
+
+        node.reader = reader
+    return nodes
+
+
+def _init_reply() -> bytes:
+    """Tell the kernel which version and limits this file system has."""
+    return _INIT_OUT.pack(
+        *_PROTOCOL_VERSION,
+        READ_AHEAD,
+        _FEATURES,
+        64,  # the most requests in the background
+        48,  # how many of them count as congestion
+        _PAGE_BYTES,  # the largest write, of which there are none
+        1,  # the granularity of times, in nanoseconds
+        _MAX_READ_BYTES // _PAGE_BYTES,  # the most pages in one request
+    )

@@ -18,7 +18,8 @@ from mythos._base import child, strict_json
 from mythos.custody.recipe import NO_NAMESPACES
 from mythos.engines.cell import devices, walls
 from mythos.engines.cell.folder import PlaintextFolder
-from mythos.engines.cell.server import SandboxedServer, enter_sandbox, temporary_stage
+from mythos.engines.cell.server import SandboxedServer
+from mythos.engines.cell.stage import enter_sandbox, temporary_stage
 from mythos.errors import MythosError
 from mythos.evidence.predicates import Recipe
 from mythos.units import Digest

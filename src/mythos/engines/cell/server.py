@@ -12,38 +12,40 @@ import contextlib
 import fcntl
 import os
 import re
-import resource
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Final
 
 from mythos._base import child, linux
 from mythos._base.resources import read_setting
-from mythos.engines import confine, landlock
+from mythos.engines import confine, landlock, seccomp
 from mythos.engines.cell.caches import restore_cache
 from mythos.engines.cell.devices import Devices
 from mythos.engines.cell.folder import PlaintextFolder
 from mythos.engines.cell.installation import NOT_OF_IMAGES
-from mythos.engines.cell.walls import IsolationSupport, enter, mount_memory
+from mythos.engines.cell.walls import IsolationSupport, mount_memory
 from mythos.errors import EngineError
 from mythos.evidence.predicates import Recipe
 
-_SYSTEM: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/ld.so.cache", "/etc/alternatives")
-_OWN_SETTINGS: Final = ("passwd", "group", "hosts")
-_DRIVER: Final = "/run/driver"
+_SYSTEM_PATHS: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/ld.so.cache", "/etc/alternatives")
+_OWN_ETC_FILES: Final = ("passwd", "group", "hosts")
+_DRIVER_FOLDER: Final = "/run/driver"
 _KERNEL_SETTINGS: Final = ("/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs")
 """The parts of /proc that container runtimes keep read-only."""
 _SET_SIGNAL: Final = 10  # F_SETSIG
-_DETACH: Final = 2  # umount2(2)
-_MOUNTS: Final = Path("/proc/self/mounts")
-_TAIL: Final = 256 << 10
+_TAIL_BYTES: Final = 256 << 10
+_READ_BYTES: Final = 64 << 10
+_SIGNAL_STATUS: Final = 128  # a shell gives this plus the number of the signal that ended a process
+_CPU_TIMES: Final = slice(11, 15)
+"""The user and system times of a process and its children, among the fields of `stat` after its name."""
 _READ_COUNTS: Final = re.compile(r"^(?:rchar|read_bytes): (\d+)", re.MULTILINE)  # proc_pid_io(5)
+
+_Mount = tuple[str, ...]
+"""An option of bubblewrap with its arguments, the last of which is a path in the sandbox."""
 
 
 class SandboxedServer:
@@ -69,173 +71,238 @@ class SandboxedServer:
         folder: PlaintextFolder,
         echo: Callable[[bytes], object] | None = None,
     ) -> None:
-        self._recipe, self._walls, self._devices = recipe, walls, devices
-        self._stage, self._folder = stage, folder
-        self.tail, self.scratch = b"", stage / "tmp"
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.port: int = free.getsockname()[1]
-        self.model = self._filled(recipe.model)
-        self._driver = _DRIVER if walls.bubblewrap else str(stage / "driver")
-        self._tripwire = os.pipe()
-        self._filter = confine.server_filter(grouped=not walls.processes)
-        try:
-            self.process = (
-                self._start_in_namespaces(walls.bubblewrap) if walls.bubblewrap else self._start_plain()
-            )
-        except (OSError, subprocess.SubprocessError) as error:
-            found = error.strerror if isinstance(error, OSError) else "the sandbox could not be set up"
-            raise EngineError(
-                "the engine's program did not start", found=found or "", code="bad_recipe"
-            ) from None
-        self._reading = threading.Thread(target=self._read, args=(self.process.stdout, echo), daemon=True)
-        self._reading.start()
+        self._recipe = recipe
+        self._walls = walls
+        self._devices = devices
+        self._stage = stage
+        self._folder = folder
 
-    def _filled(self, text: str) -> str:
-        root = "" if self._walls.bubblewrap else self._folder.place
-        for name, value in (("model", f"{root}/model"), ("adapter", f"{root}/adapter"), ("port", self.port)):
-            text = text.replace(f"{{{name}}}", str(value))
-        return text
+        self.tail = b""
+        self.scratch = stage / "tmp"
+        self.port = _free_port()
+        self.model = self._fill_placeholders(recipe.model)
+
+        self._driver_folder = _DRIVER_FOLDER if walls.bubblewrap else str(stage / "driver")
+        self._tripwire = os.pipe()  # see `_arm_tripwire`
+        self._filter = confine.server_filter(grouped=not walls.processes)
+
+        try:
+            if walls.bubblewrap:
+                self.process = self._start_in_namespaces(walls.bubblewrap)
+            else:
+                self.process = self._start_under_landlock()
+        except (OSError, subprocess.SubprocessError) as error:
+            reason = error.strerror if isinstance(error, OSError) else "the sandbox could not be set up"
+            raise EngineError(
+                "the engine's program did not start", found=reason or "", code="bad_recipe"
+            ) from None
+
+        self._output_thread = threading.Thread(
+            target=self._collect_output, args=(self.process.stdout, echo), daemon=True
+        )
+        self._output_thread.start()
+
+    def _fill_placeholders(self, text: str) -> str:
+        """Replace the placeholders in a text of the recipe by what they are for this server."""
+        weights_folder = "" if self._walls.bubblewrap else self._folder.place
+        text = text.replace("{model}", f"{weights_folder}/model")
+        text = text.replace("{adapter}", f"{weights_folder}/adapter")
+        return text.replace("{port}", str(self.port))
 
     def _command(self, scratch: str) -> list[str]:
         """Return the command prefixed with `env`, so that the recipe's variables do not affect bubblewrap."""
+        assignments = [f"{name}={value}" for name, value in self._environment(scratch).items()]
+        words = [self._fill_placeholders(word) for word in self._recipe.command]
+        return ["/usr/bin/env", "-i", "--", *assignments, *words]
+
+    def _environment(self, scratch: str) -> dict[str, str]:
+        """Return all of the server's variables. It inherits none from this process."""
         recipe = self._recipe
-        driver = [self._driver] if self._devices.driver else []
+        program_folder = str(Path(recipe.command[0]).parent)
+        driver_folders = [self._driver_folder] if self._devices.driver else []
+
         variables = {
-            **dict.fromkeys(("HOME", "TMPDIR"), scratch),
+            "HOME": scratch,
+            "TMPDIR": scratch,
             "USER": "engine",
             "LC_ALL": "C.UTF-8",
-            "PATH": ":".join([str(Path(recipe.command[0]).parent), *driver, "/usr/local/bin:/usr/bin:/bin"]),
-            **self._devices.environment,
-            **{name: self._filled(value) for name, value in recipe.environment.items()},
-            "PYTHONPYCACHEPREFIX": f"{scratch}/.pycache",  # the digest does not cover __pycache__
+            "PATH": ":".join([program_folder, *driver_folders, "/usr/local/bin:/usr/bin:/bin"]),
         }
-        compat = self._devices.compat_folder(recipe.files[0]) if recipe.image else None
-        for name in ("LD_LIBRARY_PATH", "LIBRARY_PATH") if driver else ():  # for the loader and the linker
-            variables[name] = ":".join(filter(None, [compat, *driver, variables.get(name)]))
-        settings = [f"{name}={value}" for name, value in variables.items()]
-        return ["/usr/bin/env", "-i", "--", *settings, *map(self._filled, recipe.command)]
+        variables.update(self._devices.environment)
+        for name, value in recipe.environment.items():
+            variables[name] = self._fill_placeholders(value)
+
+        # The recipe's digest does not cover __pycache__, so Python must not read it.
+        variables["PYTHONPYCACHEPREFIX"] = f"{scratch}/.pycache"
+
+        if driver_folders:
+            compat_folder = self._devices.compat_folder(recipe.files[0]) if recipe.image else None
+            for name in ("LD_LIBRARY_PATH", "LIBRARY_PATH"):  # for the loader and the linker
+                folders = [compat_folder, *driver_folders, variables.get(name)]
+                variables[name] = ":".join(folder for folder in folders if folder)
+
+        return variables
 
     def _start_in_namespaces(self, bubblewrap: str) -> subprocess.Popen[bytes]:
-        user = self._walls.user
+        """Start the server through bubblewrap, in a root file system that holds only what it may see."""
         for name in ("tmp", "shm"):
             mount_memory(self._stage / name, self._recipe.scratch_bytes, 0o1777)
-        restore_cache(self._recipe, self.scratch, user)
-        uid, gid = (user, user) if user else (os.getuid(), os.getgid())
-        texts = (f"engine:x:{uid}:{gid}::/tmp:/bin/sh\n", f"engine:x:{gid}:\n", "127.0.0.1 localhost\n")
-        for name, text in zip(_OWN_SETTINGS, texts, strict=True):
-            (self._stage / name).write_text(text, encoding="ascii")
-        rules = linux.memory_file("filter")
-        os.pwrite(rules, self._filter, 0)
-        command = [
-            bubblewrap,
-            "--die-with-parent",
-            "--unshare-ipc",
-            "--unshare-uts",
-            "--hostname",
-            "localhost",
-        ]
-        if self._walls.processes:
-            command += ["--unshare-pid", "--proc", "/proc"]
-        else:  # CUDA does not start unless it can name its threads in /proc
-            command += ["--bind", "/proc", "/proc"]
-            command += [word for path in _KERNEL_SETTINGS for word in ("--ro-bind-try", path, path)]
-        made = {Path("/")}
-        for mount in self._mounts():
-            above = set(Path(mount[-1]).parents) - made  # bubblewrap would create them with mode 0700
-            command += [*(word for path in sorted(above) for word in ("--dir", str(path))), *mount]
-            made |= {*above, Path(mount[-1])}
-        command += ["--remount-ro", "/dev", "--remount-ro", "/", "--chdir", "/tmp", "--seccomp", str(rules)]
-        command += ["--cap-drop", "ALL"]
-        if user:  # bubblewrap mounts as root, who may read the server's files wherever they lie
-            command += ["--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID", "/usr/bin/setpriv"]
-            groups = ",".join(map(str, sorted(self._devices.groups)))
-            command += [f"--reuid={user}", f"--regid={user}", "--inh-caps=-all"]
-            command += [f"--groups={groups}" if groups else "--clear-groups"]
-        return self._spawn([*command, *self._command("/tmp")], [rules], lambda: None)
+        restore_cache(self._recipe, self.scratch, self._walls.user)
+        self._write_etc_files()
 
-    def _mounts(self) -> Iterator[tuple[str, ...]]:
-        recipe, stage = self._recipe, self._stage
-        yield from (("--dev", "/dev"), ("--ro-bind", "/sys", "/sys"))
-        yield from (("--bind", f"{stage}/tmp", "/tmp"), ("--bind", f"{stage}/shm", "/dev/shm"))
-        root = recipe.files[0] if recipe.image else ""
-        if recipe.image:
-            paths = [
-                f"/{top.name}" for top in Path(root).iterdir() if top.name not in {*NOT_OF_IMAGES, "etc"}
-            ]
-            settings = () if Path(root, "etc").is_symlink() else Path(root, "etc").glob("*")
-            paths += [f"/etc/{path.name}" for path in settings if path.name not in _OWN_SETTINGS]
+        filter_descriptor = linux.memory_file("filter")
+        os.pwrite(filter_descriptor, self._filter, 0)
+
+        command = [bubblewrap, "--die-with-parent"]
+        command += self._namespace_options()
+        command += self._mount_options()
+        command += ["--remount-ro", "/dev", "--remount-ro", "/", "--chdir", "/tmp"]
+        command += ["--seccomp", str(filter_descriptor), "--cap-drop", "ALL"]
+        command += self._switch_user_options()
+        command += self._command("/tmp")
+        return self._spawn(command, [filter_descriptor], before_exec=lambda: None)
+
+    def _write_etc_files(self) -> None:
+        """Write the files that tell the server of its own user and of localhost, and of nothing else."""
+        user = self._walls.user or os.getuid()
+        group = self._walls.user or os.getgid()
+
+        (self._stage / "passwd").write_text(f"engine:x:{user}:{group}::/tmp:/bin/sh\n", encoding="ascii")
+        (self._stage / "group").write_text(f"engine:x:{group}:\n", encoding="ascii")
+        (self._stage / "hosts").write_text("127.0.0.1 localhost\n", encoding="ascii")
+
+    def _namespace_options(self) -> list[str]:
+        options = ["--unshare-ipc", "--unshare-uts", "--hostname", "localhost"]
+        if self._walls.processes:
+            return [*options, "--unshare-pid", "--proc", "/proc"]
+
+        # CUDA does not start unless it can name its threads in /proc.
+        options += ["--bind", "/proc", "/proc"]
+        for path in _KERNEL_SETTINGS:
+            options += ["--ro-bind-try", path, path]
+        return options
+
+    def _mount_options(self) -> list[str]:
+        """List each mount after the folders above it, which bubblewrap would create with the mode 0700."""
+        options: list[str] = []
+        existing = {Path("/")}
+        for mount in self._mounts():
+            target = Path(mount[-1])
+            for folder in sorted(set(target.parents) - existing):
+                options += ["--dir", str(folder)]
+
+            options += mount
+            existing.update(target.parents, [target])
+        return options
+
+    def _switch_user_options(self) -> list[str]:
+        """Have `setpriv` switch to the server's own user, if it has one.
+
+        Bubblewrap itself mounts as root, who may read the server's files wherever they lie.
+        """
+        user = self._walls.user
+        if not user:
+            return []
+
+        options = ["--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID"]
+        options += ["/usr/bin/setpriv", f"--reuid={user}", f"--regid={user}", "--inh-caps=-all"]
+
+        groups = ",".join(str(group) for group in sorted(self._devices.groups))
+        options.append(f"--groups={groups}" if groups else "--clear-groups")
+        return options
+
+    def _mounts(self) -> Iterator[_Mount]:
+        """Yield everything that the server sees, apart from /proc."""
+        yield "--dev", "/dev"
+        yield "--ro-bind", "/sys", "/sys"
+        yield "--bind", f"{self._stage}/tmp", "/tmp"
+        yield "--bind", f"{self._stage}/shm", "/dev/shm"
+
+        if self._recipe.image:
+            root = self._recipe.files[0]
+            paths = _paths_of_image(Path(root))
         else:
-            shown = {*_SYSTEM, *recipe.files}
-            paths = [path for path in shown if shown.isdisjoint(map(str, Path(path).parents))]
+            root = ""
+            paths = _outermost({*_SYSTEM_PATHS, *self._recipe.files})
+
         for path in sorted(paths):
             source = Path(root + path)
             if source.is_symlink():
                 yield "--symlink", str(source.readlink()), path
             elif source.exists():
                 yield "--ro-bind", str(source), path
-        for name in _OWN_SETTINGS:
-            yield "--ro-bind", f"{stage}/{name}", f"/etc/{name}"
-        yield from self._device_mounts({*paths, "/sys", "/proc", "/dev/shm", _DRIVER})
+
+        for name in _OWN_ETC_FILES:
+            yield "--ro-bind", f"{self._stage}/{name}", f"/etc/{name}"
+
+        yield from self._device_mounts({*paths, "/sys", "/proc", "/dev/shm", _DRIVER_FOLDER})
+
         yield "--ro-bind", f"{self._folder.place}/model", "/model"
         yield "--ro-bind-try", f"{self._folder.place}/adapter", "/adapter"
         yield "--ro-bind-try", f"{self._folder.place}/blobs", "/blobs"  # see `PlaintextFolder.of_plain`
 
-    def _device_mounts(self, read_only: set[str]) -> Iterator[tuple[str, ...]]:
+    def _device_mounts(self, read_only: set[str]) -> Iterator[_Mount]:
         """Yield the mounts of the CDI file. None can be added below the folders that are `read_only`."""
-        for inside, host in self._devices.nodes.items():
-            yield "--dev-bind", host, inside
-        for name, host in self._devices.driver.items():
-            yield "--ro-bind", host, f"{_DRIVER}/{name}"
-        for inside, host in sorted(self._devices.mounts.items()):
-            if read_only.isdisjoint(map(str, (inside, *Path(inside).parents))):
-                read_only.add(inside)
-                yield "--ro-bind", host, inside
-        if self._devices.mounts and read_only.isdisjoint({"/var", "/var/run"}):
-            yield "--symlink", "/run", "/var/run"  # the driver looks for its daemons' sockets there
+        for sandbox_path, host_path in self._devices.nodes.items():
+            yield "--dev-bind", host_path, sandbox_path
 
-    def _start_plain(self) -> subprocess.Popen[bytes]:
-        scratch, user = self.scratch, self._walls.user
-        scratch.mkdir(mode=0o700)
-        restore_cache(self._recipe, scratch, user)
-        for path in (scratch, self._stage) if user else ():
-            os.chown(path, user or 0, -1)
-        Path(self._driver).mkdir()
-        for name, host in self._devices.driver.items():
-            Path(self._driver, name).symlink_to(host)
+        for name, host_path in self._devices.driver.items():
+            yield "--ro-bind", host_path, f"{_DRIVER_FOLDER}/{name}"
+
+        for sandbox_path, host_path in sorted(self._devices.mounts.items()):
+            if sandbox_path not in read_only and not _is_below_any(sandbox_path, read_only):
+                read_only.add(sandbox_path)
+                yield "--ro-bind", host_path, sandbox_path
+
+        # The driver looks for its daemons' sockets in /var/run.
+        if self._devices.mounts and read_only.isdisjoint({"/var", "/var/run"}):
+            yield "--symlink", "/run", "/var/run"
+
+    def _start_under_landlock(self) -> subprocess.Popen[bytes]:
+        """Start the server without namespaces. It sees the host's files, and may open only its own."""
+        user = self._walls.user
+        self.scratch.mkdir(mode=0o700)
+        restore_cache(self._recipe, self.scratch, user)
+        if user:
+            os.chown(self.scratch, user, -1)
+            os.chown(self._stage, user, -1)
+
+        Path(self._driver_folder).mkdir()
+        for name, host_path in self._devices.driver.items():
+            Path(self._driver_folder, name).symlink_to(host_path)
+
         readable = [
             *self._recipe.files,
             *self._devices.mounts.values(),
-            self._driver,
+            self._driver_folder,
             self._folder.place,
             self._folder.place / "model",
             self._folder.place / "blobs",
         ]
-        writable = [scratch, "/dev/shm", *self._devices.nodes.values()]
+        writable = [self.scratch, "/dev/shm", *self._devices.nodes.values()]
 
-        def confined() -> None:
+        def confine_child() -> None:
             self._folder.hold()
             if user:
                 os.setgroups(sorted(self._devices.groups))
                 os.setgid(user)
                 os.setuid(user)
-            os.chdir(scratch)
-            landlock.restrict_server(writable, readable)
-            confine.load_filter(self._filter)
+            os.chdir(self.scratch)
 
-        return self._spawn(self._command(str(scratch)), self._folder.descriptors, confined)
+            landlock.restrict_server(writable, readable)
+            seccomp.load_filter(self._filter)
+
+        command = self._command(str(self.scratch))
+        return self._spawn(command, self._folder.descriptors, before_exec=confine_child)
 
     def _spawn(
-        self, command: list[str], inherited: list[int], confined: Callable[[], None]
+        self, command: list[str], inherited: list[int], before_exec: Callable[[], None]
     ) -> subprocess.Popen[bytes]:
-        def prepare() -> None:
-            # Only the custodian keeps this pipe open. However it ends, the pipe closes and the kernel sends
-            # SIGKILL to this process group. Without a PID namespace, seccomp keeps every process in the
-            # group.
-            for end in self._tripwire:
-                fcntl.fcntl(end, fcntl.F_SETOWN, -os.getpid())
-                fcntl.fcntl(end, _SET_SIGNAL, signal.SIGKILL)
-                fcntl.fcntl(end, fcntl.F_SETFL, os.O_ASYNC)
-            confined()
+        """Start a command in a process group of its own, with only the descriptors in `inherited`."""
+
+        def prepare_child() -> None:
+            self._arm_tripwire()
+            before_exec()
 
         return child.start(
             command,
@@ -244,12 +311,24 @@ class SandboxedServer:
             stderr=subprocess.STDOUT,
             pass_fds=inherited,
             start_new_session=True,
-            preexec_fn=prepare,
+            preexec_fn=prepare_child,
         )
 
-    def _read(self, output: IO[bytes], echo: Callable[[bytes], object] | None) -> None:
-        while data := os.read(output.fileno(), 1 << 16):
-            self.tail = (self.tail + data)[-_TAIL:]
+    def _arm_tripwire(self) -> None:
+        """In the child: have the kernel send SIGKILL to this process group when the pipe closes.
+
+        Only the custodian keeps the pipe open, so it closes however the custodian ends. Without a PID
+        namespace, seccomp keeps every process of the server in the group.
+        """
+        process_group = -os.getpid()  # F_SETOWN takes a group as a negative id
+        for pipe_end in self._tripwire:
+            fcntl.fcntl(pipe_end, fcntl.F_SETOWN, process_group)
+            fcntl.fcntl(pipe_end, _SET_SIGNAL, signal.SIGKILL)
+            fcntl.fcntl(pipe_end, fcntl.F_SETFL, os.O_ASYNC)
+
+    def _collect_output(self, output: IO[bytes], echo: Callable[[bytes], object] | None) -> None:
+        while data := os.read(output.fileno(), _READ_BYTES):
+            self.tail = (self.tail + data)[-_TAIL_BYTES:]
             if echo is not None:
                 echo(data)
 
@@ -261,14 +340,18 @@ class SandboxedServer:
     def wait(self) -> int:
         """Wait until the server's first process has ended, and return its status as a shell would."""
         status = self.process.wait()
-        self._reading.join(1)  # its daemons may keep the pipe open
-        return 128 - status if status < 0 else status
+        self._output_thread.join(1)  # its daemons may keep the pipe open
+
+        if status < 0:  # Python gives the negated number of a signal
+            return _SIGNAL_STATUS - status
+        return status
 
     def cpu_seconds(self) -> float:
         """Add up the processor time of the server's processes."""
         ticks = 0
         for process in self._processes():
-            times = read_setting(process / "stat").rpartition(")")[2].split()[11:15]
+            _, _, after_name = read_setting(process / "stat").rpartition(")")
+            times = after_name.split()[_CPU_TIMES]
             ticks += sum(map(int, times))
         return ticks / os.sysconf("SC_CLK_TCK")
 
@@ -291,47 +374,29 @@ class SandboxedServer:
                     pending += read_setting(task / "children").split()
 
 
-def make_stage() -> Path:
-    """Create the private folder for the mounts and scratch space of one sandbox, in memory if possible.
-
-    Without namespaces the server runs what it compiles from there, and containers mount /dev/shm `noexec`.
-    """
-    kinds = {fields[1]: fields[2] for fields in map(str.split, read_setting(_MOUNTS).splitlines())}
-    memory = ["/dev/shm", *(["/tmp"] if kinds.get("/tmp") == "tmpfs" else [])]
-    writable = [folder for folder in memory if os.access(folder, os.W_OK)]
-    parent = min(writable, key=lambda folder: os.statvfs(folder).f_flag & os.ST_NOEXEC, default=None)
-    return Path(tempfile.mkdtemp(prefix="mythos-cell-", dir=parent))
+def _free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        _host, port = listener.getsockname()
+    return port
 
 
-@contextlib.contextmanager
-def temporary_stage() -> Generator[Path]:
-    """Create a folder with `make_stage` and remove it afterwards, for a sandbox without a warden."""
-    stage = make_stage()
-    try:
-        yield stage
-    finally:
-        with contextlib.suppress(OSError):
-            linux.call("umount2", os.fsencode(stage), _DETACH)
-        shutil.rmtree(stage, ignore_errors=True)
+def _paths_of_image(root: Path) -> list[str]:
+    """List what the sandbox takes from an image: all but the folders and files that it provides itself."""
+    paths: list[str] = []
+    for entry in root.iterdir():
+        if entry.name not in NOT_OF_IMAGES and entry.name != "etc":
+            paths.append(f"/{entry.name}")
+
+    etc = root / "etc"
+    if not etc.is_symlink():  # a link could lead out of the image
+        paths += [f"/etc/{entry.name}" for entry in etc.glob("*") if entry.name not in _OWN_ETC_FILES]
+    return paths
 
 
-def enter_sandbox(support: IsolationSupport, stage: Path) -> None:
-    """Enter the namespaces that this process shares with its server. Call while there is one thread."""
-    _set_limits()
-    if support.bubblewrap:
-        enter()
-        mount_memory(stage, 1 << 20, 0o700)
+def _outermost(paths: set[str]) -> list[str]:
+    """Leave out the paths that lie below another of them."""
+    return [path for path in paths if not _is_below_any(path, paths)]
 
 
-def _set_limits() -> None:
-    """Set what a server inherits, such as having no core dumps. Call while this process is dumpable."""
-    Path("/proc/self/coredump_filter").write_text("0", encoding="ascii")
-    # A limit of 0 does not stop a dump into a pipe, as systemd sets it up; a limit of 1 does (fs/coredump.c).
-    core = 1 if resource.getrlimit(resource.RLIMIT_CORE)[1] else 0
-    resource.setrlimit(resource.RLIMIT_CORE, (core, core))
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # one for each shard and each running request
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-    for locked in (resource.getrlimit(resource.RLIMIT_MEMLOCK)[1], resource.RLIM_INFINITY):  # for NCCL
-        with contextlib.suppress(ValueError):  # only root may raise the hard limit
-            resource.setrlimit(resource.RLIMIT_MEMLOCK, (locked, locked))
-    os.umask(0o022)  # the server's user must get through the folders that are made for it
+def _is_below_any(path: str, folders: set[str]) -> bool:
+    return any(str(parent) in folders for parent in Path(path).parents)

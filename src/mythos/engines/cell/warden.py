@@ -24,7 +24,7 @@ from typing import NoReturn
 from mythos._base import linux, strict_json
 from mythos.engines.cell.client import process_space
 from mythos.engines.cell.custodian import run_custodian
-from mythos.engines.cell.server import make_stage
+from mythos.engines.cell.stage import make_stage
 from mythos.engines.process import Channel, describe_error, silence_standard_streams
 
 _DIE_WITH_PARENT, _ADOPT_ORPHANS = 1, 36  # prctl(2)
