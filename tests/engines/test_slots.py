@@ -1,6 +1,6 @@
 import pytest
 
-from mythos.engines.llama import Slots
+from mythos.engines.slots import Slots
 from mythos.errors import EngineError
 
 SYSTEM = "You are the assistant of a shop. " * 9

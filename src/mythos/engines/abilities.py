@@ -31,6 +31,11 @@ class _Reply:
     refused: bool = False
     pieces: list[Piece] = field(default_factory=list[Piece])
 
+    @property
+    def failed(self) -> bool:
+        """Whether the server neither answered nor refused, which says nothing about its abilities."""
+        return self.prompt_tokens is None and not self.refused
+
 
 async def find_abilities(
     client: OpenAIClient, assumed: Abilities, *, reasoning_parser: bool | None = None
@@ -46,28 +51,50 @@ async def find_abilities(
         reasoning_parser: whether the server was started with one, if that is known.
     """
     plain = await _ask(client, {})
-    if plain.prompt_tokens is None:
-        return assumed if plain.refused else None  # a model without a chat template is refused
-    if (await _ask(client, {}, f"{QUESTION} {QUESTION}")).prompt_tokens == plain.prompt_tokens:
+    if plain.refused and plain.prompt_tokens is None:  # as a model without a chat template is
+        return assumed
+    if plain.failed:
+        return None
+
+    longer = await _ask(client, {}, f"{QUESTION} {QUESTION}")
+    if longer.prompt_tokens == plain.prompt_tokens:
         return assumed  # its counts do not depend on the prompt, so they show nothing
 
-    tool = await _ask(client, {"tools": [{"type": "function", "function": _TOOL}], "tool_choice": "auto"})
-    off = await _ask(client, {"thinking": False})
-    on = await _ask(client, {"thinking": True, "max_tokens": _REASONING_TOKENS})
-    if any(reply.prompt_tokens is None and not reply.refused for reply in (tool, off, on)):
+    tools = [{"type": "function", "function": _TOOL}]
+    with_tool = await _ask(client, {"tools": tools, "tool_choice": "auto"})
+    thinking_off = await _ask(client, {"thinking": False})
+    thinking_on = await _ask(client, {"thinking": True, "max_tokens": _REASONING_TOKENS})
+    if with_tool.failed or thinking_off.failed or thinking_on.failed:
         return None
-    has_switch = None not in {on.prompt_tokens, off.prompt_tokens} and on.prompt_tokens != off.prompt_tokens
-    as_text = reasoning_parser is False or has_markers("".join(words for _, words in on.pieces))
-    separated = any(kind == "reasoning" for kind, _ in on.pieces)
-    # A server that rejects `thinking` by name may still accept `reasoning_effort` or earlier reasoning.
-    reasons = bool(separated or reasoning_parser or on.refused or (has_switch and not as_text))
+
+    takes_tools = not with_tool.refused and with_tool.prompt_tokens != plain.prompt_tokens
+
+    lengths = {thinking_on.prompt_tokens, thinking_off.prompt_tokens}
+    has_switch = None not in lengths and len(lengths) == 2
+    reasons = _offers_reasoning(thinking_on, has_switch=has_switch, reasoning_parser=reasoning_parser)
     client.mute_reasoning = has_switch and not reasons
-    tools = not tool.refused and tool.prompt_tokens != plain.prompt_tokens
-    return replace(assumed, tools=tools, reasoning=reasons)
+
+    return replace(assumed, tools=takes_tools, reasoning=reasons)
+
+
+def _offers_reasoning(thinking_on: _Reply, *, has_switch: bool, reasoning_parser: bool | None) -> bool:
+    """Judge from the reply to `thinking` whether the server keeps reasoning apart from the answer."""
+    if reasoning_parser or any(kind == "reasoning" for kind, _ in thinking_on.pieces):
+        return True
+
+    # A server that rejects `thinking` by name may still accept `reasoning_effort` or earlier reasoning.
+    if thinking_on.refused:
+        return True
+
+    text = "".join(words for _, words in thinking_on.pieces)
+    sends_reasoning_as_text = reasoning_parser is False or has_markers(text)
+    return has_switch and not sends_reasoning_as_text
 
 
 async def _ask(client: OpenAIClient, fields: Body, question: str = QUESTION) -> _Reply:
+    """Send one short question with these further fields, and collect what comes back."""
     body: Body = {"messages": [{"role": "user", "content": question}], "max_tokens": 1, "temperature": 0}
+
     reply = _Reply()
     async with contextlib.aclosing(client.generate("chat", body | fields)) as frames:
         async for frame in frames:

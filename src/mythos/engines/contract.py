@@ -32,7 +32,7 @@ from mythos.errors import EngineError, InputError
 Logits = NDArray[np.float32]
 Ids = NDArray[np.intp]
 
-_METADATA: Final = {"temperature": "temp", "top_k": "top_k", "top_p": "top_p", "min_p": "min_p"}
+_METADATA_KEYS: Final = {"temperature": "temp", "top_k": "top_k", "top_p": "top_p", "min_p": "min_p"}
 _PENALTY_WINDOW: Final = 64
 """Tokens that penalties look back on, those of the prompt included, as in llama.cpp."""
 
@@ -49,10 +49,13 @@ class Sampling:
     @classmethod
     def of(cls, body: Mapping[str, Any], metadata: Mapping[str, Any]) -> Self:
         """Take each setting from the request, or else from the model's GGUF metadata."""
-        values = {
-            name: body.get(name, metadata.get(f"general.sampling.{key}")) for name, key in _METADATA.items()
-        }
-        return cls(**{name: value for name, value in values.items() if value is not None})
+        settings: dict[str, Any] = {}
+        for name, key in _METADATA_KEYS.items():
+            model_default = metadata.get(f"general.sampling.{key}")
+            value = body.get(name, model_default)
+            if value is not None:
+                settings[name] = value
+        return cls(**settings)
 
 
 class Penalties:
@@ -64,26 +67,34 @@ class Penalties:
 
     def __init__(self, body: Mapping[str, Any], prompt: Sequence[int], size: int) -> None:
         self._bias: list[tuple[int, float]] = body.get("logit_bias", [])
-        if (highest := max((token for token, _ in self._bias), default=0)) >= size:
-            raise InputError(f"'logit_bias' names token {highest}; this model has {size} tokens.")
+        highest_token = max((token for token, _ in self._bias), default=0)
+        if highest_token >= size:
+            raise InputError(f"'logit_bias' names token {highest_token}; this model has {size} tokens.")
+
         self._repeat: float = body.get("repeat_penalty", 1)
         self._frequency: float = body.get("frequency_penalty", 0)
         self._presence: float = body.get("presence_penalty", 0)
-        neutral = (self._repeat, self._frequency, self._presence) == (1, 0, 0)
-        self._recent = deque(prompt[-_PENALTY_WINDOW:], maxlen=0 if neutral else _PENALTY_WINDOW)
+
+        # Without a penalty no token is remembered, so that `apply` has nothing to do.
+        has_penalty = self._repeat != 1 or self._frequency != 0 or self._presence != 0
+        self._recent = deque(prompt[-_PENALTY_WINDOW:], maxlen=_PENALTY_WINDOW if has_penalty else 0)
 
     def apply(self, logits: Logits, allowed: NDArray[np.bool_] | None) -> Logits:
         """Return the logits from which the next token is chosen."""
         if allowed is None and not self._bias and not self._recent:
             return logits
-        changed = logits.copy() if allowed is None else np.where(allowed, logits, np.float32(-np.inf))
+
+        adjusted = logits.copy() if allowed is None else np.where(allowed, logits, np.float32(-np.inf))
+
         for token, bias in self._bias:
-            changed[token] = float(changed[token]) + bias
+            adjusted[token] = float(adjusted[token]) + bias
+
         for token, count in Counter(self._recent).items():
-            logit = float(changed[token])
+            logit = float(adjusted[token])
             logit = logit * self._repeat if logit <= 0 else logit / self._repeat
-            changed[token] = logit - count * self._frequency - self._presence
-        return changed
+            adjusted[token] = logit - count * self._frequency - self._presence
+
+        return adjusted
 
     def advance(self, token: int) -> None:
         """Move to the position after `token`."""
@@ -92,7 +103,9 @@ class Penalties:
 
 def noise_seed(body: Mapping[str, Any], drawn: bytes) -> bytes:
     """Return the seed of an answer's noise: from the request's `seed` if it has one, or else `drawn`."""
-    return hashlib.sha256(b"mythos-seed %d" % body["seed"]).digest() if "seed" in body else drawn
+    if "seed" not in body:
+        return drawn
+    return hashlib.sha256(b"mythos-seed %d" % body["seed"]).digest()
 
 
 class GumbelNoise:
@@ -102,10 +115,16 @@ class GumbelNoise:
         self._prefix = hmac.new(seed, digestmod="sha256")
 
     def at(self, ids: Ids) -> Logits:
-        """The noise of these tokens at the current position."""
-        generator = Philox(key=int.from_bytes(self._prefix.digest()[:16], "little"))
-        words = generator.random_raw(int(ids.max()) // 2 + 1).view("<u4")[ids]
-        return (-np.log(-np.log((words + 0.5) / 2**32))).astype(np.float32)
+        """Return the noise of these tokens at the current position, by the formulas of the contract."""
+        key = int.from_bytes(self._prefix.digest()[:16], "little")
+
+        # The generator gives 64 bits at a time, which are the words of two tokens.
+        draws = int(ids.max()) // 2 + 1
+        words = Philox(key=key).random_raw(draws).view("<u4")
+
+        uniform = (words[ids] + 0.5) / 2**32
+        gumbel = -np.log(-np.log(uniform))
+        return gumbel.astype(np.float32)
 
     def advance(self, token: int) -> None:
         """Move to the position after `token`."""
@@ -125,14 +144,17 @@ class TokenSampler:
     def __init__(
         self, body: Mapping[str, Any], prompt: Sequence[int], size: int, metadata: Mapping[str, Any]
     ) -> None:
-        self._penalties, self._sampling = Penalties(body, prompt, size), Sampling.of(body, metadata)
-        self._noise = GumbelNoise(
-            noise_seed(body, bytes.fromhex(body.get("contract_seed", secrets.token_hex())))
-        )
+        self._penalties = Penalties(body, prompt, size)
+        self._sampling = Sampling.of(body, metadata)
+
+        drawn_seed = bytes.fromhex(body.get("contract_seed", secrets.token_hex()))
+        self._noise = GumbelNoise(noise_seed(body, drawn_seed))
 
     def draw(self, logits: Logits, allowed: NDArray[np.bool_] | None) -> int:
         """Choose the next token from those `allowed`, and move on."""
-        token = choose(self._penalties.apply(logits, allowed), self._sampling, self._noise)
+        adjusted = self._penalties.apply(logits, allowed)
+        token = choose(adjusted, self._sampling, self._noise)
+
         self._noise.advance(token)
         self._penalties.advance(token)
         return token
@@ -148,23 +170,30 @@ def ranked(logits: Logits, count: int) -> Ids:
         raise EngineError("the model computed logits that are not finite numbers")
     if not 0 < count < len(logits):
         return np.argsort(-logits, kind="stable")
+
     # The `count`-th largest group maximum is a lower bound, and cheaper than a partition of all logits.
     groups = min(8 * count, len(logits))
-    maxima = logits[: len(logits) // groups * groups].reshape(-1, groups).max(axis=0)
-    floor = max(np.partition(maxima, -count)[-count], np.finfo(np.float32).min)  # a grammar may leave fewer
-    ids = np.flatnonzero(logits >= floor)
-    return ids[np.argsort(-logits[ids], kind="stable")[:count]]
+    grouped_length = len(logits) // groups * groups
+    maxima = logits[:grouped_length].reshape(-1, groups).max(axis=0)
+    lower_bound = np.partition(maxima, -count)[-count]
+
+    # A grammar may leave fewer than `count` tokens possible.
+    lower_bound = max(lower_bound, np.finfo(np.float32).min)
+
+    candidates = np.flatnonzero(logits >= lower_bound)
+    order = np.argsort(-logits[candidates], kind="stable")
+    return candidates[order[:count]]
 
 
 def mass_before(descending: Logits) -> NDArray[np.float64]:
-    """For each of these logits, the probability of all that come before it."""
+    """Return for each of these logits the probability of all that come before it."""
     weights = np.exp(descending.astype(np.float64) - float(descending[0]))
     total = np.cumsum(weights)
     return (total - weights) / total[-1]
 
 
 def count_passing(descending: Logits, sampling: Sampling) -> int:
-    """How many of the top-k logits pass top-p and min-p; at least one."""
+    """Count how many of the top-k logits pass top-p and min-p. At least one does."""
     keep = np.isfinite(descending)
     if sampling.top_p < 1:
         keep &= mass_before(descending) < sampling.top_p
@@ -174,9 +203,12 @@ def count_passing(descending: Logits, sampling: Sampling) -> int:
 
 
 def choose(logits: Logits, sampling: Sampling, noise: GumbelNoise) -> int:
-    """The token that the contract prescribes at the noise's current position."""
-    ids = ranked(logits, sampling.top_k)
-    ids = np.sort(ids[: count_passing(logits[ids], sampling)])
-    if len(ids) == 1:
-        return int(ids[0])
-    return int(ids[np.argmax(logits[ids] + np.float32(sampling.temperature) * noise.at(ids))])
+    """Return the token that the contract prescribes at the noise's current position."""
+    top_k = ranked(logits, sampling.top_k)
+    passing = count_passing(logits[top_k], sampling)
+    candidates = np.sort(top_k[:passing])  # by id, so that a tie goes to the lowest
+    if len(candidates) == 1:
+        return int(candidates[0])
+
+    scores = logits[candidates] + np.float32(sampling.temperature) * noise.at(candidates)
+    return int(candidates[np.argmax(scores)])

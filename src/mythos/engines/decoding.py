@@ -61,35 +61,55 @@ class DecodingState:
     def __init__(self, vocabulary: Vocabulary, prompt: Prompt, body: Mapping[str, Any]) -> None:
         self.tokens: list[int] = []
         self.ended = False
-        self._vocabulary, self._body, self._top = vocabulary, body, top_logprobs(body)
+        self._vocabulary = vocabulary
+        self._body = body
+        self._alternatives = top_logprobs(body)
+
+        grammar = answer_grammar(body)
         self._matcher: LLMatcher | None = None
-        if (grammar := answer_grammar(body)) is not None:
+        if grammar is not None:
             limits = LLParserLimits(verbose_errors=False)
             self._matcher = LLMatcher(vocabulary.table, grammar, log_level=0, limits=limits)
             self._check(self._matcher)
+
         self._reader = AnswerReader(prompt, body.get("stop", ()), constrained=grammar is not None)
         self._utf8 = codecs.getincrementaldecoder("utf-8")("replace")
-        spelt = ((word, vocabulary.encode(word)) for word in prompt.words)
-        self._words = {ids[0]: word.encode() for word, ids in spelt if len(ids) == 1}
+
+        # A control token has no text of its own, but the reader has to see the markers of reasoning.
+        self._marker_texts: dict[int, bytes] = {}
+        for word in prompt.words:
+            ids = vocabulary.encode(word)
+            if len(ids) == 1:
+                self._marker_texts[ids[0]] = word.encode()
+
+        # Under a grammar, a model with channels is made to write the answer's header after its reasoning.
+        self._forced_header: deque[int] = deque()
         header = prompt.markers.turn + prompt.markers.answer
-        forced = header and grammar is not None and prompt.state == "reasoning"
-        self._header = deque(vocabulary.encode(header) if forced else ())
+        if header and grammar is not None and prompt.state == "reasoning":
+            self._forced_header.extend(vocabulary.encode(header))
 
     def allowed(self) -> NDArray[np.bool_] | None:
         """Say for each token whether it may come next; None if any may."""
         if self._matcher is None:
             return None
-        size, ends = self._vocabulary.size, list(self._vocabulary.end_tokens)
+
+        size = self._vocabulary.size
+        end_tokens = list(self._vocabulary.end_tokens)
+
         if self._reader.state != "answer":
             allowed = np.ones(size, np.bool_)
-            allowed[ends] = False  # the model may not stop before it has answered
-        elif self._header:
-            allowed = np.arange(size) == self._header[0]
-        else:
-            allowed = np.frombuffer(self._matcher.compute_logit_bias(), np.uint8)[:size] != 0
-            self._check(self._matcher)
-            allowed[list(self._words)] = False
-            allowed[ends] = self._matcher.is_accepting()
+            allowed[end_tokens] = False  # the model may not stop before it has answered
+            return allowed
+
+        if self._forced_header:
+            return np.arange(size) == self._forced_header[0]
+
+        grammar_mask = np.frombuffer(self._matcher.compute_logit_bias(), np.uint8)
+        self._check(self._matcher)
+
+        allowed = grammar_mask[:size] != 0
+        allowed[list(self._marker_texts)] = False
+        allowed[end_tokens] = self._matcher.is_accepting()
         return allowed
 
     def take(self, token: int, logits: Logits | None = None) -> Delta | None:
@@ -98,45 +118,67 @@ class DecodingState:
         if token in self._vocabulary.end_tokens:
             self.ended = True
             return self.flush()
+
         if self._matcher is not None and self._reader.state == "answer":
-            if self._header:
-                self._header.popleft()
+            if self._forced_header:
+                self._forced_header.popleft()
                 return None
             self._matcher.consume_token(token)
             self._check(self._matcher)
-        text = self._utf8.decode(self._words.get(token) or self._vocabulary.token_bytes(token))
-        scores = () if logits is None or self._top is None else [self._scores(logits, token, self._top)]
+
+        data = self._marker_texts.get(token) or self._vocabulary.token_bytes(token)
+        text = self._utf8.decode(data)
+
+        scores: list[dict[str, Any]] = []
+        if logits is not None and self._alternatives is not None:
+            scores.append(self._scores(logits, token, self._alternatives))
+
         delta = self._reader.feed(text, len(self.tokens), scores)
         self.ended = self._reader.stop is not None
         return delta
 
     def flush(self) -> Delta | None:
         """Return the text that was held back, now that no token follows."""
-        return self._reader.feed(self._utf8.decode(b"", final=True), len(self.tokens), final=True)
+        incomplete_character = self._utf8.decode(b"", final=True)
+        return self._reader.feed(incomplete_character, len(self.tokens), final=True)
 
     def finish(self, prompt_tokens: int, cached_tokens: int = 0, *, cancelled: bool = False) -> Finish:
         """Say how the answer ended."""
-        reader = self._reader
-        reason = "cancelled" if cancelled else "stop" if self.ended or reader.stop else "length"
-        counts = prompt_tokens, len(self.tokens), cached_tokens
-        return Finish(reason, *counts, reader.stop, reasoning_tokens=reader.reasoning_tokens)
+        if cancelled:
+            reason = "cancelled"
+        elif self.ended or self._reader.stop:
+            reason = "stop"
+        else:
+            reason = "length"
+
+        return Finish(
+            reason,
+            prompt_tokens,
+            completion_tokens=len(self.tokens),
+            cached_tokens=cached_tokens,
+            stop=self._reader.stop,
+            reasoning_tokens=self._reader.reasoning_tokens,
+        )
 
     def _check(self, matcher: LLMatcher) -> None:
         if matcher.is_error():
             raise unenforceable(self._body, matcher.get_error())
 
-    def _scores(self, logits: Logits, token: int, top: int) -> dict[str, Any]:
+    def _scores(self, logits: Logits, token: int, alternatives: int) -> dict[str, Any]:
         """Compute the model's own log probabilities, before bias, penalties and temperature."""
-        likeliest: Sequence[int] = ranked(logits, max(top, 1)).tolist()
+        likeliest: Sequence[int] = ranked(logits, max(alternatives, 1)).tolist()
+
+        # The highest logit is taken out of the sum, so that no exponential overflows.
         highest = float(logits[likeliest[0]])
-        total = highest + float(np.log(np.exp(logits - highest).sum(dtype=np.float64)))
+        scaled_sum = np.exp(logits - highest).sum(dtype=np.float64)
+        log_sum = highest + float(np.log(scaled_sum))
 
         def entry(token: int) -> dict[str, Any]:
-            data, score = self._vocabulary.token_bytes(token), float(logits[token]) - total
-            text = data.decode(errors="replace")
-            return {"token": text, "bytes": list(data), "logprob": max(score, _LOWEST_LOGPROB)}
+            data = self._vocabulary.token_bytes(token)
+            logprob = max(float(logits[token]) - log_sum, _LOWEST_LOGPROB)
+            return {"token": data.decode(errors="replace"), "bytes": list(data), "logprob": logprob}
 
-        return entry(token) | {"top_logprobs": [entry(other) for other in likeliest[:top]]}
+        return entry(token) | {"top_logprobs": [entry(other) for other in likeliest[:alternatives]]}
 
 
 class TokenStream:
@@ -157,7 +199,11 @@ class TokenStream:
         *,
         audited: bool,
     ) -> None:
-        self._decoding, self._draw, self._emit, self._audited = decoding, draw, emit, audited
+        self._decoding = decoding
+        self._draw = draw
+        self._emit = emit
+        self._audited = audited
+
         self._deltas: deque[Delta] = deque()
         self._cancelled = False
 
@@ -169,7 +215,8 @@ class TokenStream:
     def draw(self, logits: Logits) -> int:
         """Add the next token to the answer, and return it."""
         token = self._draw(logits, self._decoding.allowed())
-        self._queue(self._decoding.take(token, logits), [token])
+        delta = self._decoding.take(token, logits)
+        self._queue(delta, [token])
         return token
 
     def send(self, progress: Reading | None = None) -> bool:
@@ -188,7 +235,11 @@ class TokenStream:
         return self._decoding.finish(prompt_tokens, cached_tokens, cancelled=self._cancelled)
 
     def _queue(self, delta: Delta | None, tokens: list[int]) -> None:
+        """Keep a delta for `send`. An audited answer needs one for every token, even without text."""
         if self._audited:
-            delta = replace(delta or Delta("", generated=len(self._decoding.tokens)), tokens=tokens)
+            if delta is None:
+                delta = Delta("", generated=len(self._decoding.tokens))
+            delta = replace(delta, tokens=tokens)
+
         if delta is not None:
             self._deltas.append(delta)

@@ -16,6 +16,7 @@ from mythos.engines.frames import Abilities
 
 # The library's spinning barriers starve a machine whose cores are shared: 0.2 instead of 8.3 tokens a second.
 _OPENMP: Final = {"GOMP_SPINCOUNT": "0", "OMP_WAIT_POLICY": "passive"}
+_NEVER_MATCHES: Final = r"(?!)"
 JOINER: Final = "\u2060"
 """An invisible character. Inside a control word, it makes a tokenizer read that word as plain text."""
 
@@ -114,31 +115,40 @@ class ControlTokens:
 
     def __init__(self, words: Iterable[str]) -> None:
         self._words = sorted(word for word in words if len(word) > 1)
+
         # Only a word's first character is consumed, so words that overlap are all found, as in `[e~[e~[`.
-        patterns = [
-            f"{re.escape(first)}(?={'|'.join(re.escape(word[1:]) for word in group)})"
-            for first, group in itertools.groupby(self._words, lambda word: word[0])
-        ]
-        self._pattern = re.compile("|".join(patterns) or r"(?!)")
+        patterns: list[str] = []
+        for first_character, group in itertools.groupby(self._words, lambda word: word[0]):
+            endings = "|".join(re.escape(word[1:]) for word in group)
+            patterns.append(f"{re.escape(first_character)}(?={endings})")
+
+        self._pattern = re.compile("|".join(patterns) or _NEVER_MATCHES)
 
     @functools.cached_property
     def _json_patterns(self) -> list[tuple[int, re.Pattern[bytes]]]:
         """Patterns for the JSON-escaped words, grouped by first byte, which is much faster to search for."""
-        spellings = sorted(msgspec.json.encode(word)[1:-1] for word in self._words)
-        groups = itertools.groupby(spellings, lambda spelling: spelling[0])
-        return [(first, re.compile(b"|".join(map(re.escape, group)))) for first, group in groups]
+        spellings = sorted(msgspec.json.encode(word)[1:-1] for word in self._words)  # without the quotes
+
+        patterns: list[tuple[int, re.Pattern[bytes]]] = []
+        for first_byte, group in itertools.groupby(spellings, lambda spelling: spelling[0]):
+            alternatives = b"|".join(map(re.escape, group))
+            patterns.append((first_byte, re.compile(alternatives)))
+        return patterns
 
     def may_occur_in(self, data: bytes) -> bool:
         """Tell quickly whether JSON that msgspec wrote may hold a control word."""
-        return any(first in data and pattern.search(data) for first, pattern in self._json_patterns)
+        return any(first_byte in data and pattern.search(data) for first_byte, pattern in self._json_patterns)
 
     def escape(self, text: str) -> str:
         """Put an invisible joiner into each control word, so that the tokenizer reads it as plain text."""
-        return self._pattern.sub(lambda first: first[0] + JOINER, text)
+        return self._pattern.sub(lambda match: match[0] + JOINER, text)
 
 
 def top_logprobs(body: Mapping[str, Any]) -> int | None:
     """Return how many alternatives a request wants beside a token's log probability; None for no scores."""
-    if "prompt" in body:
+    if "prompt" in body:  # in a text completion, `logprobs` is itself the number
         return body.get("logprobs")
-    return body.get("top_logprobs", 0) if body.get("logprobs") else None
+
+    if not body.get("logprobs"):
+        return None
+    return body.get("top_logprobs", 0)

@@ -15,7 +15,7 @@ from mythos.errors import InputError
 _ANNOTATIONS: Final = frozenset(
     "$comment $id $schema default deprecated description discriminator examples format readOnly title".split()
 )
-_PLAIN: Final = frozenset(
+_PLAIN_KEYWORDS: Final = frozenset(
     """
     $defs $ref additionalProperties anyOf const definitions enum items maxItems maxLength minItems minLength
     oneOf properties required type
@@ -27,7 +27,7 @@ OPTIONS: Final = {
     "item_separator": ", ",
     "key_separator": ": ",
 }
-_DOUBTFUL: Final = (
+_DOUBTFUL_KEYWORDS: Final = (
     ("string", {"pattern"}),
     ("string", {"minLength", "maxLength"}),
     ("array", {"minItems", "maxItems"}),
@@ -42,7 +42,7 @@ _SOURCE_LINES: Final = re.compile(
 
 
 def is_constrained(body: Mapping[str, Any]) -> bool:
-    """Whether a request's answer must follow a grammar."""
+    """Tell whether a request's answer must follow a grammar."""
     return "grammar" in body or "json_schema" in body or bool(body.get("json_object"))
 
 
@@ -50,7 +50,10 @@ def answer_grammar(body: Mapping[str, Any]) -> str | None:
     """Return the grammar of a request's tools or response format; None for free text."""
     if not is_constrained(body):
         return None
-    grammar = body.get("grammar") or schema_grammar(body.get("json_schema", {"type": "object"}))
+
+    schema = body.get("json_schema", {"type": "object"})
+    grammar = body.get("grammar") or schema_grammar(schema)
+
     # Forcing would allow a single spelling of fixed text, which depends on llguidance's version.
     return f'{grammar}\n%llguidance {{"no_forcing": true}}\n'
 
@@ -67,27 +70,45 @@ def enforceable(schema: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
     One such keyword, like a pattern with a word boundary or int64's bounds, would break the whole grammar.
     """
     left_out: set[str] = set()
+    cleaned = _without_unenforceable(schema, left_out)
+    return cleaned, sorted(left_out)
 
-    def cleaned(value: Any) -> Any:
-        if isinstance(value, list):
-            return [cleaned(item) for item in cast("list[Any]", value)]
-        if not isinstance(value, dict):
-            return value
-        node = dict(cast("dict[str, Any]", value))
-        for kind, names in _DOUBTFUL:
-            given = {name: node[name] for name in sorted(names & node.keys())}
-            tried = "integer" if kind == "number" and node.get("type") == "integer" else kind
-            if given and not _compiles(json.dumps({"type": tried, **given})):
-                left_out.update(given)
-                node = {name: child for name, child in node.items() if name not in given}
-        for name in node.keys() & _SUBSCHEMAS:
-            node[name] = cleaned(node[name])
-        for name in node.keys() & _NAMED_SUBSCHEMAS:
-            if isinstance(node[name], dict):
-                node[name] = {key: cleaned(child) for key, child in node[name].items()}
-        return node
 
-    return cleaned(schema), sorted(left_out)
+def _without_unenforceable(schema: Any, left_out: set[str]) -> Any:
+    """Copy a schema or a list of them without the keywords that do not compile; add those to `left_out`."""
+    if isinstance(schema, list):
+        return [_without_unenforceable(item, left_out) for item in cast("list[Any]", schema)]
+    if not isinstance(schema, dict):
+        return schema
+
+    node = dict(cast("dict[str, Any]", schema))
+    for keyword in _unenforceable_keywords(node):
+        left_out.add(keyword)
+        del node[keyword]
+
+    for keyword in node.keys() & _SUBSCHEMAS:
+        node[keyword] = _without_unenforceable(node[keyword], left_out)
+
+    for keyword in node.keys() & _NAMED_SUBSCHEMAS:
+        if isinstance(node[keyword], dict):
+            children = node[keyword].items()
+            node[keyword] = {name: _without_unenforceable(child, left_out) for name, child in children}
+    return node
+
+
+def _unenforceable_keywords(node: dict[str, Any]) -> list[str]:
+    """Try each group of doubtful keywords in one schema, and list those of the groups that fail."""
+    failed: list[str] = []
+    for type_name, keywords in _DOUBTFUL_KEYWORDS:
+        constraints = {keyword: node[keyword] for keyword in sorted(keywords & node.keys())}
+        if not constraints:
+            continue
+
+        is_integer = type_name == "number" and node.get("type") == "integer"
+        trial = {"type": "integer" if is_integer else type_name, **constraints}
+        if not _compiles(json.dumps(trial)):
+            failed += constraints
+    return failed
 
 
 @functools.lru_cache(maxsize=1024)  # an agent sends the same tools with every request
@@ -96,30 +117,39 @@ def _compiles(schema: str) -> bool:
 
 
 def _is_plain(schema: Any) -> bool:
-    """Whether each object of a schema is described in one place, by the usual keywords alone."""
+    """Tell whether each object of a schema is described in one place, by the usual keywords alone."""
     if not isinstance(schema, dict):
         return isinstance(schema, bool)
+
     node = cast("dict[str, Any]", schema)
-    maps = [node.get(name, {}) for name in ("properties", "$defs", "definitions")]
-    lists = [node.get(name, []) for name in ("anyOf", "oneOf", "required")]
-    if node.keys() - _ANNOTATIONS - _PLAIN:
+    if node.keys() - _ANNOTATIONS - _PLAIN_KEYWORDS:
         return False
-    if not all(isinstance(one, dict) for one in maps) or not all(isinstance(one, list) for one in lists):
+    if not all(isinstance(node.get(name, {}), dict) for name in ("properties", "$defs", "definitions")):
         return False
-    properties, (any_of, one_of, required) = maps[0], lists
-    if not all(isinstance(name, str) and name in properties for name in required):
+    if not all(isinstance(node.get(name, []), list) for name in ("anyOf", "oneOf", "required")):
         return False
-    if properties and (any_of or one_of):
+
+    properties = node.get("properties", {})
+    if not all(isinstance(name, str) and name in properties for name in node.get("required", [])):
         return False
-    children = [node.get("items", True), node.get("additionalProperties", True), *any_of, *one_of]
-    return all(map(_is_plain, (*children, *(child for one in maps for child in one.values()))))
+
+    alternatives = [*node.get("anyOf", []), *node.get("oneOf", [])]
+    if properties and alternatives:
+        return False
+
+    children = [node.get("items", True), node.get("additionalProperties", True), *alternatives]
+    for name in ("properties", "$defs", "definitions"):
+        children += node.get(name, {}).values()
+    return all(map(_is_plain, children))
 
 
 def schema_grammar(schema: dict[str, Any]) -> str:
-    """The llguidance grammar of a schema. It does not compile if a keyword cannot be enforced."""
-    plain = _is_plain(schema)
-    options = OPTIONS | {"lenient": plain}  # in a plain schema, this ignores only an unknown `format`
-    return f"%llguidance {{}}\nstart: %json {json.dumps(_typed(schema, plain) | {'x-guidance': options})}\n"
+    """Return the llguidance grammar of a schema. It does not compile if a keyword cannot be enforced."""
+    is_plain = _is_plain(schema)
+    options = OPTIONS | {"lenient": is_plain}  # in a plain schema, this ignores only an unknown `format`
+
+    guided_schema = _typed(schema, close=is_plain) | {"x-guidance": options}
+    return f"%llguidance {{}}\nstart: %json {json.dumps(guided_schema)}\n"
 
 
 def _typed(schema: Any, close: bool) -> Any:
@@ -131,25 +161,34 @@ def _typed(schema: Any, close: bool) -> Any:
         return [_typed(item, close) for item in cast("list[Any]", schema)]
     if not isinstance(schema, dict):
         return schema
+
     node = dict(cast("dict[str, Any]", schema))
-    for name in node.keys() & {"items", "prefixItems", "anyOf", "oneOf", "additionalProperties"}:
-        node[name] = _typed(node[name], close)
-    for name in node.keys() & {"properties", "$defs", "definitions"}:
-        if isinstance(node[name], dict):
-            node[name] = {key: _typed(child, close) for key, child in node[name].items()}
+    for keyword in node.keys() & {"items", "prefixItems", "anyOf", "oneOf", "additionalProperties"}:
+        node[keyword] = _typed(node[keyword], close)
+    for keyword in node.keys() & {"properties", "$defs", "definitions"}:
+        if isinstance(node[keyword], dict):
+            node[keyword] = {name: _typed(child, close) for name, child in node[keyword].items()}
+
     if close and node.get("properties") and "$ref" not in node:
         node.setdefault("additionalProperties", False)
-    implied = (
-        "object" if "properties" in node else "array" if node.keys() & {"items", "prefixItems"} else None
-    )
-    return {"type": implied} | node if implied and not node.keys() & {"const", "enum"} else node
+
+    # A type that the schema states itself overrides the implied one.
+    if "const" in node or "enum" in node:
+        return node
+    if "properties" in node:
+        return {"type": "object"} | node
+    if "items" in node or "prefixItems" in node:
+        return {"type": "array"} | node
+    return node
 
 
 def compile_error(grammar: str) -> str:
-    """Why a llguidance grammar does not compile; empty if it does."""
+    """Say why a llguidance grammar does not compile. The result is empty if it does."""
     failed, messages = LLMatcher.validate_grammar_with_warnings(grammar)
     return _without_source(messages[0]) if failed else ""
 
 
 def _without_source(message: str) -> str:
-    return " ".join(_SOURCE_LINES.sub("", message).split())
+    """Put llguidance's message on one line, without the lines of the grammar that it quotes."""
+    words = _SOURCE_LINES.sub("", message).split()
+    return " ".join(words)

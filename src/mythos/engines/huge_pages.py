@@ -21,15 +21,21 @@ _HEADROOM: Final = 8
 
 
 def benefits_from_huge_pages(size: int, root: Path = Path("/")) -> bool:
-    """Whether weights of `size` bytes would get huge pages, and can be held twice for a moment."""
+    """Tell whether weights of `size` bytes would get huge pages, and can be held twice for a moment."""
     setting = read_setting(root / "sys/kernel/mm/transparent_hugepage/enabled")
-    offered = "[always]" in setting or ("[madvise]" in setting and _malloc_can_ask())
-    return offered and size * _HEADROOM <= min([int(free_memory()), *memory_limits(root)])
+    is_offered = "[always]" in setting or ("[madvise]" in setting and _malloc_can_ask())
+    if not is_offered:
+        return False
+
+    free_bytes = min([int(free_memory()), *memory_limits(root)])
+    return size * _HEADROOM <= free_bytes
 
 
 def _malloc_can_ask() -> bool:
+    """Tell whether the C library is a glibc that knows `TUNABLES`."""
     try:
-        version = (os.confstr("CS_GNU_LIBC_VERSION") or "").removeprefix("glibc ")
-        return tuple(map(int, version.split(".")[:2])) >= (2, 35)
+        description = os.confstr("CS_GNU_LIBC_VERSION") or ""
+        major_and_minor = description.removeprefix("glibc ").split(".")[:2]
+        return tuple(map(int, major_and_minor)) >= (2, 35)
     except (OSError, ValueError):  # another C library
         return False

@@ -27,7 +27,7 @@ _PACKAGES: Final = {
 
 
 def library_for(formats: Mapping[str, str], *, adapter: bool = False) -> str:
-    """The package that serves a model. File names are enough, so this can run before any key is released.
+    """Name the package that serves a model. This needs only file names, and so no key.
 
     Args:
         formats: the format of each of the model's files, by name.
@@ -37,28 +37,36 @@ def library_for(formats: Mapping[str, str], *, adapter: bool = False) -> str:
         WeightsError: no engine serves these files.
         MachineError: the library is not installed.
     """
-    ggufs = sum(form == "gguf" for form in formats.values())
-    if ggufs == 1:
+    gguf_count = list(formats.values()).count("gguf")
+    if gguf_count == 1:
         return LLAMA_CPP
-    if not formats.keys() & {SINGLE, INDEX}:
+
+    if SINGLE not in formats and INDEX not in formats:
+        if gguf_count:
+            present = f"{gguf_count} GGUF files"
+            advice = "Choose one; for the parts of a split file use --engine llama-server."
+        else:
+            present = "neither"
+            advice = "Save the model with save_pretrained()."
         raise WeightsError(
             "this model cannot be served",
             expected=f"one GGUF file, or a folder with {SINGLE} or {INDEX}",
-            found=f"{ggufs} GGUF files" if ggufs else "neither",
-            advice="Choose one; for the parts of a split file use --engine llama-server."
-            if ggufs
-            else "Save the model with save_pretrained().",
+            found=present,
+            advice=advice,
         )
+
     for name in ("config.json", "tokenizer.json"):
         if name not in formats:
             raise WeightsError(
                 f"the model's folder has no {name}",
                 advice="Save both the model and its tokenizer there with save_pretrained().",
             )
+
     if adapter:
         raise WeightsError(
             "a sealed adapter needs a GGUF base", advice="Convert the base: mythos model export"
         )
+
     extras.require("transformers", "serving a safetensors folder")
     return TRANSFORMERS
 

@@ -37,12 +37,17 @@ CACHE_TYPES: Final = 30, 1
 """Of the KV cache: bfloat16 keys and float16 values. With float16 keys the library picks attention kernels by
 batch size, and they round differently. Bfloat16 values would be converted row by row, which is slow."""
 
-_BATCH: Final = 128
+_BATCH_TOKENS: Final = 128
 _TOKEN_DATA: Final = np.dtype([("id", "i4"), ("logit", "f4"), ("p", "f4")])
-_MODEL_FLAGS: Final = 18, 1 << 16
-"""Of llama_model_params: the 32-bit word whose first byte is `vocab_only`, and its default."""
+_MODEL_FLAGS_WORD: Final = 18
+"""The 32-bit word of llama_model_params whose first byte is `vocab_only`."""
+_DEFAULT_MODEL_FLAGS: Final = 1 << 16
+_VOCAB_ONLY: Final = 1
+_MAX_TOKEN_BYTES: Final = 4096
+_LIKELIEST_TOKEN: Final = 1  # of the three in `SamplerHook._probe`
+_LEAST_LIKELY_TOKEN: Final = 2
 _SENTENCEPIECE: Final = 1
-_BYTE: Final = 1 << 5  # an attribute of tokens
+_BYTE_ATTRIBUTE: Final = 1 << 5  # an attribute of tokens
 _SILENCE: Final = ctypes.CFUNCTYPE(None, c_int32, c_char_p, c_void_p)(lambda *_: None)
 _CONTEXT_FIELDS: Final = {  # llama_context_params: the index of the 32-bit word, and its default
     "n_ctx": (0, 512),
@@ -78,7 +83,12 @@ class _Batch(ctypes.Structure):
 
     _fields_ = [
         ("n_tokens", c_int32),
-        *((name, c_void_p) for name in ("token", "embd", "pos", "n_seq_id", "seq_id", "logits")),
+        ("token", c_void_p),
+        ("embd", c_void_p),
+        ("pos", c_void_p),
+        ("n_seq_id", c_void_p),
+        ("seq_id", c_void_p),
+        ("logits", c_void_p),
     ]
 
 
@@ -122,18 +132,26 @@ def _unsupported(found: str) -> EngineError:
 
 @functools.cache
 def _library() -> ctypes.CDLL:
-    if (version := importlib.metadata.version("xllamacpp")) != VERSION:
+    """Load llama.cpp, and declare the types of the functions that are used here."""
+    version = importlib.metadata.version("xllamacpp")
+    if version != VERSION:
         raise _unsupported(version)
+
     set_environment()
-    library = ctypes.CDLL(importlib.import_module("xllamacpp.xllamacpp").__file__)
-    for name, (result, *arguments) in _SIGNATURES.items():
-        if (function := getattr(library, name, None)) is None:
+    extension = importlib.import_module("xllamacpp.xllamacpp")
+    library = ctypes.CDLL(extension.__file__)
+
+    for name, (result_type, *argument_types) in _SIGNATURES.items():
+        function = getattr(library, name, None)
+        if function is None:
             raise _unsupported(f"no function {name}")
-        function.restype, function.argtypes = result, arguments
+        function.restype = result_type
+        function.argtypes = argument_types
     return library
 
 
 def _writable(address: int) -> bool:
+    """Tell whether this process may write to an address, without trying it."""
     for line in Path("/proc/self/maps").read_bytes().splitlines():
         span, permissions = line.split()[:2]
         start, end = (int(part, 16) for part in span.split(b"-"))
@@ -150,6 +168,8 @@ class SamplerHook:
         self._handles = itertools.count()
         self._choosers: dict[int, Callable[[Logits], int]] = {}
         self._callback = ctypes.CFUNCTYPE(None, c_void_p, POINTER(_Candidates))(self._apply)
+
+        # For the test in `_install`, Python chooses the least likely token, which Mirostat never would.
         with self.choosing(lambda logits: int(logits.argmin())) as fields:
             sampler = self._library.llama_sampler_init_mirostat_v2(fields["seed"], 5.0, 0.1)
             try:
@@ -158,23 +178,30 @@ class SamplerHook:
                 self._library.llama_sampler_free(sampler)
 
     def _install(self, sampler: int) -> None:
-        address = c_void_p.from_address(sampler).value or 0
-        if not _writable(address):
+        """Replace `apply` in the interface that all Mirostat samplers share, with a test before and after."""
+        interface_address = c_void_p.from_address(sampler).value or 0
+        if not _writable(interface_address):
             raise _unsupported("a read-only sampler interface")
-        interface = _Interface.from_address(address)
-        if interface.accept or not interface.apply or self._probe(sampler) != 1:
+
+        interface = _Interface.from_address(interface_address)
+        if interface.accept or not interface.apply or self._probe(sampler) != _LIKELIEST_TOKEN:
             raise _unsupported("another layout of the sampler structs")
-        original, interface.apply = interface.apply, ctypes.cast(self._callback, c_void_p).value
-        if self._probe(sampler) != 2:
-            interface.apply = original
+
+        original_apply = interface.apply
+        interface.apply = ctypes.cast(self._callback, c_void_p).value
+        if self._probe(sampler) != _LEAST_LIKELY_TOKEN:
+            interface.apply = original_apply
             raise _unsupported("a sampler that cannot be replaced")
 
     def _probe(self, sampler: int) -> int | None:
-        """What the sampler picks when token 1 is by far the likeliest and token 2 the least likely."""
-        data = np.array([(0, 0, 0), (1, 50, 0), (2, -50, 0)], _TOKEN_DATA)
-        candidates = _Candidates(data.ctypes.data, len(data), -1)
+        """Return which of three tokens the sampler picks, when their logits lie far apart."""
+        tokens = np.array([(0, 0, 0), (_LIKELIEST_TOKEN, 50, 0), (_LEAST_LIKELY_TOKEN, -50, 0)], _TOKEN_DATA)
+        candidates = _Candidates(data=tokens.ctypes.data, size=len(tokens), selected=-1)
         self._library.llama_sampler_apply(sampler, candidates)
-        return int(data["id"][candidates.selected]) if 0 <= candidates.selected < len(data) else None
+
+        if not 0 <= candidates.selected < len(tokens):
+            return None
+        return int(tokens["id"][candidates.selected])
 
     @contextlib.contextmanager
     def choosing(self, chooser: Callable[[Logits], int]) -> Generator[dict[str, Any]]:
@@ -187,11 +214,18 @@ class SamplerHook:
             del self._choosers[handle]
 
     def _apply(self, sampler: int, pointer: Any) -> None:
+        """Select a token among the candidates. The library calls this in place of Mirostat."""
         candidates = pointer.contents
         candidates.selected = 0  # a cancelled request may take another step, and no selection would abort
-        if chooser := self._choosers.get(self._library.llama_sampler_get_seed(sampler)):
-            memory = (ctypes.c_char * (candidates.size * _TOKEN_DATA.itemsize)).from_address(candidates.data)
-            candidates.selected = chooser(np.frombuffer(memory, _TOKEN_DATA)["logit"].copy())
+
+        handle = self._library.llama_sampler_get_seed(sampler)
+        chooser = self._choosers.get(handle)
+        if chooser is None:
+            return
+
+        array_type = ctypes.c_char * (candidates.size * _TOKEN_DATA.itemsize)
+        tokens = np.frombuffer(array_type.from_address(candidates.data), _TOKEN_DATA)
+        candidates.selected = chooser(tokens["logit"].copy())
 
 
 @functools.cache
@@ -208,26 +242,37 @@ class Vocabulary:
     """The tokenizer of a GGUF file, without its weights. Threads may share it."""
 
     def __init__(self, path: Path) -> None:
-        library = self._library = _library()
-        params, (index, default) = library.llama_model_default_params(), _MODEL_FLAGS
-        if params.words[index] != default:
+        library = _library()
+        self._library = library
+
+        params = library.llama_model_default_params()
+        if params.words[_MODEL_FLAGS_WORD] != _DEFAULT_MODEL_FLAGS:
             raise _unsupported("another layout of the model parameters")
-        params.words[index] |= 1
-        if not (model := library.llama_model_load_from_file(bytes(path), params)):
+        params.words[_MODEL_FLAGS_WORD] |= _VOCAB_ONLY
+
+        model = library.llama_model_load_from_file(bytes(path), params)
+        if not model:
             raise EngineError(f"llama.cpp could not load {path.name}")
         weakref.finalize(self, library.llama_model_free, model)
+
         self._pointer = library.llama_model_get_vocab(model)
         self.size: int = library.llama_vocab_n_tokens(self._pointer)
         if library.llama_vocab_type(self._pointer) == _SENTENCEPIECE:
-            # The library throws at a character that it cannot spell, which through ctypes ends the process.
-            attributes = (library.llama_vocab_get_attr(self._pointer, token) for token in range(self.size))
-            if sum(bool(attribute & _BYTE) for attribute in attributes) < 256:
-                raise EngineError(
-                    "this tokenizer cannot spell every byte, so its answers cannot be re-checked"
-                )
+            self._require_every_byte()
+
         self.end_tokens = {
             token for token in range(self.size) if library.llama_vocab_is_eog(self._pointer, token)
         }
+
+    def _require_every_byte(self) -> None:
+        """The library throws at a character that it cannot spell, which through ctypes ends the process."""
+        byte_tokens = 0
+        for token in range(self.size):
+            if self._library.llama_vocab_get_attr(self._pointer, token) & _BYTE_ATTRIBUTE:
+                byte_tokens += 1
+
+        if byte_tokens < 256:
+            raise EngineError("this tokenizer cannot spell every byte, so its answers cannot be re-checked")
 
     @property
     def table(self) -> LLTokenizer:
@@ -237,10 +282,13 @@ class Vocabulary:
     @functools.cached_property
     def _table(self) -> LLTokenizer:
         """Build the table only when the first grammar needs it, because that takes about a second."""
-        pieces = [b"" if token in self.end_tokens else self.token_bytes(token) for token in range(self.size)]
+        spellings: list[bytes] = []
+        for token in range(self.size):
+            spelling = b"" if token in self.end_tokens else self.token_bytes(token)
+            spellings.append(spelling or b"\xff<[%d]>" % token)  # a first byte 0xFF marks a control token
+
         tokens = _Tokens(
-            # A first byte 0xFF marks a control token.
-            tokens=[piece or b"\xff<[%d]>" % token for token, piece in enumerate(pieces)],
+            tokens=spellings,
             eos_token_id=min(self.end_tokens, default=0),
             bos_token_id=None,
             encode=self.encode,
@@ -251,8 +299,12 @@ class Vocabulary:
         """Tokenise a text with its control words; with `start`, after the model's start token, if any."""
         data = text.encode()
         ids = np.empty(3 * len(data) + 4, np.int32)  # SentencePiece may spell a space as three bytes
-        arguments = data, len(data), ids.ctypes.data, len(ids), start, True
-        if (count := self._library.llama_tokenize(self._pointer, *arguments)) < 0:
+
+        parse_control_words = True
+        count = self._library.llama_tokenize(
+            self._pointer, data, len(data), ids.ctypes.data, len(ids), start, parse_control_words
+        )
+        if count < 0:
             raise InputError("The prompt cannot be tokenised.")
         return ids[:count].tolist()
 
@@ -264,8 +316,11 @@ class Vocabulary:
         """
         prompt: str | list[int] = body.get("prompt", rendered)
         tokens = self.encode(prompt, start=True) if isinstance(prompt, str) else prompt
-        if "prompt" not in body and tokens[:2] == [self._library.llama_vocab_bos(self._pointer)] * 2:
+
+        start_token = self._library.llama_vocab_bos(self._pointer)
+        if "prompt" not in body and tokens[:2] == [start_token, start_token]:
             del tokens[0]  # the template has written the start token too
+
         if not tokens:
             raise InputError("The prompt is empty.")
         if max(tokens) >= self.size:
@@ -274,8 +329,11 @@ class Vocabulary:
 
     def token_bytes(self, token: int) -> bytes:
         """Return the bytes that a token adds to an answer. The library aborts on an unknown token."""
-        buffer, special = ctypes.create_string_buffer(4096), False
-        length = self._library.llama_token_to_piece(self._pointer, token, buffer, len(buffer), 0, special)
+        buffer = ctypes.create_string_buffer(_MAX_TOKEN_BYTES)
+        spell_control_words = False
+        length = self._library.llama_token_to_piece(
+            self._pointer, token, buffer, len(buffer), 0, spell_control_words
+        )
         return ctypes.string_at(buffer, max(length, 0))
 
 
@@ -290,20 +348,18 @@ class Model:
     """A GGUF model that computes logits for given tokens. Not thread-safe; close it after use."""
 
     def __init__(self, path: Path, context: int, threads: int) -> None:
-        library = self._library = _library()
+        library = _library()
+        self._library = library
         library.llama_log_set(_SILENCE, None)
-        params = library.llama_context_default_params()
-        values = (context, _BATCH, _BATCH, threads, threads, *CACHE_TYPES)
-        for (name, (index, default)), value in zip(_CONTEXT_FIELDS.items(), values, strict=True):
-            if params.words[index] != default:
-                raise _unsupported(f"another layout of the context parameters at {name}")
-            params.words[index] = value
+        context_params = _context_params(context, threads)
+
         self._model = library.llama_model_load_from_file(bytes(path), library.llama_model_default_params())
-        self._context = self._model and library.llama_init_from_model(self._model, params)
+        self._context = library.llama_init_from_model(self._model, context_params) if self._model else None
         if not self._context:
             self.close()
             raise EngineError(f"llama.cpp could not load {path.name}")
-        self._cached: list[int] = []
+
+        self._cached: list[int] = []  # the tokens in the KV cache
         self.size: int = library.llama_vocab_n_tokens(library.llama_model_get_vocab(self._model))
 
     def close(self) -> None:
@@ -312,33 +368,68 @@ class Model:
         self._library.llama_model_free(self._model)
         self._context = self._model = None
 
-    def logits(self, prompt: Sequence[int], answer: Sequence[int], batch: int = _BATCH) -> Iterator[Logits]:
+    def logits(
+        self, prompt: Sequence[int], answer: Sequence[int], batch: int = _BATCH_TOKENS
+    ) -> Iterator[Logits]:
         """Yield the logits from which each token of `answer` was chosen, computed `batch` at a time."""
         if not answer:
             return
-        tokens, first = [*prompt, *answer[:-1]], len(prompt) - 1
-        for start in range(self._reuse(tokens[:first]), len(tokens), batch):
+
+        # The logits at a position choose the token after it.
+        tokens = [*prompt, *answer[:-1]]
+        first_wanted = len(prompt) - 1
+        first_uncached = self._reuse(tokens[:first_wanted])
+
+        for start in range(first_uncached, len(tokens), batch):
             ids = np.array(tokens[start : start + batch], np.int32)
-            wanted = np.arange(start, start + len(ids)) >= first
-            step = _Batch(len(ids), ids.ctypes.data, logits=wanted.ctypes.data)
-            if status := self._library.llama_decode(self._context, step):
+            is_wanted = np.arange(start, start + len(ids)) >= first_wanted
+
+            step = _Batch(len(ids), ids.ctypes.data, logits=is_wanted.ctypes.data)
+            status = self._library.llama_decode(self._context, step)
+            if status != 0:
                 raise EngineError("llama.cpp could not compute the logits", found=f"status {status}")
             self._cached += ids.tolist()
-            for index in np.flatnonzero(wanted).tolist():
+
+            for index in np.flatnonzero(is_wanted).tolist():
                 row = self._library.llama_get_logits_ith(self._context, index)
                 yield np.ctypeslib.as_array(row, (self.size,)).copy()
 
     def _reuse(self, prefix: list[int]) -> int:
         """Keep the part of the KV cache that `prefix` begins with, and return its length."""
-        library, same = self._library, 0
-        while same < min(len(prefix), len(self._cached)) and prefix[same] == self._cached[same]:
-            same += 1
-        memory = library.llama_get_memory(self._context)
+        kept = 0
+        for token, cached_token in zip(prefix, self._cached, strict=False):
+            if token != cached_token:
+                break
+            kept += 1
+
         # Recurrent and sliding-window models cannot go back to an earlier position.
-        if library.llama_memory_seq_pos_min(memory, 0) or not library.llama_memory_seq_rm(
-            memory, 0, same, -1
-        ):
-            library.llama_memory_clear(memory, 0)
-            same = 0
-        del self._cached[same:]
-        return same
+        memory = self._library.llama_get_memory(self._context)
+        has_beginning = self._library.llama_memory_seq_pos_min(memory, 0) == 0
+        was_cut = has_beginning and self._library.llama_memory_seq_rm(memory, 0, kept, -1)
+        if not was_cut:
+            self._library.llama_memory_clear(memory, 0)
+            kept = 0
+
+        del self._cached[kept:]
+        return kept
+
+
+def _context_params(context: int, threads: int) -> _Params:
+    """Fill in llama_context_params. A field that holds its known default is taken to be in its place."""
+    key_type, value_type = CACHE_TYPES
+    values = {
+        "n_ctx": context,
+        "n_batch": _BATCH_TOKENS,
+        "n_ubatch": _BATCH_TOKENS,
+        "n_threads": threads,
+        "n_threads_batch": threads,
+        "type_k": key_type,
+        "type_v": value_type,
+    }
+
+    params = _library().llama_context_default_params()
+    for name, (word, default) in _CONTEXT_FIELDS.items():
+        if params.words[word] != default:
+            raise _unsupported(f"another layout of the context parameters at {name}")
+        params.words[word] = values[name]
+    return params

@@ -10,7 +10,8 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import AsyncGenerator
-from typing import Final, TypeVar
+from http import HTTPStatus
+from typing import Final, NamedTuple, TypeVar
 
 import msgspec
 
@@ -22,15 +23,16 @@ from mythos.errors import NetworkError
 _ERROR_BYTES: Final = 1 << 20
 _TOKENIZING_SECONDS: Final = 60.0
 _METRICS_SECONDS: Final = 5.0
-_LOAD_GAUGES: Final = (
-    b"vllm:num_requests_waiting|sglang:num_queue_reqs",
-    b"vllm:num_requests_running|sglang:num_running_reqs",
-    b"vllm:kv_cache_usage_perc|sglang:token_usage",
-)
-"""The servers' names for the fields of `EngineLoad`. No other metric is read, so no other leaves a cell."""
+
+# vLLM's and SGLang's names for the fields of `EngineLoad`. No other metric is read, so no other leaves a
+# cell.
+_WAITING_GAUGES: Final = b"vllm:num_requests_waiting|sglang:num_queue_reqs"
+_RUNNING_GAUGES: Final = b"vllm:num_requests_running|sglang:num_running_reqs"
+_CACHE_GAUGES: Final = b"vllm:kv_cache_usage_perc|sglang:token_usage"
 _SAMPLE: Final = rb"^(?:%b)(?:\{.*\})? ([0-9]{1,9}(?:\.[0-9]+)?(?:e-[0-9]+)?)(?: |$)"
+
 _ANSWER_TOO_LONG: Final = re.compile(rb"max_tokens|you requested")  # the words of vLLM's releases
-_SHAPES_PROMPT: Final = (
+_PROMPT_FIELDS: Final = (
     "model messages prompt tools chat_template_kwargs continue_final_message add_generation_prompt".split()
 )
 
@@ -42,6 +44,13 @@ class _Tokenized(msgspec.Struct):
 
 class _Rendered(msgspec.Struct):
     prompt: str
+
+
+class _PromptSize(NamedTuple):
+    """The tokens of a prompt, and those of the model's context if the server states them."""
+
+    tokens: int
+    context: int | None
 
 
 _Reply = TypeVar("_Reply", _Tokenized, _Rendered)
@@ -64,16 +73,22 @@ class OpenAIClient:
     def __init__(
         self, api: AsyncPeer, root: AsyncPeer | None, model: str, vendor: str, salt_key: bytes | None = None
     ) -> None:
-        self._api, self._root = api, root
-        self._model, self._vendor, self._salt_key = model, vendor, salt_key
+        self._api = api
+        self._root = root
+        self._model = model
+        self._vendor = vendor
+        self._salt_key = salt_key
         self.mute_reasoning = False
 
     async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
         """Stream one answer. Leaving early closes the connection, which stops the server's work."""
         request = self._request(api, body)
-        if api == "count" and (counted := await self._count(request)):
-            yield counted
-            return
+        if api == "count":
+            count_frame = await self._count(request)
+            if count_frame is not None:
+                yield count_frame
+                return
+
         decoder = StreamDecoder(tools="tools" in request)
         async with contextlib.aclosing(self._answer(api, request, decoder)) as frames:
             async for frame in frames:
@@ -83,14 +98,19 @@ class OpenAIClient:
         """Read the server's load from its metrics; None if it does not answer now."""
         if self._root is None:
             return EngineLoad()
+
         try:
-            status, text = await self._root.request("GET", "/metrics", b"", seconds=_METRICS_SECONDS)
+            status, metrics = await self._root.request("GET", "/metrics", b"", seconds=_METRICS_SECONDS)
         except NetworkError:
             return None
-        if status != 200:
-            return EngineLoad() if status in {404, 501} else None  # those mean that it has no metrics
+        if status in {HTTPStatus.NOT_FOUND, HTTPStatus.NOT_IMPLEMENTED}:  # it has no metrics
+            return EngineLoad()
+        if status != HTTPStatus.OK:
+            return None
 
-        waiting, running, cache = (_samples(names, text) for names in _LOAD_GAUGES)
+        waiting = _samples(_WAITING_GAUGES, metrics)
+        running = _samples(_RUNNING_GAUGES, metrics)
+        cache = _samples(_CACHE_GAUGES, metrics)
         return EngineLoad(
             waiting=round(sum(waiting)) if waiting else None,
             running=round(sum(running)) if running else None,
@@ -103,39 +123,52 @@ class OpenAIClient:
         return request_body(api, body, self._model, self._vendor, self._salt_key)
 
     async def _answer(self, api: str, request: Json, decoder: StreamDecoder) -> AsyncGenerator[AnswerFrame]:
+        """Post a request and yield the frames of its answer. The last is `done` or `failed`."""
         if api == "text" and "max_tokens" not in request:  # vLLM would end the answer after 16 tokens
             request = await self._within_context(request) or request
+
         try:
             while True:
                 async with self._api.stream("POST", path_of(api), self._encode(request)) as response:
-                    if response.status == 200:
+                    if response.status == HTTPStatus.OK:
                         yield {"kind": "started"}
                         while (deltas := await self._read(response, request, decoder)) is not None:
                             for delta in deltas:
                                 yield delta
-                        last = decoder.finish()
+                        last_frame = decoder.finish()
                         break
-                    error, delay = await response.body(_ERROR_BYTES), response.headers.get("retry-after")
-                last = refusal(response.status, error, request, delay) or self._failure(
-                    f"HTTP {response.status}"
-                )
-                blames_answer = response.status == 400 and _ANSWER_TOO_LONG.search(error)
-                if not (blames_answer and (shorter := await self._within_context(request))):
+                    error_body = await response.body(_ERROR_BYTES)
+
+                retry_after = response.headers.get("retry-after")
+                refused = refusal(response.status, error_body, request, retry_after)
+                last_frame = refused or self._failure(f"HTTP {response.status}")
+
+                shorter_request = await self._with_shorter_answer(request, response.status, error_body)
+                if shorter_request is None:
                     break
-                request = shorter
+                request = shorter_request
         except OSError as error:
-            last = self._failure(type(error).__name__)
+            last_frame = self._failure(type(error).__name__)
         except StreamError as error:
-            last = refusal(error.status, error.body, request) or self._failure(error.message)
+            last_frame = refusal(error.status, error.body, request) or self._failure(error.message)
         except NetworkError as error:
-            last = self._failure(error.message)
-        yield last  # only now, so that the connection is back in the pool when the caller stops reading
+            last_frame = self._failure(error.message)
+
+        # This comes only now, so that the connection is back in the pool when the caller stops reading.
+        yield last_frame
+
+    async def _with_shorter_answer(self, request: Json, status: int, error_body: bytes) -> Json | None:
+        """Return the request to try next, if the server refused this one only for its `max_tokens`."""
+        if status == HTTPStatus.BAD_REQUEST and _ANSWER_TOO_LONG.search(error_body):
+            return await self._within_context(request)
+        return None
 
     async def _read(
         self, response: Response, _request: Json, decoder: StreamDecoder, /
     ) -> list[DeltaFrame] | None:
         """Decode the next piece of a response; None at its end."""
-        return decoder.feed(data) if (data := await response.read()) else None
+        data = await response.read()
+        return decoder.feed(data) if data else None
 
     def _encode(self, request: Json) -> bytes:
         return msgspec.json.encode(request)
@@ -145,50 +178,69 @@ class OpenAIClient:
 
     async def _count(self, request: Json) -> DoneFrame | None:
         """Count a prompt without computing it; None if the server can only count by answering."""
-        if (counted := await self._tokenize(request)) is None:
+        size = await self._prompt_size(request)
+        if size is None:
             return None
-        return {"kind": "done", "finish": "stop", "promptTokens": counted[0], "completionTokens": 0}
+        return {"kind": "done", "finish": "stop", "promptTokens": size.tokens, "completionTokens": 0}
 
     async def _within_context(self, request: Json) -> Json | None:
         """Lower `max_tokens` to what the context has left, as other engines do; None if that is no help."""
-        counted = await self._tokenize(request) if self._vendor == "vllm" else None
-        if counted is None or counted[1] is None:
+        if self._vendor != "vllm":
             return None
-        room = counted[1] - counted[0]
-        return request | {"max_tokens": room} if 0 < room < request.get("max_tokens", room + 1) else None
 
-    async def _tokenize(self, request: Json) -> tuple[int, int | None] | None:
-        """Return the tokens of a request's prompt and of the context; None if the server does not say."""
+        size = await self._prompt_size(request)
+        if size is None or size.context is None:
+            return None
+
+        tokens_left = size.context - size.tokens
+        fits_already = "max_tokens" in request and request["max_tokens"] <= tokens_left
+        if tokens_left <= 0 or fits_already:
+            return None
+        return request | {"max_tokens": tokens_left}
+
+    async def _prompt_size(self, request: Json) -> _PromptSize | None:
+        """Ask the server's tokenizer for the size of a request's prompt; None if the server does not say."""
         with contextlib.suppress(NetworkError):
             if self._vendor == "vllm":
-                asked = {name: request[name] for name in _SHAPES_PROMPT if name in request}
-                if isinstance(prompt := request.get("prompt"), list):  # ask only for the size of the context
-                    asked["prompt"] = ""
-                tokenized = await self._ask_root("/tokenize", asked, _Tokenized)
-                tokens: list[int] = request["prompt"] if isinstance(prompt, list) else tokenized.tokens
-                return len(tokens), tokenized.max_model_len
+                return await self._vllm_prompt_size(request)
+
             has_media = any(isinstance(turn.get("content"), list) for turn in request.get("messages", ()))
             if self._vendor == "llamacpp" and not has_media:
-                return len(await self._llama_prompt(request)), None
+                tokens = await self._llama_prompt(request)
+                return _PromptSize(len(tokens), context=None)
         return None
+
+    async def _vllm_prompt_size(self, request: Json) -> _PromptSize:
+        query = {name: request[name] for name in _PROMPT_FIELDS if name in request}
+        is_tokenized = isinstance(request.get("prompt"), list)
+        if is_tokenized:  # ask only for the size of the context
+            query["prompt"] = ""
+
+        reply = await self._ask_root("/tokenize", query, _Tokenized)
+        tokens: list[int] = request["prompt"] if is_tokenized else reply.tokens
+        return _PromptSize(len(tokens), reply.max_model_len)
 
     async def _llama_prompt(self, request: Json) -> list[int]:
         """Ask llama-server for the tokens of a request's prompt."""
         prompt = request.get("prompt")
         if prompt is None:
-            prompt = (await self._ask_root("/apply-template", request, _Rendered)).prompt
-        if not isinstance(prompt, str):
+            rendered = await self._ask_root("/apply-template", request, _Rendered)
+            prompt = rendered.prompt
+        if not isinstance(prompt, str):  # it is a list of tokens already
             return prompt
-        return (
-            await self._ask_root("/tokenize", {"content": prompt, "add_special": True}, _Tokenized)
-        ).tokens
+
+        tokenized = await self._ask_root("/tokenize", {"content": prompt, "add_special": True}, _Tokenized)
+        return tokenized.tokens
 
     async def _ask_root(self, path: str, body: Json, kind: type[_Reply]) -> _Reply:
+        """Post to a route outside `/v1`, and parse the reply. Every failure is a `NetworkError`."""
         if self._root is None:
             raise NetworkError("its tokenizer cannot be reached")
+
         status, data = await self._root.post(path, self._encode(body), seconds=_TOKENIZING_SECONDS)
-        if status != 200:
+        if status != HTTPStatus.OK:
             raise NetworkError(f"HTTP {status}")
+
         try:
             return msgspec.json.decode(data, type=kind)
         except (ValueError, msgspec.MsgspecError):

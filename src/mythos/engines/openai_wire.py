@@ -21,6 +21,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
+from http import HTTPStatus
 from typing import Any, Final, Literal, cast
 
 import msgspec
@@ -31,7 +32,7 @@ from mythos.errors import NetworkError
 
 Json = dict[str, Any]
 
-_PASSED: Final = frozenset({
+_PASSED_FIELDS: Final = frozenset({
     *Sampling.__annotations__, "messages", "prompt", "logprobs", "top_logprobs", "tools", "tool_choice",
     "parallel_tool_calls", "reasoning_effort", "verbosity",
 })  # fmt: skip
@@ -43,8 +44,8 @@ _OPENAI: Final = frozenset({"openai", "openai-internal", "system"})
 _NO_TEMPLATE: Final = _OPENAI | {"google"}
 _PROCESS_SALT_KEY: Final = secrets.token_bytes(32)
 """The default key for cache salts. It suffices for a server that ends with this process, as a cell's does."""
-_LINE: Final = 16 << 20  # some servers send a whole call in one event
-_STREAM: Final = 1 << 30  # a million tokens, each in an event of its own
+_MAX_LINE_BYTES: Final = 16 << 20  # some servers send a whole call in one event
+_MAX_STREAM_BYTES: Final = 1 << 30  # a million tokens, each in an event of its own
 _TOO_LONG: Final = re.compile(
     rb"context[ _](length|size|window)|maximum model length|(prompt|input) is too long"
     rb"|exceeds the maximum number of tokens",
@@ -69,6 +70,17 @@ _STATUS_OF_WORD: Final = {
 """What a word in an error's `code` or `type` means, for servers that put no HTTP status into the event."""
 _WORD: Final = re.compile(r"[a-z_]{1,40}")
 _CALL_ID: Final = re.compile(r"[!-~]{1,128}")
+_STATUS_FIELDS: Final = ("code", "status", "status_code", "http_status_code", "type", "error_type")
+_IMAGE_WORDS: Final = frozenset({"multimodal", "image", "images", "image_url", "mmproj"})
+_OVERLOADED: Final = 529  # a status that only some hosted APIs use
+_REFUSING_STATUSES: Final = frozenset(
+    {HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE, HTTPStatus.UNPROCESSABLE_ENTITY}
+)
+_SEARCHED_ERROR_BYTES: Final = 4096
+_DEFAULT_RETRY_SECONDS: Final = 2
+_MAX_RETRY_SECONDS: Final = 86_400
+_MAX_COUNT: Final = 2**31 - 1
+_LOWEST_LOGPROB: Final = -9999.0  # JSON has no infinity
 
 
 def path_of(api: str) -> str:
@@ -81,60 +93,86 @@ def request_body(api: str, body: Body, model: str, vendor: str, salt_key: bytes 
 
     A tenant finds its prompts in the server's cache for as long as `salt_key` stays the same.
     """
-    given: Mapping[str, Any] = body
-    request: Json = {name: value for name, value in given.items() if name in _PASSED}
+    fields: Mapping[str, Any] = body
+    request: Json = {name: value for name, value in fields.items() if name in _PASSED_FIELDS}
     request |= {"model": model, "stream": True, "stream_options": {"include_usage": True}}
+
     if api == "count":  # OpenAI's API has no other way to count a prompt
         request["max_tokens"] = 1
-    if vendor in _OPENAI and api != "text" and "max_tokens" in request:
-        request["max_completion_tokens"] = request.pop("max_tokens")
-    if request.get("top_k") == 0 and vendor != "llamacpp":
-        request["top_k"] = -1
-    if "logit_bias" in body:
-        request["logit_bias"] = {str(token): bias for token, bias in body["logit_bias"]}
-    if "repeat_penalty" in body and vendor != "llamacpp":
-        request["repetition_penalty"] = request.pop("repeat_penalty")
+    _respell_sampling(request, api, vendor)
+
     if "json_schema" in body:
         schema = {"name": "answer", **body.get("json_format", {}), "schema": body["json_schema"]}
         request["response_format"] = {"type": "json_schema", "json_schema": schema}
     elif body.get("json_object"):
         request["response_format"] = {"type": "json_object"}
+
     if "thinking" in body:
         request |= _thinking(body["thinking"], body.get("reasoning_effort"), vendor)
     if vendor == "vllm":
         request |= _for_vllm(request)
+
     if vendor in _SALTED:
         request |= _continuation(request.get("messages", []))
         request["stream_options"]["continuous_usage_stats"] = True  # for an answer that its client stops
-        # A prompt cache shared by tenants would reveal by timing what another one asked.
-        tenant = body.get("tenant") or secrets.token_hex()
-        key = salt_key or _PROCESS_SALT_KEY
-        request["cache_salt"] = hashlib.blake2s(tenant.encode(), key=key).hexdigest()
-    elif vendor == "llamacpp":
+        request["cache_salt"] = _cache_salt(body.get("tenant"), salt_key or _PROCESS_SALT_KEY)
+    elif vendor == "llamacpp":  # it has no salt
         request["cache_prompt"] = False
+
     return request
 
 
+def _respell_sampling(request: Json, api: str, vendor: str) -> None:
+    """Change the sampling fields from llama.cpp's spelling, which frames use, to the vendor's."""
+    if vendor in _OPENAI and api != "text" and "max_tokens" in request:
+        request["max_completion_tokens"] = request.pop("max_tokens")
+
+    if "logit_bias" in request:
+        request["logit_bias"] = {str(token): bias for token, bias in request["logit_bias"]}
+
+    if vendor != "llamacpp":
+        if request.get("top_k") == 0:  # no limit
+            request["top_k"] = -1
+        if "repeat_penalty" in request:
+            request["repetition_penalty"] = request.pop("repeat_penalty")
+
+
+def _cache_salt(tenant: str | None, key: bytes) -> str:
+    """Give each tenant a prompt cache of its own. A shared one would reveal by timing what another asked."""
+    owner = tenant or secrets.token_hex()  # a request without a tenant shares with nobody
+    return hashlib.blake2s(owner.encode(), key=key).hexdigest()
+
+
 def _for_vllm(request: Json) -> Json:
+    """Return the fields of a request that vLLM needs in another form."""
     changed: Json = {}
-    if "messages" in request:  # vLLM's releases disagree about the field's name
-        changed["messages"] = [
-            {**message, "reasoning": message["reasoning_content"]}
-            if "reasoning_content" in message
-            else message
-            for message in request["messages"]
-        ]
+
+    if "messages" in request:
+        changed["messages"] = [_with_both_reasoning_names(message) for message in request["messages"]]
+
     if request.get("tool_choice") == "required":  # without `strict`, vLLM does not enforce the schemas
-        functions = ({"strict": True} | tool.get("function", {}) for tool in request.get("tools", ()))
+        functions = [{"strict": True} | tool.get("function", {}) for tool in request.get("tools", ())]
         changed["tools"] = [{"type": "function", "function": function} for function in functions]
+
     return changed
+
+
+def _with_both_reasoning_names(message: Json) -> Json:
+    """Repeat a turn's reasoning under a second name, because vLLM's releases disagree about it."""
+    if "reasoning_content" not in message:
+        return message
+    return {**message, "reasoning": message["reasoning_content"]}
 
 
 def _continuation(messages: list[Json]) -> Json:
     """Make the server continue a final assistant turn, as llama-server and the built-in engines do."""
-    if len(messages) < 2 or messages[-1].get("role") != "assistant" or "tool_calls" in messages[-1]:
+    if len(messages) < 2:
         return {}
-    if not messages[-1].get("content"):
+
+    last_turn = messages[-1]
+    if last_turn.get("role") != "assistant" or "tool_calls" in last_turn:
+        return {}
+    if not last_turn.get("content"):
         return {"messages": messages[:-1]}
     return {"continue_final_message": True, "add_generation_prompt": False}
 
@@ -143,8 +181,11 @@ def _thinking(thinking: bool, effort: str | None, vendor: str) -> Json:
     """Switch reasoning on or off. Hosted APIs reject template arguments, so send those only if needed."""
     if vendor in _NO_TEMPLATE:
         return {} if thinking else {"reasoning_effort": "none"}
-    if vendor not in TEMPLATED and effort is not None and thinking == (effort != "none"):
+
+    effort_says_the_same = effort is not None and thinking == (effort != "none")
+    if vendor not in TEMPLATED and effort_says_the_same:
         return {}
+
     return {"chat_template_kwargs": {"enable_thinking": thinking, "thinking": thinking}}  # Qwen's, DeepSeek's
 
 
@@ -152,51 +193,68 @@ def refusal(
     status: int, body: bytes, request: Mapping[str, Any] | None = None, retry_after: str | None = None
 ) -> FailedFrame | None:
     """Translate a status that the client can act on; None for a failure of the server."""
-    if status in {429, 503, 529}:
-        code = "rate_limit_exceeded" if status == 429 else "overloaded"
-        message = "The model's server takes no more requests for now."
-        return {"kind": "failed", "code": code, "message": message, "retry": _delay(retry_after)}
-    if status not in {400, 413, 422}:
+    if status in {HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE, _OVERLOADED}:
+        code = "rate_limit_exceeded" if status == HTTPStatus.TOO_MANY_REQUESTS else "overloaded"
+        frame = _failed(code, "The model's server takes no more requests for now.")
+        frame["retry"] = _delay(retry_after)
+        return frame
+
+    if status not in _REFUSING_STATUSES:
         return None
+
     if _TOO_LONG.search(body):
         # Agents recognise these words, and then shorten their history.
         message = "The prompt is too long: with the answer it exceeds the context window of this model."
-        return {"kind": "failed", "code": "context_length_exceeded", "message": message}
-    if status == 413:
-        return {
-            "kind": "failed",
-            "code": "body_too_large",
-            "message": "The model's server takes no body so large.",
-        }
+        return _failed("context_length_exceeded", message)
+    if status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
+        return _failed("body_too_large", "The model's server takes no body so large.")
     if b"content_filter" in body or b"content_policy" in body:
-        return {
-            "kind": "failed",
-            "code": "content_filter",
-            "message": "The model's server filtered this prompt.",
-        }
-    message = "The model's server rejected this request"
-    words = set(re.findall(r"\w+", body[:4096].decode(errors="replace").lower()))
-    named = [name for name in request or () if name in words and name != "model"]
-    if words & {"multimodal", "image", "images", "image_url", "mmproj"}:
-        message, named = f"{message} for its images", ["messages"]
-    elif named:
-        message += f" for its {', '.join(map(repr, named))}"
+        return _failed("content_filter", "The model's server filtered this prompt.")
+
+    return _invalid_request(body, request or {})
+
+
+def _invalid_request(error_body: bytes, request: Mapping[str, Any]) -> FailedFrame:
+    """Say which of the request's own fields the server's error names, and repeat nothing else of it."""
+    text = error_body[:_SEARCHED_ERROR_BYTES].decode(errors="replace")
+    words = set(re.findall(r"\w+", text.lower()))
+
+    fields = [name for name in request if name in words and name != "model"]
+    if words & _IMAGE_WORDS:
+        fields = ["messages"]
+        reason = " for its images"
+    elif fields:
+        reason = f" for its {', '.join(map(repr, fields))}"
     else:
-        message += "; it may not support one of its fields"
-    failed: FailedFrame = {"kind": "failed", "code": "invalid_request", "message": f"{message}."}
-    return {**failed, "param": named[0]} if named else failed
+        reason = "; it may not support one of its fields"
+
+    frame = _failed("invalid_request", f"The model's server rejected this request{reason}.")
+    if fields:
+        frame["param"] = fields[0]
+    return frame
+
+
+def _failed(code: str, message: str) -> FailedFrame:
+    return {"kind": "failed", "code": code, "message": message}
 
 
 def _delay(retry_after: str | None) -> int:
     """Read a Retry-After header, which holds seconds or a date."""
+    if not retry_after:
+        return _DEFAULT_RETRY_SECONDS
+
     try:
-        try:
-            seconds = float(retry_after or "2")
-        except ValueError:
-            seconds = parsedate_to_datetime(retry_after or "").timestamp() - time.time()
-        return min(max(1, math.ceil(seconds)), 86_400)
+        seconds = math.ceil(_seconds_until(retry_after))
     except (ValueError, OverflowError):
-        return 2
+        return _DEFAULT_RETRY_SECONDS
+    return min(max(1, seconds), _MAX_RETRY_SECONDS)
+
+
+def _seconds_until(retry_after: str) -> float:
+    try:
+        return float(retry_after)
+    except ValueError:
+        return parsedate_to_datetime(retry_after).timestamp() - time.time()
 
 
 class StreamError(NetworkError):
@@ -204,23 +262,43 @@ class StreamError(NetworkError):
 
     def __init__(self, body: bytes) -> None:
         super().__init__("it reported an error during the answer")
-        self.status, self.body = _status_of(body), body
+        self.status = _status_of(body)
+        self.body = body
 
 
 def _status_of(event: bytes) -> int:
     """Find the HTTP status that the server would have given this error, had its stream not begun."""
     document = strict_json.loads(event, duplicates=True)
-    errors: list[Json] = [error for error in (document.get("error"), document) if isinstance(error, dict)]
-    names = ("code", "status", "status_code", "http_status_code", "type", "error_type")
-    labels = [str(error.get(name)).lower() for error in errors for name in names]
-    statuses = [int(label) for label in labels if re.fullmatch(r"[45]\d\d", label)]
-    statuses += [status for label in labels for word, status in _STATUS_OF_WORD.items() if word in label]
-    return statuses[0] if statuses else 400 if _TOO_LONG.search(event) else 500
+
+    # The error's fields may be nested under `error`, or stand in the event itself.
+    labels: list[str] = []
+    for error in (document.get("error"), document):
+        if isinstance(error, dict):
+            labels += [str(cast("Json", error).get(name)).lower() for name in _STATUS_FIELDS]
+
+    for label in labels:
+        if re.fullmatch(r"[45]\d\d", label):
+            return int(label)
+
+    for label in labels:
+        for word, status in _STATUS_OF_WORD.items():
+            if word in label:
+                return status
+
+    return 400 if _TOO_LONG.search(event) else 500
 
 
 @dataclass(slots=True, eq=False)
 class _Call:
-    """A call as far as the server has sent it; `sent` pieces of its arguments have been passed on."""
+    """A tool call, as far as the server has sent it.
+
+    Attributes:
+        about: the server's `id` and `extra_content` for it, if any.
+        name: the function's; empty until it has arrived.
+        arguments: the pieces of their JSON.
+        sent: how many of those pieces have been passed on; None until the name has been.
+        closed: whether something else has been passed on after it, so that it cannot grow any more.
+    """
 
     about: Json = field(default_factory=dict[str, Any])
     name: str = ""
@@ -229,13 +307,25 @@ class _Call:
     closed: bool = False
 
     def is_whole(self) -> bool:
+        """Tell whether the arguments so far are a complete JSON object."""
         if not self.arguments or not self.arguments[-1].rstrip().endswith("}"):
             return False
+
         try:
             strict_json.loads("".join(self.arguments), duplicates=True)
         except ValueError:
             return False
         return True
+
+    def pass_on(self, events: list[Piece], calls: list[Json]) -> None:
+        """Add what has not been passed on yet to a frame's `events` and `calls`."""
+        if self.sent is None:
+            events.append(("call", self.name))
+            has_usable_id = _CALL_ID.fullmatch(self.about.get("id", ""))
+            calls.append(self.about if has_usable_id else self.about | {"id": None})
+
+        events.extend(("arguments", piece) for piece in self.arguments[self.sent :])
+        self.sent = len(self.arguments)
 
 
 class _Delta(msgspec.Struct, gc=False):
@@ -270,7 +360,7 @@ class Chunk(msgspec.Struct, gc=False):
     prompt_token_ids: Any = None
 
 
-_DECODE: Final = msgspec.json.Decoder(Chunk).decode
+_decode_chunk: Final = msgspec.json.Decoder(Chunk).decode
 _NO_DELTA: Final = _Delta()
 
 
@@ -287,14 +377,17 @@ class StreamDecoder:
     """
 
     def __init__(self, *, tools: bool) -> None:
-        self._tools = tools
-        self._buffer = bytearray()
-        self._size = self._generated = 0
-        self._waiting: deque[Piece | _Call] = deque()
-        self._by_index: dict[object, _Call] = {}
-        self._by_id: dict[str, _Call] = {}
-        self._reason: str | None = None
-        self._stop: object = None
+        self._tools_offered = tools
+        self._partial_line = bytearray()
+        self._bytes_read = 0
+        self._generated = 0
+
+        self._waiting: deque[Piece | _Call] = deque()  # what no frame has carried yet, in its order
+        self._calls_by_index: dict[object, _Call] = {}
+        self._calls_by_id: dict[str, _Call] = {}
+
+        self._finish_reason: str | None = None
+        self._stop_sequence: object = None
         self._usage: Json | None = None
         self._has_prompt_count = False
         self._prompt_count: Json = {}  # until a frame has carried it
@@ -306,89 +399,123 @@ class StreamDecoder:
 
     def feed(self, data: bytes) -> list[DeltaFrame]:
         """Return the `delta` for these bytes, if any. Tokens that arrive together become one frame."""
-        self._size += len(data)
-        lines = data.split(b"\n")
-        if self._buffer and len(lines) > 1:
-            lines[0], self._buffer = bytes(self._buffer) + lines[0], bytearray()
-        self._buffer += lines.pop()
-        if len(self._buffer) > _LINE or self._size > _STREAM:
-            raise NetworkError("its answer is too large")
+        lines = self._whole_lines(data)
+
         scores: list[Json] = []
-        before = self._generated
+        generated_before = self._generated
         try:
             for line in lines:
-                if line[:5] == b"data:" and (event := line[5:].strip()) and event != b"[DONE]":
-                    try:
-                        chunk = _DECODE(event)
-                    except ValueError:  # slower, but takes a log probability of -Infinity
-                        chunk = msgspec.convert(strict_json.loads(event, duplicates=True), Chunk)
-                    if chunk.error or "error" in (chunk.object, chunk.type):
-                        raise StreamError(event)
-                    self._read(chunk, scores)
+                if line[:5] == b"data:":
+                    self._read_event(line[5:].strip(), scores)
                 elif line[:6] == b"error:":  # the form of older releases of llama-server
                     raise StreamError(line[6:])
-            frame = self._release()
+            frame = self._next_frame()
         except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
             raise NetworkError("it sent a malformed event") from None
-        if scores:
-            frame["logprobs"] = scores
-        if not (scores or frame.get("events") or self._generated > before):
+
+        has_news = scores or frame.get("events") or self._generated > generated_before
+        if not has_news:
             return []
 
-        if self._prompt_count and self._reason is None:
+        if scores:
+            frame["logprobs"] = scores
+        if self._prompt_count and self._finish_reason is None:
             frame = cast("DeltaFrame", frame | self._prompt_count)
             self._prompt_count = {}
         return [frame]
 
     def finish(self) -> DoneFrame:
         """Return the `done` frame, after the last byte."""
-        if self._reason is None:
+        reason = self._finish_reason
+        if reason is None:
             raise NetworkError("its stream ended before the answer did")
         if self._usage is None:
             raise NetworkError("it reported no token counts (stream_options.include_usage)")
-        # An unknown finish reason is reported as a truncated answer.
-        finish: Literal["stop", "length", "content_filter"] = (
-            "stop"
-            if self._reason in _COMPLETE_REASONS
-            else "content_filter"
-            if self._reason in _FILTER_REASONS
-            else "length"
-        )
-        done = cast("DoneFrame", {"kind": "done", "finish": finish, **self._usage})
-        if finish == "length" and self._reason not in _LENGTH_REASONS:
-            done["nativeFinish"] = self._reason if _WORD.fullmatch(self._reason) else "unknown"
-        if finish == "stop" and isinstance(self._stop, str):
-            done["stop"] = self._stop
+
+        # A finish reason that is not known here is reported as a truncated answer.
+        done = cast("DoneFrame", {"kind": "done", "finish": "length", **self._usage})
+        if reason in _COMPLETE_REASONS:
+            done["finish"] = "stop"
+            if isinstance(self._stop_sequence, str):
+                done["stop"] = self._stop_sequence
+        elif reason in _FILTER_REASONS:
+            done["finish"] = "content_filter"
+        elif reason not in _LENGTH_REASONS:
+            done["nativeFinish"] = reason if _WORD.fullmatch(reason) else "unknown"
         return done
+
+    def _whole_lines(self, data: bytes) -> list[bytes]:
+        """Return the lines that these bytes complete, and keep the rest for the next call."""
+        self._bytes_read += len(data)
+
+        lines = data.split(b"\n")
+        rest = lines.pop()
+        if lines and self._partial_line:
+            lines[0] = bytes(self._partial_line) + lines[0]
+            self._partial_line = bytearray()
+        self._partial_line += rest
+
+        if len(self._partial_line) > _MAX_LINE_BYTES or self._bytes_read > _MAX_STREAM_BYTES:
+            raise NetworkError("its answer is too large")
+        return lines
+
+    def _read_event(self, event: bytes, scores: list[Json]) -> None:
+        if not event or event == b"[DONE]":
+            return
+
+        try:
+            chunk = _decode_chunk(event)
+        except ValueError:  # this way is slower, but takes a log probability of -Infinity
+            chunk = msgspec.convert(strict_json.loads(event, duplicates=True), Chunk)
+
+        if chunk.error or "error" in (chunk.object, chunk.type):
+            raise StreamError(event)
+        self._read(chunk, scores)
 
     def _read(self, chunk: Chunk, scores: list[Json]) -> None:
         # Some servers count in every event. Reading all those counts would be costly.
-        is_midway = self._reason is None and chunk.choices and not chunk.choices[0].finish_reason
+        """Take in one event, and add its log probabilities to `scores`."""
+        choice = chunk.choices[0] if chunk.choices else None
+
+        # Some servers count in every event. Reading all those counts would be costly.
+        is_midway = self._finish_reason is None and choice is not None and not choice.finish_reason
         if chunk.usage and not (is_midway and self._has_prompt_count):
             self._usage = _counts(chunk.usage) or self._usage
             self._note_prompt_count(chunk.usage)
-        if not chunk.choices:
+        if choice is None:
             return
-        choice, waiting = chunk.choices[0], self._waiting
-        delta, written = choice.delta or _NO_DELTA, len(waiting)
-        if reasoning := delta.reasoning_content or delta.reasoning:
+
+        delta = choice.delta or _NO_DELTA
+        self._read_texts(delta, choice)
+        for call_piece in delta.tool_calls or ():
+            self._read_call(call_piece)
+        if choice.logprobs:
+            scores += _scores(choice.logprobs)
+
+        if choice.finish_reason:
+            self._finish_reason = _text(choice.finish_reason).lower()
+            self._stop_sequence = choice.stop_reason or choice.matched_stop
+            if self._finish_reason in _ABORT_REASONS:
+                raise NetworkError("it aborted the answer")
+
+    def _read_texts(self, delta: _Delta, choice: Choice) -> None:
+        waiting = self._waiting
+        length_before = len(waiting)
+
+        reasoning = delta.reasoning_content or delta.reasoning
+        if reasoning:
             waiting.append(("reasoning", _text(reasoning)))
-        if isinstance(content := delta.content or choice.text, list):
+
+        content = delta.content or choice.text
+        if isinstance(content, list):
             waiting.extend(_content(content, "text"))
         elif content:
             waiting.append(("text", _text(content)))
+
         if delta.refusal:
             waiting.append(("refusal", _text(delta.refusal)))
-        self._generated += len(waiting) - written  # a server sends its own count only at the end
-        for call in delta.tool_calls or ():
-            self._read_call(call)
-        if choice.logprobs:
-            scores += _scores(choice.logprobs)
-        if choice.finish_reason:
-            self._reason = _text(choice.finish_reason).lower()
-            self._stop = choice.stop_reason or choice.matched_stop
-            if self._reason in _ABORT_REASONS:
-                raise NetworkError("it aborted the answer")
+
+        self._generated += len(waiting) - length_before  # a server sends its own count only at the end
 
     def _note_prompt_count(self, usage: Json) -> None:
         """Keep the first count of the prompt, with its cached part only if the server has stated that."""
@@ -401,78 +528,108 @@ class StreamDecoder:
             self._prompt_count["cachedTokens"] = self._usage["cachedTokens"]
 
     def _read_call(self, piece: Any) -> None:
-        if not self._tools:
+        """Add a piece of a tool call to the call that it continues, or begin a new one with it."""
+        if not self._tools_offered:
             raise NetworkError("it sent a tool call, though none was offered")
+
         function: Json = piece.get("function") or {}
-        index, identifier = piece.get("index") or 0, _text(piece.get("id") or "")
-        name, arguments = _text(function.get("name") or ""), function.get("arguments")
+        index = piece.get("index") or 0
+        call_id = _text(piece.get("id") or "")
+        name = _text(function.get("name") or "")
+        arguments = function.get("arguments")
         if isinstance(arguments, dict):
             arguments = json.dumps(arguments, ensure_ascii=False)
-        call = self._continued(index, identifier, name, arguments)
+
+        call = self._continued_call(index, call_id, name, arguments)
         if call is None:
-            self._waiting.append(call := _Call())
+            call = _Call()
+            self._waiting.append(call)
         elif name and call.is_whole():
             return  # the server repeats a call that it has sent in pieces
-        self._by_index[index] = call
-        if identifier:
-            call.about.setdefault("id", identifier)
-            self._by_id[identifier] = call
+
+        self._calls_by_index[index] = call
+        if call_id:
+            call.about.setdefault("id", call_id)
+            self._calls_by_id[call_id] = call
         if piece.get("extra_content"):  # Gemini's signature, without which it refuses the next turn
-            call.about["extra_content"] = strict_json.loads(
-                json.dumps(piece["extra_content"], allow_nan=False), duplicates=True
-            )
+            serialised = json.dumps(piece["extra_content"], allow_nan=False)
+            call.about["extra_content"] = strict_json.loads(serialised, duplicates=True)
+
         call.name = call.name or name
         self._generated += 1
+
         if arguments and not call.closed:
             call.arguments.append(_text(arguments))
         elif arguments and not _text(arguments).isspace():
             raise NetworkError("it sent arguments after the end of their call")
 
-    def _continued(self, index: object, identifier: str, name: str, arguments: object) -> _Call | None:
+    def _continued_call(self, index: object, call_id: str, name: str, arguments: object) -> _Call | None:
         """Find the call to which a piece belongs; None if it begins one.
 
         Servers repeat the name in every piece, give all calls one index or one id, or each piece a new id.
         """
-        call = self._by_index.get(index)
+        call = self._calls_by_index.get(index)
         if call is None or not call.name:
             return call
-        if identifier and identifier != call.about.get("id"):
-            return self._by_id.get(identifier) or (None if name or call.is_whole() else call)
+
+        # Another id is that of an earlier call, that of a new call, or only that of this piece.
+        if call_id and call_id != call.about.get("id"):
+            if call_id in self._calls_by_id:
+                return self._calls_by_id[call_id]
+            begins_call = name or call.is_whole()
+            return None if begins_call else call
+
         if not name:
             return call
-        if name == call.name and call.is_whole():
-            return call if not arguments or (identifier and arguments == "".join(call.arguments)) else None
-        return call if name == call.name and (call.arguments or call.about.get("id")) else None
+        if name != call.name:
+            return None
 
-    def _release(self) -> DeltaFrame:
+        # The same name again: the server repeats itself, or the model calls the function once more.
+        if call.is_whole():
+            is_repetition = not arguments or (call_id and arguments == "".join(call.arguments))
+            return call if is_repetition else None
+
+        has_begun = call.arguments or call.about.get("id")
+        return call if has_begun else None
+
+    def _next_frame(self) -> DeltaFrame:
         """Pass on everything up to the end of the first call that may still grow."""
         events: list[Piece] = []
         calls: list[Json] = []
-        ended, waiting, text = self._reason is not None, self._waiting, ""
-        while waiting:
-            first = waiting[0]
-            if not isinstance(first, _Call):
-                events.append(first)
-                text += first[1] if first[0] == "text" else ""
-            elif not first.name:
-                if ended:
-                    raise NetworkError("it sent a tool call without a name")
-                break
-            else:
-                if first.sent is None:
-                    events.append(("call", first.name))
-                    usable = _CALL_ID.fullmatch(first.about.get("id", ""))
-                    calls.append(first.about if usable else first.about | {"id": None})
-                events.extend(("arguments", piece) for piece in first.arguments[first.sent :])
-                first.sent = len(first.arguments)
-                first.closed = first.closed or ended or (len(waiting) > 1 and first.is_whole())
+        text = ""
+
+        while self._waiting:
+            first = self._waiting[0]
+            if isinstance(first, _Call):
+                self._pass_on_call(first, events, calls)
                 if not first.closed:
                     break
-            waiting.popleft()
+            else:
+                events.append(first)
+                kind, words = first
+                if kind == "text":
+                    text += words
+
+            self._waiting.popleft()
+
         frame: DeltaFrame = {"kind": "delta", "text": text, "events": events, "generated": self._generated}
         if calls:
             frame["calls"] = calls
         return frame
+
+    def _pass_on_call(self, call: _Call, events: list[Piece], calls: list[Json]) -> None:
+        """Pass on the call that waits first, and close it if it cannot grow or holds up something else."""
+        answer_has_ended = self._finish_reason is not None
+        if not call.name:
+            if answer_has_ended:
+                raise NetworkError("it sent a tool call without a name")
+            return
+
+        call.pass_on(events, calls)
+
+        others_wait = len(self._waiting) > 1
+        if answer_has_ended or (others_wait and call.is_whole()):
+            call.closed = True
 
 
 def _content(content: Any, kind: Literal["text", "reasoning"]) -> Iterator[Piece]:
@@ -481,6 +638,7 @@ def _content(content: Any, kind: Literal["text", "reasoning"]) -> Iterator[Piece
         if content:
             yield kind, _text(content)
         return
+
     for part in cast("list[Json]", content):
         if part["type"] == "thinking":
             yield from _content(part["thinking"], "reasoning")
@@ -489,27 +647,32 @@ def _content(content: Any, kind: Literal["text", "reasoning"]) -> Iterator[Piece
 
 
 def _counts(usage: Any) -> Json | None:
-    prompt, completion = usage.get("prompt_tokens"), usage.get("completion_tokens")
+    """Translate a server's `usage` into the counts of a `done` frame; None if it lacks the main ones."""
+    prompt = usage.get("prompt_tokens")
+    completion = usage.get("completion_tokens")
     if prompt is None or completion is None:
         return None
-    read: Json = usage.get("prompt_tokens_details") or {}
-    written: Json = usage.get("completion_tokens_details") or {}
-    counts = {
-        "promptTokens": prompt,
-        "completionTokens": completion,
-        "cachedTokens": read.get("cached_tokens") or usage.get("prompt_cache_hit_tokens") or 0,  # DeepSeek's
-    }
-    if reasoning := written.get("reasoning_tokens") or usage.get("reasoning_tokens"):  # SGLang's
+
+    # The second place is DeepSeek's for cached tokens, and SGLang's for reasoning tokens.
+    prompt_details: Json = usage.get("prompt_tokens_details") or {}
+    completion_details: Json = usage.get("completion_tokens_details") or {}
+    cached = prompt_details.get("cached_tokens") or usage.get("prompt_cache_hit_tokens") or 0
+    reasoning = completion_details.get("reasoning_tokens") or usage.get("reasoning_tokens")
+
+    counts = {"promptTokens": prompt, "completionTokens": completion, "cachedTokens": cached}
+    if reasoning:
         counts["reasoningTokens"] = reasoning
         if usage.get("total_tokens") == prompt + completion + reasoning:  # xAI counts them apart
             counts["completionTokens"] += reasoning
+
     for count in counts.values():
-        if type(count) is not int or not 0 <= count < 2**31:
+        if type(count) is not int or not 0 <= count <= _MAX_COUNT:
             raise ValueError("not a count")
     return counts
 
 
 def _text(value: Any) -> str:
+    """Return a value of the server's if it is text that UTF-8 can carry, and raise otherwise."""
     if not isinstance(value, str):
         raise TypeError("not text")
     if not value.isascii():
@@ -518,22 +681,26 @@ def _text(value: Any) -> str:
 
 
 def _scores(logprobs: Any) -> Iterator[Json]:
-    """Log probabilities in the shape of chat completions, from that shape or that of text completions."""
+    """Yield log probabilities in the shape of chat completions, from either shape that servers send."""
+    # The shape of chat completions has an object for each token.
     for entry in logprobs.get("content") or ():
-        top = [
-            _score(other["token"], other["logprob"], other.get("bytes"))
-            for other in entry.get("top_logprobs") or ()
-        ]
-        yield _score(entry["token"], entry["logprob"], entry.get("bytes")) | {"top_logprobs": top}
-    for place, token in enumerate(logprobs.get("tokens") or ()):
-        others: Json = logprobs["top_logprobs"][place] if logprobs.get("top_logprobs") else {}
-        top = [_score(*other) for other in others.items()]
-        yield _score(token, logprobs["token_logprobs"][place]) | {"top_logprobs": top}
+        alternatives = [_chat_score(other) for other in entry.get("top_logprobs") or ()]
+        yield _chat_score(entry) | {"top_logprobs": alternatives}
+
+    # The shape of text completions has parallel lists.
+    for position, token in enumerate(logprobs.get("tokens") or ()):
+        others: Json = logprobs["top_logprobs"][position] if logprobs.get("top_logprobs") else {}
+        alternatives = [_score(other, logprob) for other, logprob in others.items()]
+        yield _score(token, logprobs["token_logprobs"][position]) | {"top_logprobs": alternatives}
 
 
-def _score(token: Any, logprob: Any, raw: Any = None) -> Json:
+def _chat_score(entry: Any) -> Json:
+    return _score(entry["token"], entry["logprob"], entry.get("bytes"))
+
+
+def _score(token: Any, logprob: Any, token_bytes: Any = None) -> Json:
     return {
         "token": _text(token),
-        "logprob": logprob if math.isfinite(logprob) else -9999.0,  # JSON has no infinity
-        "bytes": None if raw is None else [int(byte) for byte in raw],
+        "logprob": logprob if math.isfinite(logprob) else _LOWEST_LOGPROB,
+        "bytes": None if token_bytes is None else [int(byte) for byte in token_bytes],
     }

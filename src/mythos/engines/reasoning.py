@@ -48,7 +48,8 @@ _LONGEST_HEADER: Final = 200
 
 def has_markers(text: str) -> bool:
     """Tell whether a text holds a marker of reasoning, which whoever parsed it should have taken out."""
-    return any(word in text for markers in (THINK, MISTRAL, GEMMA, HARMONY) for word in markers.words)
+    words = THINK.words + MISTRAL.words + GEMMA.words + HARMONY.words
+    return any(word in text for word in words)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +63,10 @@ class Prompt:
     @property
     def words(self) -> tuple[str, ...]:
         """List the control words that `AnswerReader` has to see."""
-        return self.markers.words if self.state != "answer" or self.markers.answer else ()
+        has_channels = bool(self.markers.answer)
+        if self.state == "answer" and not has_channels:
+            return ()
+        return self.markers.words
 
 
 class AnswerReader:
@@ -78,12 +82,20 @@ class AnswerReader:
         self.state: State = prompt.state
         self.stop: str | None = None
         self.reasoning_tokens = 0
-        self._markers, self._stops, self._constrained = prompt.markers, stops, constrained
-        self._channels = bool(prompt.markers.answer) and not constrained
-        self._pending = self._text = self._reasoning = ""
+
+        self._markers = prompt.markers
+        self._stops = stops
+        self._constrained = constrained
+        self._has_channels = bool(prompt.markers.answer) and not constrained
+
+        self._pending = ""  # the text that could still become a marker or a stop sequence
+        self._skip_space = prompt.state == "reasoning"  # the white space beside a marker belongs to it
+        self._counted_tokens = 0
+
+        # What the next delta will hold.
+        self._text = ""
+        self._reasoning = ""
         self._scores: list[Any] = []
-        self._trim = prompt.state == "reasoning"  # the white space beside a marker belongs to it
-        self._counted = 0
 
     def feed(
         self, text: str, generated: int, scores: Sequence[Any] = (), *, final: bool = False
@@ -98,79 +110,128 @@ class AnswerReader:
         """
         self._pending += text
         self._scores += scores
+
+        # One piece of text can pass through several states.
         while self.stop is None:
-            before = self.state
-            if before == "undecided":
+            state_before = self.state
+            if state_before == "undecided":
                 self._decide(final=final)
-            elif before == "reasoning":
-                self.reasoning_tokens += generated - self._counted
-                self._counted = generated
+            elif state_before == "reasoning":
+                self.reasoning_tokens += generated - self._counted_tokens
+                self._counted_tokens = generated
                 self._read_reasoning(final=final)
             else:
-                self._counted = generated
+                self._counted_tokens = generated
                 self._read_answer(final=final)
-            if self.state == before:
+
+            if self.state == state_before:
                 break
-        scored = self._scores if self.state == "answer" else []
-        if not (self._text or self._reasoning or scored):
+
+        return self._take_delta(generated)
+
+    def _take_delta(self, generated: int) -> Delta | None:
+        scores = self._scores if self.state == "answer" else []
+        if not (self._text or self._reasoning or scores):
             return None
-        delta = Delta(self._text, scored or None, generated=generated, reasoning=self._reasoning)
-        self._text, self._reasoning, self._scores = "", "", []
+
+        delta = Delta(self._text, scores or None, generated=generated, reasoning=self._reasoning)
+        self._text = ""
+        self._reasoning = ""
+        self._scores = []
         return delta
 
     def _decide(self, *, final: bool) -> None:
-        head, opening = self._pending.lstrip(), self._markers.opening
-        if self._channels and head.startswith(_HEADER_STARTS):
-            header, found, rest = head.partition(_HEADER_END)
-            if found and len(header) < _LONGEST_HEADER:
-                self._enter("reasoning" if "<|channel|>analysis" in header else "answer", rest)
-            elif len(head) >= _LONGEST_HEADER + len(_HEADER_END) or (final and not head.startswith("<")):
-                self.state = "answer"
-        elif head.startswith(opening):
-            self._enter("reasoning", head[len(opening) :])
-        elif final and head.startswith(self._markers.words):
+        """Find out whether reasoning or the answer begins here. The state stays while that is not certain."""
+        text = self._pending.lstrip()
+        opening = self._markers.opening
+
+        if self._has_channels and text.startswith(_HEADER_STARTS):
+            self._read_header(text, final=final)
+        elif text.startswith(opening):
+            self._enter("reasoning", text.removeprefix(opening))
+        elif final and text.startswith(self._markers.words):
             self._pending = ""  # cut off inside the opening
-        elif final or not any(
-            start.startswith(head) for start in (_HEADER_STARTS if self._channels else (opening,))
-        ):
+        else:
+            openings = _HEADER_STARTS if self._has_channels else (opening,)
+            may_become_opening = any(candidate.startswith(text) for candidate in openings)
+            if final or not may_become_opening:
+                self.state = "answer"
+
+    def _read_header(self, text: str, *, final: bool) -> None:
+        """Enter the channel that a header names. What turns out to be no header is part of the answer."""
+        header, header_end, rest = text.partition(_HEADER_END)
+        if header_end and len(header) < _LONGEST_HEADER:
+            is_reasoning = "<|channel|>analysis" in header
+            self._enter("reasoning" if is_reasoning else "answer", rest)
+            return
+
+        is_too_long = len(text) >= _LONGEST_HEADER + len(_HEADER_END)
+        ends_as_plain_text = final and not text.startswith("<")
+        if is_too_long or ends_as_plain_text:
             self.state = "answer"
 
-    def _enter(self, state: State, rest: str) -> None:
-        self.state, self._pending, self._scores = state, rest, []
-        self._trim = not (self._constrained and state == "answer")
+    def _enter(self, state: State, text_after_marker: str) -> None:
+        self.state = state
+        self._pending = text_after_marker
+        self._scores = []
+        self._skip_space = not (self._constrained and state == "answer")
 
-    def _trimmed(self) -> str:
-        text = self._pending.lstrip() if self._trim else self._pending
-        self._trim = self._trim and not text
+    def _pending_text(self) -> str:
+        """Return the pending text, without the white space that directly follows a marker."""
+        if not self._skip_space:
+            return self._pending
+
+        text = self._pending.lstrip()
+        if text:
+            self._skip_space = False
         return text
 
     def _read_reasoning(self, *, final: bool) -> None:
+        """Take the pending text as reasoning, up to the closing marker or to what may become it."""
         self._scores = []
-        text, closing = self._trimmed(), self._markers.closing
-        thought, closed, rest = text.partition(closing)
-        if not closed and not final:
-            thought = text[: _safe_length(text, (closing,))]
-        thought = thought.rstrip()
-        self._reasoning += thought
-        self._pending = text[len(thought) :]
-        if closed:
-            self._enter("undecided" if self._channels else "answer", "" if self._constrained else rest)
+        text = self._pending_text()
+        closing = self._markers.closing
+
+        reasoning, is_closed, rest = text.partition(closing)
+        if not is_closed and not final:
+            reasoning = text[: _safe_length(text, (closing,))]
+
+        reasoning = reasoning.rstrip()
+        self._reasoning += reasoning
+        self._pending = text[len(reasoning) :]
+
+        if is_closed:
+            next_state: State = "undecided" if self._has_channels else "answer"
+            self._enter(next_state, "" if self._constrained else rest)
 
     def _read_answer(self, *, final: bool) -> None:
-        text = self._trimmed()
-        ends = (*self._stops, self._markers.closing) if self._channels else self._stops
-        found = min((end for end in ends if end in text), key=text.index, default=None)
-        length = text.index(found) if found else len(text) if final else _safe_length(text, ends)
+        """Take the pending text as the answer, up to its first ending or to what may become one."""
+        text = self._pending_text()
+        endings = (*self._stops, self._markers.closing) if self._has_channels else self._stops
+
+        present_endings = [ending for ending in endings if ending in text]
+        first_ending = min(present_endings, key=text.index, default=None)
+        if first_ending:
+            length = text.index(first_ending)
+        elif final:
+            length = len(text)
+        else:
+            length = _safe_length(text, endings)
+
         self._text += text[:length]
         self._pending = text[length:]
-        if found in self._stops:
-            self.stop = found
-        elif found:  # another message follows, as the final one does after a commentary
-            self._enter("undecided", self._pending[len(found) :])
+
+        if first_ending in self._stops:
+            self.stop = first_ending
+        elif first_ending:  # another message follows, as the final one does after a commentary
+            self._enter("undecided", self._pending.removeprefix(first_ending))
 
 
 def _safe_length(text: str, words: Sequence[str]) -> int:
     """Return the length of `text` without an end that could be the beginning of one of `words`."""
-    first = max(0, len(text) - max(map(len, words), default=0))
-    partial = (at for at in range(first, len(text)) if any(word.startswith(text[at:]) for word in words))
-    return next(partial, len(text))
+    longest_word = max(map(len, words), default=0)
+    for length in range(max(0, len(text) - longest_word), len(text)):
+        ending = text[length:]
+        if any(word.startswith(ending) for word in words):
+            return length
+    return len(text)

@@ -51,13 +51,14 @@ class ContractSampler:
         Raises:
             InputError: a token is unknown, or the grammar cannot be enforced.
         """
-        vocabulary, failures = self.vocabulary, list[Failure]()
-        draw = TokenSampler(body, tokens, vocabulary.size, self._metadata).draw
-        stream = TokenStream(
-            DecodingState(vocabulary, prompt, body), draw, emit, audited="contract_seed" in body
-        )
+        vocabulary = self.vocabulary
+        sampler = TokenSampler(body, tokens, vocabulary.size, self._metadata)
+        decoding = DecodingState(vocabulary, prompt, body)
+        stream = TokenStream(decoding, sampler.draw, emit, audited="contract_seed" in body)
+        failures: list[Failure] = []
 
-        def choose(logits: Logits) -> int:  # on the library's thread, which may run ahead of the request's
+        def choose_token(logits: Logits) -> int:
+            """Run on the library's thread, which may be ahead of the request's. An end token stops it."""
             try:
                 if not stream.over and not failures:
                     return stream.draw(logits)
@@ -67,14 +68,21 @@ class ContractSampler:
                 failures.append(Failure("engine_failure", type(error).__name__))
             return min(vocabulary.end_tokens, default=0)
 
-        def send(event: Delta | Reading) -> bool:  # the library's own text is not used
-            return stream.send(event if isinstance(event, Reading) else Reading(len(tokens))) or bool(
-                failures
-            )
+        def send_drawn_text(event: Delta | Reading) -> bool:
+            """Send the stream's text in place of the library's, and tell the library whether to stop."""
+            progress = event if isinstance(event, Reading) else Reading(len(tokens))
+            is_cancelled = stream.send(progress)
+            return is_cancelled or bool(failures)
 
-        with self._hook.choosing(choose) as fields:
-            limit = {"max_tokens": body["max_tokens"]} if "max_tokens" in body else {}
-            outcome = run({"prompt": tokens, **limit, **fields}, send)
-        if failures or isinstance(outcome, Failure):
-            return failures[0] if failures else outcome
+        request: dict[str, Any] = {"prompt": tokens}
+        if "max_tokens" in body:
+            request["max_tokens"] = body["max_tokens"]
+
+        with self._hook.choosing(choose_token) as sampler_fields:
+            outcome = run(request | sampler_fields, send_drawn_text)
+
+        if failures:
+            return failures[0]
+        if isinstance(outcome, Failure):
+            return outcome
         return stream.finish(outcome.prompt_tokens, outcome.cached_tokens)

@@ -40,7 +40,10 @@ _REASONING_NAMES: Final = ("reasoning_content", "reasoning", "thinking")
 
 _NO_TOOLS: Final[dict[str, None]] = {"tools": None, "documents": None}
 _TOOL_RESULT: Final = "<tool_response>"
-_SAMPLE: Final = "Zq7 sample"
+_SAMPLE_TEXT: Final = "Zq7 sample"  # no template contains it, so a rendering that does has kept the message
+_SAMPLE_TURN: Final = {"role": "user", "content": _SAMPLE_TEXT}
+_MARKER_WINDOW: Final = 200  # the characters at a prompt's end that are searched for a marker
+_LLAMA_TOKEN_IDS: Final = {"bos_token": 1, "eos_token": 2}  # llama.cpp's defaults for SentencePiece
 
 Message = dict[str, Any]
 
@@ -67,41 +70,62 @@ class ChatTemplate:
     def __init__(
         self, source: str, control: Collection[str], named: Mapping[str, str], unflagged: Collection[str] = ()
     ) -> None:
-        source = _CHATML if source in {"", "chatml"} else source
-        self.named, self.dated = dict(named), bool(_CLOCK.search(source))
+        if source in {"", "chatml"}:
+            source = _CHATML
+
+        self.named = dict(named)
+        self.dated = bool(_CLOCK.search(source))
         self._template = _compile(source)
-        self._markers = markers = _markers_of(source, control)
-        # llama.cpp reads the marks of channels as such even where the file does not call them control tokens.
-        channels = markers.words if markers.answer else ()
-        self.control = ControlTokens({*control, *channels, *turn_markers(unflagged, [source])})
+        self._markers = _markers_of(source, control)
         self._efforts = _efforts_of(source)
-        user = {"role": "user", "content": _SAMPLE}
-        # For absent tools Transformers passes None, llama.cpp nothing. Some templates take text as parts.
-        for takes_parts, absent in (*product((False, True), (_NO_TOOLS, {})), (False, _NO_TOOLS)):
-            self._takes_parts, self._absent = takes_parts, absent
-            if _SAMPLE in self._try([user]):
-                break
-        self._takes_system = _SAMPLE in self._try([user | {"role": "system"}, user | {"content": "Hi"}])
-        plain, thinking = self._try([user]), self._try([user], thinking=True)
-        self.always_reasons = self._state_after(plain) == "reasoning"
-        self.reasons = (
-            plain != thinking
-            or self.always_reasons
-            or bool(markers.answer or (self._efforts and markers.closing in source))
-        )
+
+        # llama.cpp reads the marks of channels as such even where the file does not call them control tokens.
+        has_channels = bool(self._markers.answer)
+        channel_words = self._markers.words if has_channels else ()
+        self.control = ControlTokens({*control, *channel_words, *turn_markers(unflagged, [source])})
+
+        self._find_input_form()
+        with_system = self._try([_SAMPLE_TURN | {"role": "system"}, _SAMPLE_TURN | {"content": "Hi"}])
+        self._takes_system = _SAMPLE_TEXT in with_system
+
+        plain_prompt = self._try([_SAMPLE_TURN])
+        has_switch = self._try([_SAMPLE_TURN], thinking=True) != plain_prompt
+        has_efforts = bool(self._efforts) and self._markers.closing in source
+        self.always_reasons = self._state_after(plain_prompt) == "reasoning"
+        self.reasons = has_switch or self.always_reasons or has_channels or has_efforts
+
+    def _find_input_form(self) -> None:
+        """Settle on the first form of input whose text the template keeps, or else on that of Transformers.
+
+        Some templates take text only as a list of parts. For absent tools, Transformers passes None and
+        llama.cpp passes nothing, and a template may rely on either.
+        """
+        for takes_parts, absent_tools in product((False, True), (_NO_TOOLS, {})):
+            self._takes_parts = takes_parts
+            self._absent_tools = absent_tools
+            if _SAMPLE_TEXT in self._try([_SAMPLE_TURN]):
+                return
+
+        self._takes_parts = False
+        self._absent_tools = _NO_TOOLS
 
     @classmethod
     def of_gguf(cls, path: Path) -> Self:
         """Read the template of a GGUF file."""
-        metadata, tokens = read_gguf(path).metadata, read_tokens(path)
-        usual = (1, 2) if metadata.get("tokenizer.ggml.model") == "llama" else (None, None)  # as in llama.cpp
-        named: dict[str, str] = {}
-        for name, default in zip(("bos_token", "eos_token"), usual, strict=True):
-            at = metadata.get(f"tokenizer.ggml.{name}_id", default)
-            named[name] = tokens[at][0] if isinstance(at, int) and 0 <= at < len(tokens) else ""
+        metadata = read_gguf(path).metadata
+        tokens = read_tokens(path)
+        default_ids = _LLAMA_TOKEN_IDS if metadata.get("tokenizer.ggml.model") == "llama" else {}
+
+        named = {"bos_token": "", "eos_token": ""}
+        for name in named:
+            token_id = metadata.get(f"tokenizer.ggml.{name}_id", default_ids.get(name))
+            if isinstance(token_id, int) and 0 <= token_id < len(tokens):
+                named[name], _kind = tokens[token_id]
+
+        source = str(metadata.get("tokenizer.chat_template", ""))
         control = [word for word, kind in tokens if kind == CONTROL]
         unflagged = [word for word, kind in tokens if kind == USER_DEFINED]
-        return cls(str(metadata.get("tokenizer.chat_template", "")), control, named, unflagged)
+        return cls(source, control, named, unflagged)
 
     def render(self, body: Mapping[str, Any]) -> Prompt:
         """Make the prompt of a chat request. A last turn of the assistant is left open, to be continued.
@@ -110,56 +134,75 @@ class ChatTemplate:
             InputError: the template rejects the messages.
         """
         messages = [self._escaped(message) for message in body["messages"]]
-        begun = messages.pop() if len(messages) > 1 and messages[-1]["role"] == "assistant" else None
+
+        open_turn = None
+        if len(messages) > 1 and messages[-1]["role"] == "assistant":
+            open_turn = messages.pop()
         if messages[0]["role"] == "system" and not self._takes_system:
             messages = _without_system(messages)
-        text, markers = self._render(messages, body), self._markers
+
+        text = self._render(messages, body)
+        if open_turn is not None:
+            text = self._up_to_answer(text, open_turn.get("reasoning_content", ""))
+            return Prompt(text + open_turn["content"], self._markers)
+
+        # A grammar has to know where the answer begins, so the model is not left to decide whether it
+        # reasons.
         constrained = is_constrained(body)
-        if begun is not None:
-            text = self._up_to_answer(text, begun.get("reasoning_content", ""))
-            return Prompt(text + begun["content"], markers)
         if body.get("thinking") and self.reasons:
             if constrained and self._state_after(text) == "undecided":
-                text += markers.opening  # or the grammar could not know whether the answer has begun
+                text += self._markers.opening
         elif constrained or body.get("thinking") is False:
             text = self._up_to_answer(text)
+
         state = self._state_after(text)
-        return Prompt(text, markers, "answer" if constrained and state == "undecided" else state)
+        if constrained and state == "undecided":
+            state = "answer"
+        return Prompt(text, self._markers, state)
 
     def _escaped(self, message: Message) -> Message:
+        """Copy a message, with its control words as plain text and its reasoning under every usual key."""
         escaped = {name: self.control.escape(value) for name, value in message.items()}
-        if reasoning := escaped.pop("reasoning_content", ""):
+
+        reasoning = escaped.pop("reasoning_content", "")
+        if reasoning:
             escaped |= dict.fromkeys(_REASONING_NAMES, reasoning)
         return escaped
 
     def _render(self, messages: list[Message], body: Mapping[str, Any]) -> str:
+        """Run the template on these messages, with the variables that follow from the request."""
         thinking = bool(body.get("thinking"))
         now = datetime.fromtimestamp(body.get("time", time.time()), UTC)
-        names: dict[str, Any] = {
+        variables: dict[str, Any] = {
             "enable_thinking": thinking,
             "thinking": thinking,
             "strftime_now": now.strftime,
         }
         if effort := self._effort(body):
-            names["reasoning_effort"] = effort
+            variables["reasoning_effort"] = effort
+
+        # Results come as a user's turn, which GLM and DeepSeek would take for the end of the task.
         if messages[-1]["content"].startswith(_TOOL_RESULT):
-            # Results come as a user's turn, which GLM and DeepSeek would take for the end of the task.
             messages = _reasoning_of_last_task(messages)
-            names |= {"clear_thinking": False, "drop_thinking": False}
+            variables["clear_thinking"] = False
+            variables["drop_thinking"] = False
+
         if self._takes_parts:
             messages = [turn | {"content": [{"type": "text", "text": turn["content"]}]} for turn in messages]
+
         try:
             return self._template.render(
                 messages=messages,
                 add_generation_prompt=True,
-                **self._absent,
+                **self._absent_tools,
                 **self.named,
-                **names,
+                **variables,
             )
         except (jinja2.TemplateError, TypeError, ValueError, LookupError) as error:
             raise InputError(f"The model's chat template rejects these messages: {error}") from error
 
     def _try(self, messages: list[Message], *, thinking: bool = False) -> str:
+        """Render sample messages. The result is empty if the template rejects them."""
         try:
             return self._render(messages, {"thinking": thinking, "time": 0})
         except InputError:
@@ -170,32 +213,48 @@ class ChatTemplate:
         if not self._efforts or "thinking" not in body:
             return None
         if not body["thinking"]:
-            return self._efforts[0]
-        asked = body.get("reasoning_effort", "medium" if "none" in self._efforts else None)
-        if asked not in _EFFORTS:
+            return self._efforts[0]  # the lowest
+
+        # A template that knows "none" may have it as its default, so it needs an effort in order to reason.
+        default = "medium" if "none" in self._efforts else None
+        requested = body.get("reasoning_effort", default)
+        if requested not in _EFFORTS:
             return None
-        offered = (effort for effort in reversed(self._efforts) if effort != "none")
-        return min(offered, key=lambda effort: abs(_EFFORTS.index(effort) - _EFFORTS.index(asked)))
+
+        def distance(effort: str) -> int:
+            return abs(_EFFORTS.index(effort) - _EFFORTS.index(requested))
+
+        highest_first = [effort for effort in reversed(self._efforts) if effort != "none"]
+        return min(highest_first, key=distance)
 
     def _state_after(self, text: str) -> State:
-        end, markers = text[-200:].rstrip(), self._markers
-        if end.endswith(markers.opening.rstrip()):
+        """Tell from a prompt's last marker what the model writes next."""
+        ending = text[-_MARKER_WINDOW:].rstrip()
+        if ending.endswith(self._markers.opening.rstrip()):
             return "reasoning"
-        return "answer" if end.endswith(markers.answer or markers.closing) else "undecided"
+        if ending.endswith(self._markers.answer or self._markers.closing):
+            return "answer"
+        return "undecided"
 
     def _up_to_answer(self, text: str, reasoning: str = "") -> str:
         """Write what stands between a prompt and its answer, as the model would."""
-        markers, state = self._markers, self._state_after(text)
+        markers = self._markers
+        state = self._state_after(text)
         if state == "answer":
             return text
-        if state == "undecided" and not reasoning:
-            return text + markers.answer
-        text += markers.opening if state == "undecided" else ""
+
+        if state == "undecided":
+            if not reasoning:
+                return text + markers.answer
+            text += markers.opening
+
         closing = "\n</think>\n\n" if text.endswith("<think>\n") else markers.closing
         return text + reasoning + closing + markers.turn + markers.answer
 
 
 def _compile(source: str) -> jinja2.Template:
+    """Compile a template in Jinja's sandbox, with the functions that Transformers offers it."""
+
     def refuse(message: str) -> NoReturn:
         raise jinja2.TemplateError(message)
 
@@ -207,7 +266,8 @@ def _compile(source: str) -> jinja2.Template:
         trim_blocks=True, lstrip_blocks=True, extensions=["jinja2.ext.loopcontrols"]
     )
     cast("Any", environment).filters["tojson"] = to_json
-    source = _TRAINING_TAG.sub(lambda tag: tag[1] + ("endif" if tag[2] else "if true"), source)
+
+    source = _TRAINING_TAG.sub(_neutral_tag, source)
     try:
         return environment.from_string(source, globals={"raise_exception": refuse})
     except jinja2.TemplateSyntaxError as error:
@@ -216,11 +276,24 @@ def _compile(source: str) -> jinja2.Template:
         ) from error
 
 
+def _neutral_tag(training_tag: re.Match[str]) -> str:
+    """Replace a `generation` tag, which only Transformers knows, by one that just renders its body."""
+    opening, is_end_tag = training_tag.groups()
+    return opening + ("endif" if is_end_tag else "if true")
+
+
 def _markers_of(source: str, control: Collection[str]) -> ReasoningMarkers:
-    if "<|message|>" in source and ("<|channel|>" in source or "<|channel|>" in control):
+    """Recognise how this template's model sets its reasoning apart."""
+    has_channels = "<|channel|>" in source or "<|channel|>" in control
+    if has_channels and "<|message|>" in source:
         return HARMONY
+
+    for markers in (GEMMA, MISTRAL):
+        if markers.closing in source:
+            return markers
+
     # Some models write <think> although their template does not know it.
-    return next((markers for markers in (GEMMA, MISTRAL) if markers.closing in source), THINK)
+    return THINK
 
 
 def _efforts_of(source: str) -> tuple[str, ...]:
@@ -233,19 +306,23 @@ def _efforts_of(source: str) -> tuple[str, ...]:
 
 def _without_system(messages: list[Message]) -> list[Message]:
     """Put the system text in front of the first question, for a template that rejects or drops it."""
-    system, *rest = messages
-    if rest and rest[0]["role"] == "user":
-        return [rest[0] | {"content": f"{system['content']}\n{rest[0]['content']}"}, *rest[1:]]
-    return [system | {"role": "user"}, *rest]
+    system, *others = messages
+    if not others or others[0]["role"] != "user":
+        return [system | {"role": "user"}, *others]
+
+    question, *later = others
+    content = f"{system['content']}\n{question['content']}"
+    return [question | {"content": content}, *later]
 
 
 def _reasoning_of_last_task(messages: list[Message]) -> list[Message]:
     """Drop the reasoning from before the user's last question."""
-    asked = (
-        number
-        for number, turn in enumerate(messages)
-        if turn["role"] == "user" and not turn["content"].startswith(_TOOL_RESULT)
-    )
-    last = max(asked, default=0)
-    earlier = [{name: turn[name] for name in turn.keys() - _REASONING_NAMES} for turn in messages[:last]]
-    return [*earlier, *messages[last:]]
+    last_question = 0
+    for index, turn in enumerate(messages):
+        if turn["role"] == "user" and not turn["content"].startswith(_TOOL_RESULT):
+            last_question = index
+
+    earlier_turns: list[Message] = []
+    for turn in messages[:last_question]:
+        earlier_turns.append({name: turn[name] for name in turn.keys() - _REASONING_NAMES})
+    return earlier_turns + messages[last_question:]

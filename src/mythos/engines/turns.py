@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 _INSIDE_TURNS: Final = frozenset(
-    tag for name in ("think", "tools", "tool_call", "tool_response") for tag in (f"<{name}>", f"</{name}>")
+    "<think> </think> <tools> </tools> <tool_call> </tool_call> <tool_response> </tool_response>".split()
 )
 """Tags that the hub and its clients write into messages on purpose, and that templates look for there."""
 
@@ -48,7 +48,11 @@ def turn_markers(unflagged: Iterable[str], templates: Collection[str]) -> set[st
 
 def _looks_like_marker(word: str) -> bool:
     """Tell whether a word has the bars of `<|end|>`, or names a role as `[INST]` and `</user>` do."""
-    return bool(_BAR.search(word)) or not _TURN_WORDS.isdisjoint(re.split("[^a-z]", word.lower()))
+    if _BAR.search(word):
+        return True
+
+    parts = re.split("[^a-z]", word.lower())
+    return not _TURN_WORDS.isdisjoint(parts)
 
 
 def _is_markup(token: str) -> bool:

@@ -27,18 +27,27 @@ class Lineage:
     configuration: Digest
 
     def to_bytes(self) -> bytes:
-        """Canonical JSON."""
-        digests = {part: str(getattr(self, part)) for part in ("base", "data", "configuration")}
-        return canonical({"name": self.name, **digests})
+        """Serialise it as canonical JSON."""
+        document = {
+            "name": self.name,
+            "base": str(self.base),
+            "data": str(self.data),
+            "configuration": str(self.configuration),
+        }
+        return canonical(document)
 
     @classmethod
     def parse(cls, data: bytes) -> Self:
         """Parse lineage.json, or raise `FormatError`."""
         try:
             document = fields(parse_canonical(data), "base", "configuration", "data", "name", what=LINEAGE)
-            found = {name: text(value, what=name) for name, value in document.items()}
-            digests = (Digest.parse(found[part]) for part in ("base", "data", "configuration"))
-            return cls(found["name"], *digests)
+            texts = {name: text(value, what=name) for name, value in document.items()}
+            return cls(
+                name=texts["name"],
+                base=Digest.parse(texts["base"]),
+                data=Digest.parse(texts["data"]),
+                configuration=Digest.parse(texts["configuration"]),
+            )
         except (EvidenceError, InputError) as error:
             raise FormatError("not a valid adapter lineage", found=str(error)[:200]) from error
 

@@ -25,7 +25,21 @@ KEY_LIMIT: Final = 65_535
 NAME_LIMIT: Final = 64
 DIMENSIONS: Final = 4
 
-_SCALARS: Final = {
+_MAGIC: Final = b"GGUF"
+_MAGIC_AND_VERSION_BYTES: Final = 8
+_VERSIONS: Final = frozenset({2, 3})
+_DEFAULT_ALIGNMENT: Final = 32
+_MIN_ALIGNMENT: Final = 8
+_MAX_ALIGNMENT: Final = 1 << 20
+_MAX_ELEMENTS: Final = (1 << 63) - 1
+_UINT32: Final = "<I"
+_UINT64: Final = "<Q"
+
+# The types of metadata values.
+_INT32_TYPE: Final = 5
+_TEXT_TYPE: Final = 8
+_ARRAY_TYPE: Final = 9
+_SCALAR_FORMATS: Final = {
     0: "<B",
     1: "<b",
     2: "<H",
@@ -38,7 +52,7 @@ _SCALARS: Final = {
     11: "<q",
     12: "<d",
 }
-_NAMES: Final = {
+_TYPE_NAMES: Final = {
     0: "u8",
     1: "i8",
     2: "u16",
@@ -52,7 +66,8 @@ _NAMES: Final = {
     11: "i64",
     12: "f64",
 }
-_TEXT, _ARRAY, _NUMBER = 8, 9, 5
+
+# The types of tokens that are not ordinary text.
 CONTROL: Final = 3
 USER_DEFINED: Final = 4
 
@@ -106,24 +121,38 @@ def read_gguf(path: Path) -> Header:
     """
     refuse_page(path)
     size = path.stat().st_size
+
     with open(path, "rb") as file:
-        reader = _Reader(file, min(size, HEADER_LIMIT), path.name)
-        if reader.take(4) != b"GGUF" or (version := reader.number("<I")) not in {2, 3}:
+        reader = _Reader(file, size, path.name)
+        version = reader.integer(_UINT32) if reader.take(len(_MAGIC)) == _MAGIC else None
+        if version is None or version not in _VERSIONS:
             raise FormatError(f"{path.name} is not GGUF", expected="GGUF version 2 or 3, little-endian")
-        tensor_count, key_count = reader.count("tensors"), reader.count("metadata keys")
-        metadata: dict[str, str | int | float | bool] = {"GGUF.version": int(version)}
+
+        tensor_count = reader.count("tensors")
+        key_count = reader.count("metadata keys")
+
+        metadata: dict[str, str | int | float | bool] = {"GGUF.version": version}
         for _ in range(key_count):
             key = reader.text(KEY_LIMIT)
             if key in metadata:
                 raise FormatError(f"{path.name}: the key {key[:100]!r} appears twice")
             metadata[key] = reader.value()
-        described = [reader.tensor() for _ in range(tensor_count)]
-        header_end = reader.position
-    alignment = metadata.get("general.alignment", 32)
-    if type(alignment) is not int or not 8 <= alignment <= 1 << 20 or alignment & (alignment - 1):
-        raise FormatError(f"{path.name}: an impossible alignment", found=str(alignment))
-    data = -(-header_end // alignment) * alignment
-    return Header("gguf", metadata, _placed(described, data, alignment, size, path.name), data)
+
+        descriptions = [reader.tensor() for _ in range(tensor_count)]
+
+    alignment = _alignment(metadata.get("general.alignment", _DEFAULT_ALIGNMENT), path.name)
+    padding = -reader.position % alignment
+    data_start = reader.position + padding
+
+    tensors = _place_tensors(descriptions, data_start, alignment, size, path.name)
+    return Header("gguf", metadata, tensors, data_start)
+
+
+def _alignment(value: object, where: str) -> int:
+    """Return the alignment that the metadata states, if it is a power of two within the limits."""
+    if type(value) is not int or not _MIN_ALIGNMENT <= value <= _MAX_ALIGNMENT or value.bit_count() != 1:
+        raise FormatError(f"{where}: an impossible alignment", found=str(value))
+    return value
 
 
 def read_tokens(path: Path) -> list[tuple[str, int]]:
@@ -139,95 +168,119 @@ def read_tokens(path: Path) -> list[tuple[str, int]]:
 
 def tokenizer_of(file: BinaryIO, size: int, name: str) -> tuple[list[tuple[str, int]], list[str]]:
     """Read from an open file of this size the tokens, as `read_tokens` does, and the chat templates."""
-    reader = _Reader(file, min(size, HEADER_LIMIT), name)
-    reader.take(8)
+    reader = _Reader(file, size, name)
+    reader.take(_MAGIC_AND_VERSION_BYTES)
     reader.count("tensors")
+    key_count = reader.count("metadata keys")
+
     words: list[str] = []
-    kinds: list[int] = []
+    token_types: list[int] = []
     templates: list[str] = []
-    for _ in range(reader.count("metadata keys")):
-        match reader.text(KEY_LIMIT):
-            case "tokenizer.ggml.tokens":
-                words = reader.texts()
-            case "tokenizer.ggml.token_type":
-                kinds = reader.integers()
-            case key if key.startswith("tokenizer.chat_template"):
-                templates.append(str(reader.value()))
-            case _:
-                reader.value()
-    return list(zip(words, chain(kinds, repeat(0)), strict=False)), templates
+    for _ in range(key_count):
+        key = reader.text(KEY_LIMIT)
+        if key == "tokenizer.ggml.tokens":
+            words = reader.texts()
+        elif key == "tokenizer.ggml.token_type":
+            token_types = reader.integers()
+        elif key.startswith("tokenizer.chat_template"):
+            templates.append(str(reader.value()))
+        else:
+            reader.value()
+
+    padded_types = chain(token_types, repeat(0))  # a token without a type is undefined, which is 0
+    return list(zip(words, padded_types, strict=False)), templates
 
 
 def read_entries(path: Path) -> tuple[dict[str, bytes], list[bytes]]:
     """Return the bytes of each metadata entry by its key, and those of each tensor's description."""
     with open(path, "rb") as file:
-        reader = _Reader(file, min(path.stat().st_size, HEADER_LIMIT), path.name)
-        reader.take(8)
-        tensor_count, key_count = reader.count("tensors"), reader.count("metadata keys")
-        keys, ends = list[str](), [reader.position]
-        for number in range(key_count + tensor_count):
-            if number < key_count:
-                keys.append(reader.text(KEY_LIMIT))
-                reader.value()
-            else:
-                reader.tensor()
-            ends.append(reader.position)
-        file.seek(ends[0])
-        entries = [file.read(end - start) for start, end in pairwise(ends)]
-    return dict(zip(keys, entries, strict=False)), entries[key_count:]
+        reader = _Reader(file, path.stat().st_size, path.name)
+        reader.take(_MAGIC_AND_VERSION_BYTES)
+        tensor_count = reader.count("tensors")
+        key_count = reader.count("metadata keys")
+
+        # A first pass finds where each entry ends.
+        keys: list[str] = []
+        boundaries = [reader.position]
+        for _ in range(key_count):
+            keys.append(reader.text(KEY_LIMIT))
+            reader.value()
+            boundaries.append(reader.position)
+        for _ in range(tensor_count):
+            reader.tensor()
+            boundaries.append(reader.position)
+
+        file.seek(boundaries[0])
+        entries = [file.read(end - start) for start, end in pairwise(boundaries)]
+
+    metadata_entries = dict(zip(keys, entries[:key_count], strict=True))
+    return metadata_entries, entries[key_count:]
 
 
-def _placed(described: list[Tensor], data: int, alignment: int, size: int, where: str) -> tuple[Tensor, ...]:
-    """Check that aligned tensors lie in the file and apart from each other; offsets become absolute."""
-    names: set[str] = set()
+def _place_tensors(
+    descriptions: list[Tensor], data_start: int, alignment: int, size: int, where: str
+) -> tuple[Tensor, ...]:
+    """Check that the tensors are aligned, lie in the file and do not overlap.
+
+    The offsets of the descriptions count from `data_start`, and those of the result from the file's start.
+    """
+    by_offset = sorted(descriptions, key=lambda tensor: tensor.offset)
+    next_offsets = [tensor.offset for tensor in by_offset[1:]] + [size - data_start]
+
+    placed: dict[str, Tensor] = {}
     end = 0
-    placed = {tensor.name: tensor for tensor in described}
-    ordered = sorted(described, key=lambda t: t.offset)
-    for tensor, following in zip(ordered, [*(t.offset for t in ordered[1:]), size - data], strict=False):
-        if tensor.name in names:
+    for tensor, next_offset in zip(by_offset, next_offsets, strict=False):
+        if tensor.name in placed:
             raise FormatError(f"{where}: the tensor {tensor.name!r} appears twice")
-        names.add(tensor.name)
         if tensor.offset % alignment or tensor.offset < end:
             raise FormatError(
                 f"{where}: {tensor.name!r} overlaps another tensor or is not aligned",
                 expected=f"a multiple of {alignment} from {end}",
                 found=f"{tensor.offset}",
             )
-        if not tensor.size:
-            placed[tensor.name] = tensor = replace(tensor, size=Bytes(max(1, following - tensor.offset)))
-        end = tensor.offset + tensor.size
-    if described and data + end > size:  # the first part of a split model may hold metadata alone
-        raise WeightsError(f"{where} is cut short", expected=f"{data + end} bytes", found=f"{size}")
-    return tuple(replace(tensor, offset=data + tensor.offset) for tensor in placed.values())
+
+        # A tensor of an unlisted type has no size yet.
+        tensor_size = tensor.size or Bytes(max(1, next_offset - tensor.offset))
+        placed[tensor.name] = replace(tensor, offset=data_start + tensor.offset, size=tensor_size)
+        end = tensor.offset + tensor_size
+
+    if descriptions and data_start + end > size:  # the first part of a split model may hold metadata alone
+        raise WeightsError(f"{where} is cut short", expected=f"{data_start + end} bytes", found=f"{size}")
+
+    return tuple(placed[tensor.name] for tensor in descriptions)
 
 
 class _Reader:
-    """Reads numbers and strings from at most `limit` bytes of a file."""
+    """Reads the values of a header from a file of `size` bytes, and never beyond `HEADER_LIMIT`."""
 
-    def __init__(self, file: BinaryIO, limit: int, where: str) -> None:
+    def __init__(self, file: BinaryIO, size: int, where: str) -> None:
         self._file = file
-        self._limit = limit
+        self._limit = min(size, HEADER_LIMIT)
         self._where = where
         self.position = 0
 
     def take(self, count: int) -> bytes:
+        """Read this many bytes. Every other method reads through this one, which checks the limit."""
         if count > self._limit - self.position:
             raise WeightsError(
                 f"{self._where} ends inside its header, or the header is too long",
                 expected=f"{count} bytes more",
                 found=f"{self._limit - self.position}",
             )
+
         self.position += count
         return self._file.read(count)
 
-    def number(self, code: str) -> int | float | bool:
-        return struct.unpack(code, self.take(struct.calcsize(code)))[0]
+    def number(self, struct_format: str) -> int | float | bool:
+        data = self.take(struct.calcsize(struct_format))
+        return struct.unpack(struct_format, data)[0]
 
-    def integer(self, code: str) -> int:
-        return int(self.number(code))
+    def integer(self, struct_format: str) -> int:
+        return int(self.number(struct_format))
 
     def count(self, what: str) -> int:
-        count = self.integer("<Q")
+        """Read how many things follow; `what` names them in an error."""
+        count = self.integer(_UINT64)
         if count > COUNT_LIMIT:
             raise FormatError(
                 f"{self._where}: too many {what}", expected=f"at most {COUNT_LIMIT}", found=f"{count}"
@@ -235,66 +288,95 @@ class _Reader:
         return count
 
     def text(self, limit: int) -> str:
-        length = self.integer("<Q")
+        """Read a string of at most `limit` bytes, which must be UTF-8."""
+        length = self.integer(_UINT64)
         if length > limit:
             raise FormatError(
                 f"{self._where}: a string is too long", expected=f"at most {limit}", found=f"{length}"
             )
+
         try:
             return self.take(length).decode()
         except UnicodeDecodeError as error:
             raise FormatError(f"{self._where}: a string is not UTF-8", found=f"byte {error.start}") from error
 
     def value(self) -> str | int | float | bool:
-        kind = self.integer("<I")
-        if kind == _TEXT:
+        """Read a metadata value with its type. An array is skipped, and described as `type[count]`."""
+        value_type = self.integer(_UINT32)
+        if value_type == _TEXT_TYPE:
             return self.text(HEADER_LIMIT)
-        if kind == _ARRAY:
-            return self._array()
-        if kind not in _SCALARS:
-            raise FormatError(f"{self._where}: an unknown metadata type", found=f"{kind}")
-        return self.number(_SCALARS[kind])
+        if value_type == _ARRAY_TYPE:
+            return self._skip_array()
+
+        if value_type not in _SCALAR_FORMATS:
+            raise FormatError(f"{self._where}: an unknown metadata type", found=f"{value_type}")
+        return self.number(_SCALAR_FORMATS[value_type])
 
     def texts(self) -> list[str]:
         """Read an array of strings. Bytes that are not UTF-8 are replaced."""
-        if (self.integer("<I"), self.integer("<I")) != (_ARRAY, _TEXT):
+        if not self._begins_array_of(_TEXT_TYPE):
             raise FormatError(f"{self._where}: its tokens are not strings")
-        return [self.take(self.integer("<Q")).decode(errors="replace") for _ in range(self.count("tokens"))]
+
+        texts: list[str] = []
+        for _ in range(self.count("tokens")):
+            length = self.integer(_UINT64)
+            texts.append(self.take(length).decode(errors="replace"))
+        return texts
 
     def integers(self) -> list[int]:
-        """An array of 32-bit numbers."""
-        if (self.integer("<I"), self.integer("<I")) != (_ARRAY, _NUMBER):
+        """Read an array of 32-bit numbers."""
+        if not self._begins_array_of(_INT32_TYPE):
             raise FormatError(f"{self._where}: its token types are not numbers")
-        count = self.count("kinds of tokens")
-        return list(struct.unpack(f"<{count}i", self.take(4 * count)))
 
-    def _array(self) -> str:
-        kind, length = self.integer("<I"), self.integer("<Q")
-        if kind in _SCALARS:
-            self.take(length * struct.calcsize(_SCALARS[kind]))
-        elif kind == _TEXT:
-            if length * 8 > self._limit - self.position:
-                raise WeightsError(
-                    f"{self._where}: an array is longer than the file", found=f"{length} texts"
-                )
-            for _ in range(length):
-                self.take(self.integer("<Q"))
+        count = self.count("kinds of tokens")
+        array = struct.Struct(f"<{count}i")
+        return list(array.unpack(self.take(array.size)))
+
+    def _begins_array_of(self, expected_item_type: int) -> bool:
+        value_type = self.integer(_UINT32)
+        item_type = self.integer(_UINT32)
+        return value_type == _ARRAY_TYPE and item_type == expected_item_type
+
+    def _skip_array(self) -> str:
+        item_type = self.integer(_UINT32)
+        count = self.integer(_UINT64)
+
+        if item_type in _SCALAR_FORMATS:
+            self.take(count * struct.calcsize(_SCALAR_FORMATS[item_type]))
+        elif item_type == _TEXT_TYPE:
+            self._skip_texts(count)
         else:
-            raise FormatError(f"{self._where}: an array of an unknown type", found=f"{kind}")
-        return f"{_NAMES[kind]}[{length}]"
+            raise FormatError(f"{self._where}: an array of an unknown type", found=f"{item_type}")
+
+        return f"{_TYPE_NAMES[item_type]}[{count}]"
+
+    def _skip_texts(self, count: int) -> None:
+        fewest_bytes = count * struct.calcsize(_UINT64)  # even an empty text has its length
+        if fewest_bytes > self._limit - self.position:
+            raise WeightsError(f"{self._where}: an array is longer than the file", found=f"{count} texts")
+
+        for _ in range(count):
+            length = self.integer(_UINT64)
+            self.take(length)
 
     def tensor(self) -> Tensor:
+        """Read a tensor's description. Its size is 0 if `BLOCKS` does not list its type."""
         name = self.text(NAME_LIMIT)
-        dimensions = self.integer("<I")
+        dimensions = self.integer(_UINT32)
         if not 1 <= dimensions <= DIMENSIONS:
             raise FormatError(f"{self._where}: {name!r} has {dimensions} dimensions", expected="1 to 4")
-        shape = tuple(self.integer("<Q") for _ in range(dimensions))
-        kind, offset = self.integer("<I"), self.integer("<Q")
-        dtype, block, block_bytes = BLOCKS.get(kind, (f"type {kind}", 1, 0))
-        if any(extent == 0 for extent in shape) or prod(shape) >= 1 << 63 or shape[0] % block:
+
+        shape = tuple(self.integer(_UINT64) for _ in range(dimensions))
+        tensor_type = self.integer(_UINT32)
+        offset = self.integer(_UINT64)
+
+        dtype, block_elements, block_bytes = BLOCKS.get(tensor_type, (f"type {tensor_type}", 1, 0))
+        elements = prod(shape)
+        if not 0 < elements <= _MAX_ELEMENTS or shape[0] % block_elements:
             raise FormatError(
                 f"{self._where}: {name!r} has an impossible shape",
-                expected=f"a first extent that is a multiple of {block}",
+                expected=f"a first extent that is a multiple of {block_elements}",
                 found=str(shape),
             )
-        return Tensor(name, dtype, shape, offset, Bytes(prod(shape) // block * block_bytes))
+
+        return Tensor(name, dtype, shape, offset, Bytes(elements // block_elements * block_bytes))

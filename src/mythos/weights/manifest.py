@@ -38,7 +38,7 @@ NAMES: Final = 100_000
 NAME_BYTES: Final = 1024
 LOGGED_LIST_BYTES: Final = 44_000
 """The longest list of files in a statement. A log entry holds about 49,000 bytes before base64."""
-_CHUNK: Final = 4 << 20
+_CHUNK_BYTES: Final = 4 << 20
 
 Progress = Callable[[int, int], None]
 """Called with the bytes done and the total."""
@@ -68,35 +68,43 @@ class Manifest:
     def __post_init__(self) -> None:
         if not self.resources:
             raise WeightsError("a model without files", expected="at least one file", found=self.name)
-        check_names(resource.name for resource in self.resources)
+
         names = [resource.name for resource in self.resources]
-        if names not in (sorted(names, key=_components), sorted(names)):
+        check_names(names)
+
+        in_reference_order = names == sorted(names, key=_components)
+        in_specification_order = names == sorted(names)
+        if not (in_reference_order or in_specification_order):
             raise FormatError("the manifest is not sorted", expected="resources sorted by path")
 
     @property
     def root(self) -> Digest:
-        """SHA-256 over the concatenated raw digests."""
+        """The SHA-256 of the files' raw digests, one after the other."""
         return Digest.of(b"".join(resource.digest.value for resource in self.resources))
 
     @property
     def size(self) -> Bytes | None:
-        """All bytes of all files; None when a parsed predicate did not say."""
-        sizes = [resource.size for resource in self.resources]
-        return None if None in sizes else Bytes(sum(cast("list[Bytes]", sizes)))
+        """The bytes of all files. It is None for a parsed predicate, which does not state sizes."""
+        total = 0
+        for resource in self.resources:
+            if resource.size is None:
+                return None
+            total += resource.size
+        return Bytes(total)
 
     def to_predicate(self) -> dict[str, Any]:
-        """The OMS predicate: `serialization` and `resources`."""
-        return {
-            "serialization": {
-                "method": "files",
-                "hash_type": "sha256",
-                "allow_symlinks": False,
-                "ignore_paths": [*IGNORED, *self.left_out],
-            },
-            "resources": [
-                {"name": r.name, "algorithm": "sha256", "digest": r.digest.hex} for r in self.resources
-            ],
+        """Return the OMS predicate, with its `serialization` and `resources`."""
+        serialization = {
+            "method": "files",
+            "hash_type": "sha256",
+            "allow_symlinks": False,
+            "ignore_paths": [*IGNORED, *self.left_out],
         }
+        resources = [
+            {"name": resource.name, "algorithm": "sha256", "digest": resource.digest.hex}
+            for resource in self.resources
+        ]
+        return {"serialization": serialization, "resources": resources}
 
     @classmethod
     def from_predicate(cls, name: str, predicate: object, *, root: Digest | None = None) -> Self:
@@ -113,29 +121,40 @@ class Manifest:
         """
         try:
             body = cast("dict[str, Any]", predicate)
-            how = body["serialization"]
-            if (how["method"], how["hash_type"], how["allow_symlinks"]) != ("files", "sha256", False):
-                raise FormatError(
-                    "unsupported kind of OMS manifest",
-                    expected="method files, sha256, no symlinks",
-                    found=f"{how['method']}, {how['hash_type']}, allow_symlinks {how['allow_symlinks']}",
-                )
-            resources: list[Resource] = []
-            for entry in body["resources"]:
-                if entry["algorithm"] != "sha256":
-                    raise FormatError(
-                        "an OMS resource uses an unsupported hash", found=str(entry["algorithm"])[:40]
-                    )
-                resources.append(Resource(str(entry["name"]), Digest.parse("sha256:" + entry["digest"])))
-            left_out = tuple(name for name in SIDECAR_PATHS if name in how.get("ignore_paths", ()))
+            serialization = body["serialization"]
+            _require_supported(serialization)
+
+            resources = tuple(_parse_resource(entry) for entry in body["resources"])
+            ignored_paths = serialization.get("ignore_paths", ())
+            left_out = tuple(path for path in SIDECAR_PATHS if path in ignored_paths)
         except (KeyError, TypeError, AttributeError) as error:
             raise FormatError("not an OMS predicate", found=f"{type(error).__name__}: {error}") from error
-        manifest = cls(name, tuple(resources), left_out)
+
+        manifest = cls(name, resources, left_out)
         if root is not None and manifest.root != root:
             raise WeightsError(
                 "the manifest is inconsistent", expected=f"root {root}", found=f"root {manifest.root}"
             )
         return manifest
+
+
+def _require_supported(serialization: Any) -> None:
+    method = serialization["method"]
+    hash_type = serialization["hash_type"]
+    allow_symlinks = serialization["allow_symlinks"]
+
+    if (method, hash_type, allow_symlinks) != ("files", "sha256", False):
+        raise FormatError(
+            "unsupported kind of OMS manifest",
+            expected="method files, sha256, no symlinks",
+            found=f"{method}, {hash_type}, allow_symlinks {allow_symlinks}",
+        )
+
+
+def _parse_resource(entry: Any) -> Resource:
+    if entry["algorithm"] != "sha256":
+        raise FormatError("an OMS resource uses an unsupported hash", found=str(entry["algorithm"])[:40])
+    return Resource(str(entry["name"]), Digest.parse("sha256:" + entry["digest"]))
 
 
 def identify(path: Path, *, progress: Progress | None = None) -> Manifest:
@@ -150,39 +169,45 @@ def identify(path: Path, *, progress: Progress | None = None) -> Manifest:
         FormatError: a name that could mean two files on another system.
     """
     files = ordered_files(path)
-    total, done = sum(file.stat().st_size for file in files.values()), 0
-    counting, stop = threading.Lock(), threading.Event()
+    total_bytes = sum(file.stat().st_size for file in files.values())
+    done_bytes = 0
+    progress_lock = threading.Lock()
+    cancelled = threading.Event()
+
+    def report(more_bytes: int) -> None:
+        nonlocal done_bytes
+        with progress_lock:
+            done_bytes += more_bytes
+            if progress is not None:
+                progress(done_bytes, total_bytes)
 
     def hash_file(name: str) -> Resource:
-        nonlocal done
-        hasher, size = hashlib.sha256(), 0
+        hasher = hashlib.sha256()
+        size = 0
         for chunk in read_stable(files[name]):
-            if stop.is_set():
+            if cancelled.is_set():
                 raise CancelledError
             hasher.update(chunk)
             size += len(chunk)
-            with counting:
-                done += len(chunk)
-                if progress is not None:
-                    progress(done, total)
+            report(len(chunk))
         return Resource(name, Digest(hasher.digest()), Bytes(size))
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         try:
             return manifest_of(path, pool.map(hash_file, files))
         finally:
-            stop.set()  # after an error or Ctrl-C, do not wait for whole shards
+            cancelled.set()  # after an error or Ctrl-C, do not wait for whole shards
 
 
 def ordered_files(path: Path) -> dict[str, Path]:
-    """A model's files by name, in the order of its manifest. Raises as `identify` does."""
+    """Return a model's files by name, in the order of its manifest. Raises as `identify` does."""
     files = dict(model_files(path))
     check_names(files)
     return {name: files[name] for name in sorted(files, key=_components)}
 
 
 def manifest_of(path: Path, resources: Iterable[Resource]) -> Manifest:
-    """The manifest of the model at `path`, from the digests of its `ordered_files`."""
+    """Make the manifest of the model at `path`, from the digests of its `ordered_files`."""
     left_out = tuple(name for name in SIDECAR_PATHS if path.is_dir() and (path / name).exists())
     return Manifest(model_name(path), tuple(resources), left_out)
 
@@ -198,7 +223,9 @@ def model_name(path: Path) -> str:
 
 def real_path(path: Path) -> Path:
     """Resolve a model's path, but keep the link by which the Hugging Face cache names a file."""
-    return path.parent.resolve() / path.name if _cached_blob(path) else path.resolve()
+    if _cached_blob(path):
+        return path.parent.resolve() / path.name
+    return path.resolve()
 
 
 def _cached_blob(path: Path) -> Path | None:
@@ -224,7 +251,7 @@ def _components(name: str) -> list[str]:
 
 
 def file_digest(path: Path) -> Digest:
-    """The SHA-256 of a file that stays as it is while it is read."""
+    """Return the SHA-256 of a file, which must stay as it is while it is read."""
     hasher = hashlib.sha256()
     for chunk in read_stable(path):
         hasher.update(chunk)
@@ -239,25 +266,33 @@ def read_stable(path: Path) -> Iterator[memoryview]:
     Raises:
         WeightsError: not a plain file, not readable, or changed while read.
     """
-    buffer = bytearray(_CHUNK)
-    view = memoryview(buffer)
+    buffer = memoryview(bytearray(_CHUNK_BYTES))
     try:
         flags = os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_NONBLOCK
         descriptor = os.open(_cached_blob(path) or path, flags)
     except OSError as error:
         raise WeightsError(f"cannot read {path}", found=error.strerror or str(error)) from error
+
     try:
         before = os.fstat(descriptor)
         if not stat.S_ISREG(before.st_mode):
             raise WeightsError(f"{path} is not a plain file")
-        left = before.st_size
-        while left >= 0 and (count := os.readv(descriptor, [view])):
-            left -= count
-            yield view[:count]
+
+        # A file that keeps growing is not read to its end.
+        bytes_read = 0
+        while bytes_read <= before.st_size:
+            count = os.readv(descriptor, [buffer])
+            if count == 0:
+                break
+            bytes_read += count
+            yield buffer[:count]
+
         after = os.fstat(descriptor)
     finally:
         os.close(descriptor)
-    if left or (before.st_size, before.st_mtime_ns) != (after.st_size, after.st_mtime_ns):
+
+    has_same_size = bytes_read == before.st_size == after.st_size
+    if not has_same_size or before.st_mtime_ns != after.st_mtime_ns:
         raise WeightsError(
             f"{path} changed while it was read",
             advice="Stop the program that writes it, and try again.",
@@ -271,35 +306,41 @@ def check_names(names: Iterable[str]) -> None:
         FormatError: absolute, empty, `.`, `..`, backslash or control characters, too long, not Unicode in
             normal form C, or twins that differ only in case or normal form.
     """
-    seen: dict[str, str] = {}
+    names_by_folded_form: dict[str, str] = {}
     for count, name in enumerate(names, start=1):
-        parts = name.split("/")
         if count > NAMES:
             raise FormatError("too many files", expected=f"at most {NAMES}")
-        if any(part in {"", ".", ".."} for part in parts) or "\\" in name:
-            raise FormatError("a file name points outside its folder", found=repr(name[:200]))
-        if any(unicodedata.category(char) in {"Cc", "Cs"} for char in name):
-            raise FormatError("a file name has control characters or is not UTF-8", found=repr(name[:200]))
-        if len(name.encode()) > NAME_BYTES:
-            raise FormatError("a file name is too long", expected=f"at most {NAME_BYTES} bytes")
-        if unicodedata.normalize("NFC", name) != name:
-            raise FormatError(
-                "a file name is not in Unicode normal form C",
-                found=repr(name[:200]),
-                advice="Rename the file.",
-            )
+        _check_name(name)
+
         folded = unicodedata.normalize("NFC", name.casefold())
-        if folded in seen:
+        if folded in names_by_folded_form:
             raise FormatError(
                 "two file names would collide on some file systems",
-                found=f"{seen[folded]!r} and {name!r}",
+                found=f"{names_by_folded_form[folded]!r} and {name!r}",
                 advice="Rename one of them.",
             )
-        seen[folded] = name
+        names_by_folded_form[folded] = name
+
+
+def _check_name(name: str) -> None:
+    if any(part in {"", ".", ".."} for part in _components(name)) or "\\" in name:
+        raise FormatError("a file name points outside its folder", found=repr(name[:200]))
+
+    # Cc are the control characters. Cs are surrogates, which Python uses for bytes that are not UTF-8.
+    if any(unicodedata.category(character) in {"Cc", "Cs"} for character in name):
+        raise FormatError("a file name has control characters or is not UTF-8", found=repr(name[:200]))
+
+    if len(name.encode()) > NAME_BYTES:
+        raise FormatError("a file name is too long", expected=f"at most {NAME_BYTES} bytes")
+
+    if unicodedata.normalize("NFC", name) != name:
+        raise FormatError(
+            "a file name is not in Unicode normal form C", found=repr(name[:200]), advice="Rename the file."
+        )
 
 
 def model_files(path: Path) -> Iterator[tuple[str, Path]]:
-    """Names and paths of all files, without `IGNORED` and `SIDECAR_PATHS`.
+    """Yield the name and the path of each of a model's files, without `IGNORED` and `SIDECAR_PATHS`.
 
     Raises:
         WeightsError: nothing there, or something that is neither a plain file, a folder, nor a link of the
@@ -311,22 +352,25 @@ def model_files(path: Path) -> Iterator[tuple[str, Path]]:
             expected="a file or folder (not a symlink)",
             found="a symlink" if path.is_symlink() else "nothing",
         )
+
     if not path.is_dir():
         yield path.name, path
         return
 
     _refuse_cache_repository(path)
-    todo = [(path, "")]
-    while todo:
-        folder, prefix = todo.pop()
+
+    unvisited = [(path, "")]  # each folder, with the prefix that the names of its files get
+    while unvisited:
+        folder, prefix = unvisited.pop()
         with os.scandir(folder) as entries:
             for entry in entries:
                 name = prefix + entry.name
                 file = folder / entry.name
                 if name in IGNORED or name in SIDECAR_PATHS:
                     continue
+
                 if entry.is_dir(follow_symlinks=False):
-                    todo.append((file, f"{name}/"))
+                    unvisited.append((file, f"{name}/"))
                 elif entry.is_file(follow_symlinks=False) or _is_cached_file(file):
                     yield name, file
                 else:
@@ -338,20 +382,25 @@ def model_files(path: Path) -> Iterator[tuple[str, Path]]:
 
 
 def _is_cached_file(path: Path) -> bool:
+    """Tell whether a path is a link of the Hugging Face cache to a file. A dangling one is an error."""
     blob = _cached_blob(path)
-    if blob is not None and not blob.exists():
+    if blob is None:
+        return False
+
+    if not blob.exists():
         raise WeightsError(
             f"the Hugging Face cache no longer has the contents of {path}", advice="Download the model again."
         )
-    return blob is not None and blob.is_file()
+    return blob.is_file()
 
 
 def _refuse_cache_repository(path: Path) -> None:
     """Refuse the folder above the snapshots, which holds every version and each file twice."""
     if (path / "blobs").is_dir() and (path / "snapshots").is_dir():
         snapshots = sorted(str(snapshot) for snapshot in (path / "snapshots").iterdir())
+        choices = " or ".join(snapshots[:3]) or "a folder in snapshots"
         raise WeightsError(
             f"{path} is a whole repository of the Hugging Face cache",
             expected="one of its snapshots",
-            advice=f"Give {' or '.join(snapshots[:3]) or 'a folder in snapshots'}.",
+            advice=f"Give {choices}.",
         )

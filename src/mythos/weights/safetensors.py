@@ -19,7 +19,14 @@ from mythos.units import Bytes
 from mythos.weights.header import Header, Tensor
 from mythos.weights.stand_in import refuse_page
 
+SINGLE: Final = "model.safetensors"
+"""The name of a model's weights, if they are one file."""
+INDEX: Final = "model.safetensors.index.json"
+"""The name of the file that lists the shards otherwise."""
+
 HEADER_LIMIT: Final = 100_000_000
+_LENGTH_BYTES: Final = 8
+_MAX_NUMBER: Final = (1 << 63) - 1
 BITS: Final = {
     "BOOL": 8,
     "U8": 8,
@@ -59,32 +66,49 @@ def read_safetensors(path: Path) -> Header:
     """
     refuse_page(path)
     with open(path, "rb") as file:
-        size = path.stat().st_size
-        return parse_safetensors(lambda at, length: os.pread(file.fileno(), length, at), size, path.name)
+
+        def read(offset: int, length: int) -> bytes:
+            return os.pread(file.fileno(), length, offset)
+
+        return parse_safetensors(read, path.stat().st_size, path.name)
 
 
 def parse_safetensors(read: Callable[[int, int], bytes], size: int, where: str) -> Header:
-    """As `read_safetensors`, for `size` bytes that `read(offset, length)` provides."""
-    length = int.from_bytes(read(0, 8), "little")
-    if size < 8 or length > min(size - 8, HEADER_LIMIT):
+    """Do as `read_safetensors` does, for `size` bytes that `read(offset, length)` provides."""
+    length = int.from_bytes(read(0, _LENGTH_BYTES), "little")
+    max_length = min(size - _LENGTH_BYTES, HEADER_LIMIT)
+    if length > max_length:
         raise FormatError(
             f"{where}: the header length is impossible",
-            expected=f"at most {max(0, min(size - 8, HEADER_LIMIT))} bytes",
+            expected=f"at most {max(0, max_length)} bytes",
             found=f"{length}",
         )
-    body = read_json(read(8, length), where)
-    metadata: Any = body.pop("__metadata__", None)
-    if metadata is None:  # the reference reader takes null for no metadata
-        metadata = {}
-    if not isinstance(metadata, dict) or not all(
-        isinstance(v, str) for v in cast("dict[str, object]", metadata).values()
-    ):
-        raise FormatError(f"{where}: __metadata__ must map text to text")
-    start = 8 + length
-    tensors = sorted(
-        (_tensor(name, entry, start) for name, entry in body.items()), key=lambda t: (t.offset, t.size)
-    )
-    end = start
+
+    entries = read_json(read(_LENGTH_BYTES, length), where)
+    metadata = _metadata(entries.pop("__metadata__", None), where)
+
+    data_start = _LENGTH_BYTES + length
+    tensors = [_tensor(name, entry, data_start) for name, entry in entries.items()]
+    tensors.sort(key=lambda tensor: (tensor.offset, tensor.size))
+    _require_exact_cover(tensors, data_start, size, where)
+
+    return Header("safetensors", metadata, tuple(tensors), data_start)
+
+
+def _metadata(value: Any, where: str) -> dict[str, str]:
+    if value is None:  # the reference reader takes null for no metadata
+        return {}
+
+    if isinstance(value, dict):
+        metadata = cast("dict[str, Any]", value)
+        if all(isinstance(item, str) for item in metadata.values()):
+            return metadata
+    raise FormatError(f"{where}: __metadata__ must map text to text")
+
+
+def _require_exact_cover(tensors: list[Tensor], data_start: int, size: int, where: str) -> None:
+    """Require that each byte after the header belongs to exactly one of these tensors, which are sorted."""
+    end = data_start
     for tensor in tensors:
         if tensor.offset != end:
             raise FormatError(
@@ -93,11 +117,11 @@ def parse_safetensors(read: Callable[[int, int], bytes], size: int, where: str) 
                 found=f"{tensor.offset}",
             )
         end += tensor.size
+
     if end > size:
         raise WeightsError(f"{where} is cut short", expected=f"{end} bytes", found=f"{size}")
     if end < size:
         raise FormatError(f"{where} has bytes that belong to no tensor", expected=f"{end}", found=f"{size}")
-    return Header("safetensors", cast("dict[str, str]", metadata), tuple(tensors), start)
 
 
 def read_json(raw: bytes, where: str) -> dict[str, Any]:
@@ -108,30 +132,32 @@ def read_json(raw: bytes, where: str) -> dict[str, Any]:
     return cast("dict[str, Any]", body)
 
 
-def _tensor(name: str, entry: Any, start: int) -> Tensor:
+def _tensor(name: str, entry: Any, data_start: int) -> Tensor:
+    """Check one entry of the header, whose offsets count from `data_start`."""
+    subject = f"tensor {name[:100]!r}"
     try:
-        dtype, shape, (begin, end) = entry["dtype"], entry["shape"], entry["data_offsets"]
+        dtype = entry["dtype"]
+        shape = entry["shape"]
+        begin, end = entry["data_offsets"]
         numbers: list[Any] = [*shape, begin, end]
         if set(entry) != {"dtype", "shape", "data_offsets"} or not isinstance(dtype, str):
             raise ValueError("unexpected keys")
     except (TypeError, KeyError, ValueError) as error:
-        raise FormatError(
-            f"tensor {name[:100]!r} is not described", expected="dtype, shape and data_offsets"
-        ) from error
-    if set(map(type, numbers)) != {int} or min(numbers) < 0 or max(numbers) >= 1 << 63 or begin > end:
-        raise FormatError(f"tensor {name[:100]!r} has an impossible shape or range", found=str(numbers)[:100])
+        raise FormatError(f"{subject} is not described", expected="dtype, shape and data_offsets") from error
+
+    are_integers = set(map(type, numbers)) == {int}  # unlike `isinstance`, this refuses true and false
+    if not are_integers or min(numbers) < 0 or max(numbers) > _MAX_NUMBER or begin > end:
+        raise FormatError(f"{subject} has an impossible shape or range", found=str(numbers)[:100])
+
     if _TYPE.match(dtype) is None:
-        raise FormatError(f"tensor {name[:100]!r} has an impossible type", found=repr(dtype[:40]))
-    if dtype in BITS and prod(shape) * BITS[dtype] != (end - begin) * 8:
-        raise FormatError(
-            f"tensor {name[:100]!r} does not fill its range",
-            expected=f"{prod(shape) * BITS[dtype]} bits",
-            found=f"{(end - begin) * 8}",
-        )
-    return Tensor(name, dtype, tuple(shape), start + begin, Bytes(end - begin))
+        raise FormatError(f"{subject} has an impossible type", found=repr(dtype[:40]))
 
+    if dtype in BITS:
+        needed_bits = prod(shape) * BITS[dtype]
+        range_bits = (end - begin) * 8
+        if needed_bits != range_bits:
+            raise FormatError(
+                f"{subject} does not fill its range", expected=f"{needed_bits} bits", found=f"{range_bits}"
+            )
 
-SINGLE: Final = "model.safetensors"
-
-
-INDEX: Final = "model.safetensors.index.json"
+    return Tensor(name, dtype, tuple(shape), data_start + begin, Bytes(end - begin))

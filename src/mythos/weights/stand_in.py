@@ -8,7 +8,7 @@ from typing import Final
 
 from mythos.errors import WeightsError
 
-_START: Final = 1024
+_START_BYTES: Final = 1024
 _POINTER: Final = b"version https://git-lfs.github.com/spec/"
 _UNFINISHED: Final = frozenset({".aria2", ".crdownload", ".incomplete", ".part", ".partial"})
 """Suffixes that download tools give to unfinished files. aria2 writes its marker beside the file."""
@@ -18,14 +18,15 @@ _PAGE: Final = re.compile(rb"(?:\xef\xbb\xbf)?\s*<[!?A-Za-z][^\0]{8}")
 
 def refuse_pointer(path: Path) -> None:
     """Raise `WeightsError` for a Git LFS pointer."""
-    start = _start(path)
-    if start.startswith(_POINTER):
-        size = re.search(rb"^size ([0-9]{1,18})$", start, re.MULTILINE)
-        raise WeightsError(
-            f"{path.name} is a Git LFS pointer"
-            + (f" to {int(size[1]):,} bytes that were not fetched" if size else ""),
-            advice="Fetch the files (git lfs pull), or remove those that are not needed.",
-        )
+    start = _first_bytes(path)
+    if not start.startswith(_POINTER):
+        return
+
+    message = f"{path.name} is a Git LFS pointer"
+    size_line = re.search(rb"^size ([0-9]{1,18})$", start, re.MULTILINE)
+    if size_line:
+        message += f" to {int(size_line[1]):,} bytes that were not fetched"
+    raise WeightsError(message, advice="Fetch the files (git lfs pull), or remove those that are not needed.")
 
 
 def refuse_unfinished(path: Path) -> None:
@@ -40,7 +41,7 @@ def refuse_unfinished(path: Path) -> None:
 def refuse_page(path: Path) -> None:
     """Raise `WeightsError` for weights that are a web page, or a pointer."""
     refuse_pointer(path)
-    start = _start(path)
+    start = _first_bytes(path)
     if _PAGE.match(start):
         raise WeightsError(
             f"{path.name} is a web page, not a model",
@@ -49,6 +50,6 @@ def refuse_page(path: Path) -> None:
         )
 
 
-def _start(path: Path) -> bytes:
+def _first_bytes(path: Path) -> bytes:
     with open(path, "rb") as file:
-        return file.read(_START)
+        return file.read(_START_BYTES)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 from collections.abc import Sequence
 from typing import Final
@@ -22,21 +23,33 @@ _OTHER_SPELLINGS: Final = {
     "--hf-repo": "-hf",
     "--model-draft": "-md",
 }
-_SHORT: Final = {short: name for name, spellings in _OTHER_SPELLINGS.items() for short in spellings.split()}
+
+
+def _usual_spellings() -> dict[str, str]:
+    usual: dict[str, str] = {}
+    for name, spellings in _OTHER_SPELLINGS.items():
+        for spelling in spellings.split():
+            usual[spelling] = name
+    return usual
+
+
+_USUAL_SPELLINGS: Final = _usual_spellings()
 
 
 def option_name(word: str) -> str:
     """Return the usual spelling of the option that a word names, such as `--a-b` for `--a_b=1`."""
-    name = word.partition("=")[0].replace("_", "-")
-    return _SHORT.get(name, name)
+    name, _, _value = word.partition("=")
+    name = name.replace("_", "-")
+    return _USUAL_SPELLINGS.get(name, name)
 
 
 def option_value(words: Sequence[str], option: str) -> str | None:
     """Return the last value of an option; None if it is not given."""
     value = None
-    for word, following in zip(words, [*words[1:], ""], strict=False):
+    for word, next_word in itertools.pairwise([*words, ""]):
         if option_name(word) == option:
-            value = word.partition("=")[2] if "=" in word else following
+            _name, equals_sign, attached_value = word.partition("=")
+            value = attached_value if equals_sign else next_word
     return value
 
 

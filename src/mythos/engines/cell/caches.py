@@ -34,12 +34,15 @@ def check_cache(folder: str, image: str) -> None:
 
 def restore_cache(recipe: Recipe, home: Path, user: int | None) -> None:
     """Fill the home folder of a server that has not started yet, if the recipe has a cache."""
-    if (folder := recipe.environment.get(CACHE_VARIABLE)) is None:
+    folder = recipe.environment.get(CACHE_VARIABLE)
+    if folder is None:
         return
+
     image = recipe.files[0] if recipe.image else ""
     if not image and folder not in recipe.files:
         raise GrantError("the recipe's cache is not among its pinned files", found=folder, code="recipe")
     check_cache(folder, image)
+
     try:
         copy_cache(Path(image + folder), home, user)
     except OSError as error:
@@ -57,9 +60,11 @@ def copy_cache(source: Path, target: Path, user: int | None = None) -> None:
     Build tools compare those times. `__pycache__` is left out, because a recipe's digest does not cover it.
     """
     for path in source.iterdir():
-        copy, status = target / path.name, path.lstat()
+        copy = target / path.name
+        status = path.lstat()
         if path.name == "__pycache__":
             continue
+
         if stat.S_ISLNK(status.st_mode):
             copy.symlink_to(path.readlink())
         elif stat.S_ISDIR(status.st_mode):
@@ -68,8 +73,9 @@ def copy_cache(source: Path, target: Path, user: int | None = None) -> None:
         elif stat.S_ISREG(status.st_mode):
             shutil.copyfile(path, copy)
             copy.chmod(0o755 if status.st_mode & stat.S_IXUSR else 0o644)
-        else:
+        else:  # a socket, a pipe or a device
             continue
+
         os.utime(copy, ns=(status.st_atime_ns, status.st_mtime_ns), follow_symlinks=False)
         if user is not None:
             os.chown(copy, user, user, follow_symlinks=False)

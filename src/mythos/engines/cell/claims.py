@@ -18,8 +18,10 @@ from mythos.engines.openai_wire import Choice, Chunk, Json, StreamDecoder
 from mythos.errors import InputError, NetworkError
 
 _RIVALS: Final = 2  # the likeliest may be the token itself
-_EXCLUDED: Final = -9999.0  # what servers write for the log probability of an impossible token
-_VERBOSE: Final = frozenset({"--verbosity", "--log-verbosity", "-lv", "--verbose", "--log-verbose", "-v"})
+_IMPOSSIBLE: Final = -9999.0  # what servers write for the log probability of an impossible token
+_VERBOSE_OPTIONS: Final = frozenset(
+    {"--verbosity", "--log-verbosity", "-lv", "--verbose", "--log-verbose", "-v"}
+)
 
 
 def require_claims(server: str, command: Collection[str]) -> None:
@@ -29,7 +31,7 @@ def require_claims(server: str, command: Collection[str]) -> None:
             "an auditor cannot re-check `transformers serve`: it returns no token ids or log probabilities",
             advice="Serve the folder with vllm, or with the built-in engine.",
         )
-    if server == "llamacpp" and not _VERBOSE.intersection(command):
+    if server == "llamacpp" and not _VERBOSE_OPTIONS.intersection(command):
         raise InputError(
             "an auditor cannot re-check llama-server without --verbosity 10",
             advice="Make the recipe from llama-server-audited.",
@@ -38,14 +40,17 @@ def require_claims(server: str, command: Collection[str]) -> None:
 
 def with_token_claims(request: Json, server: str) -> Json:
     """Add to a request what makes the server return token ids and log probabilities."""
+    request = dict(request)
     if "prompt" in request:
-        request = request | {"logprobs": max(request.get("logprobs", 0), _RIVALS)}
+        request["logprobs"] = max(request.get("logprobs", 0), _RIVALS)
     else:
-        request = request | {"logprobs": True, "top_logprobs": max(request.get("top_logprobs", 0), _RIVALS)}
-    if server != "llamacpp":
-        return request | {"return_token_ids": True}
-    # llama-server's stream omits every token that adds no text, such as the markers around a tool call.
-    return request | {"stream": False, "return_tokens": True, "response_fields": ["tokens"]}
+        request["logprobs"] = True
+        request["top_logprobs"] = max(request.get("top_logprobs", 0), _RIVALS)
+
+    if server == "llamacpp":
+        # llama-server's stream omits every token that adds no text, such as the markers around a tool call.
+        return request | {"stream": False, "return_tokens": True, "response_fields": ["tokens"]}
+    return request | {"return_token_ids": True}
 
 
 class ClaimDecoder(StreamDecoder):
@@ -65,52 +70,86 @@ class ClaimDecoder(StreamDecoder):
     def feed(self, data: bytes) -> list[DeltaFrame]:
         """Return the `delta` for these bytes, if any."""
         frames = super().feed(data)
-        if self._claims:
-            frames = frames or [{"kind": "delta", "text": "", "generated": self._generated}]
-            frames[0]["claims"], self._claims = self._claims, []
-            if self._prompt:
-                frames[0]["prompt"], self._prompt = self._prompt, []
+        if not self._claims:
+            return frames
+
+        if not frames:  # the tokens added no text
+            frames.append({"kind": "delta", "text": "", "generated": self._generated})
+
+        frames[0]["claims"] = self._claims
+        self._claims = []
+
+        if self._prompt:
+            frames[0]["prompt"] = self._prompt
+            self._prompt = []
         return frames
 
     def feed_whole(self, data: bytes, prompt: list[int]) -> list[DeltaFrame]:
         """Return the `delta` for an answer of llama-server's that was not streamed."""
         try:
             reply = strict_json.loads(data)
-            choice, tokens = reply["choices"][0], reply.get("__verbose", {}).get("tokens")
-            known = len(prompt) == reply["usage"]["prompt_tokens"]  # not with images
+            choice = reply["choices"][0]
+            tokens = reply.get("__verbose", {}).get("tokens")
+            prompt_is_complete = len(prompt) == reply["usage"]["prompt_tokens"]  # it is not with images
             choice |= {"delta": choice.get("message"), "token_ids": tokens}
         except (ValueError, LookupError, TypeError, AttributeError):
             raise NetworkError("it sent a malformed answer") from None
-        event = {"choices": [choice], "usage": reply["usage"], "prompt_token_ids": prompt if known else None}
+
+        # The whole answer is decoded as if it were the only event of a stream.
+        event = {
+            "choices": [choice],
+            "usage": reply["usage"],
+            "prompt_token_ids": prompt if prompt_is_complete else None,
+        }
         return self.feed(b"data:%b\n" % json.dumps(event).encode())
 
     def _read(self, chunk: Chunk, scores: list[Json]) -> None:
-        read: list[Json] = []
-        super()._read(chunk, read)
+        """Collect a chunk's claims, and add to `scores` only what the client asked for."""
+        chunk_scores: list[Json] = []
+        super()._read(chunk, chunk_scores)
         choice = chunk.choices[0] if chunk.choices else Choice()
-        if prompt := chunk.prompt_token_ids or choice.prompt_token_ids:
+
+        prompt = chunk.prompt_token_ids or choice.prompt_token_ids
+        if prompt:
             self._prompt = list(map(int, prompt))
+
         tokens = list(map(int, choice.token_ids or ()))
-        scored = tokens
-        if len(read) != len(tokens):  # llama-server scores no token that ends inside a character
-            scored = [entry.get("id") for entry in (choice.logprobs["content"] if choice.logprobs else ())]
-        self._claims += _claims(tokens, scored, read)
-        if (shown := self._shown) is not None:
-            scores += read if shown >= _RIVALS else [_trimmed(score, shown) for score in read]
+        scored_tokens = tokens
+        if len(chunk_scores) != len(tokens):  # llama-server scores no token that ends inside a character
+            entries = choice.logprobs["content"] if choice.logprobs else ()
+            scored_tokens = [entry.get("id") for entry in entries]
+        self._claims += _claims(tokens, scored_tokens, chunk_scores)
+
+        if self._shown is None:
+            return
+        if self._shown >= _RIVALS:
+            scores += chunk_scores
+        else:
+            scores += [_keep_likeliest(score, self._shown) for score in chunk_scores]
 
 
-def _claims(tokens: list[int], scored: list[int], scores: list[Json]) -> Iterator[Claim]:
-    """Yield a claim for each of `tokens`; `scores` are for those of them that are `scored`."""
-    done = 0
+def _claims(tokens: list[int], scored_tokens: list[int], scores: list[Json]) -> Iterator[Claim]:
+    """Yield a claim for each of `tokens`. `scores` belong to `scored_tokens`, which are some of them."""
+    next_scored = 0
     for token in tokens:
-        claim: Claim = token, None, 0
-        if done < len(scored) and scored[done] == token:
-            own, others, done = scores[done]["logprob"], scores[done]["top_logprobs"], done + 1
-            rival = next((other for other in others if _EXCLUDED < other["logprob"] != own), None)
-            if rival is not None and own > _EXCLUDED:
-                claim = token, rival["token"], round(1000 * (own - rival["logprob"]))
-        yield claim
+        if next_scored < len(scored_tokens) and scored_tokens[next_scored] == token:
+            yield _claim(token, scores[next_scored])
+            next_scored += 1
+        else:
+            yield token, None, 0
 
 
-def _trimmed(score: Json, shown: int) -> Json:
-    return score | {"top_logprobs": sorted(score["top_logprobs"], key=lambda top: -top["logprob"])[:shown]}
+def _claim(token: int, score: Json) -> Claim:
+    """Compare a token with its rival, which is the first possible alternative with another probability."""
+    logprob = score["logprob"]
+    for alternative in score["top_logprobs"]:
+        is_rival = alternative["logprob"] > _IMPOSSIBLE and alternative["logprob"] != logprob
+        if is_rival and logprob > _IMPOSSIBLE:
+            lead = round(1000 * (logprob - alternative["logprob"]))
+            return token, alternative["token"], lead
+    return token, None, 0
+
+
+def _keep_likeliest(score: Json, count: int) -> Json:
+    alternatives = sorted(score["top_logprobs"], key=lambda alternative: -alternative["logprob"])
+    return score | {"top_logprobs": alternatives[:count]}

@@ -44,13 +44,16 @@ class _Tokenizer:
     templates: set[str] = field(default_factory=set[str])
 
     def add_gguf(self, reader: SealedReader, path: str) -> None:
-        stream = io.BufferedReader(PlainStream(reader), 1 << 20)
+        """Add the tokens and templates in the header of a GGUF file."""
+        stream = io.BufferedReader(PlainStream(reader), buffer_size=1 << 20)
         tokens, templates = tokenizer_of(stream, reader.file.plaintext_bytes, path)
+
         self.flagged.update(word for word, kind in tokens if kind == CONTROL)
         self.unflagged.update(word for word, kind in tokens if kind == USER_DEFINED)
         self.templates.update(templates)
 
     def add_json(self, name: str, document: Mapping[str, Any]) -> None:
+        """Add the tokens and templates in one of a tokenizer's JSON files."""
         if name == _ADDED_TOKENS:
             self.unflagged.update(document.keys())
             return
@@ -81,11 +84,13 @@ def control_words(readers: Mapping[str, SealedReader]) -> ControlTokens:
             tokenizer.templates.add(bytes(reader.read(0, size)).decode(errors="replace"))
         elif name in _JSON_FILES:
             try:
-                tokenizer.add_json(name, strict_json.loads(reader.read(0, size), duplicates=True))
+                document = strict_json.loads(reader.read(0, size), duplicates=True)
+                tokenizer.add_json(name, document)
             except (ValueError, LookupError, TypeError, AttributeError):
                 raise FormatError(f"{path} is not a tokenizer", code="cannot_load") from None
 
-    return ControlTokens(tokenizer.flagged | turn_markers(tokenizer.unflagged, tokenizer.templates))
+    markers = turn_markers(tokenizer.unflagged, tokenizer.templates)
+    return ControlTokens(tokenizer.flagged | markers)
 
 
 def _texts(value: Any) -> Iterator[str]:

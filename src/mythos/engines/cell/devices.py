@@ -19,7 +19,7 @@ from mythos.errors import FormatError, MachineError
 
 FOLDERS: Final = (Path("/etc/cdi"), Path("/var/run/cdi"))  # the later one wins
 ALL_GPUS: Final = "nvidia.com/gpu=all"
-_LIMIT: Final = 8 << 20
+_MAX_CDI_BYTES: Final = 8 << 20
 _COMPAT_FOLDER: Final = "/usr/local/cuda/compat"
 _OPEN_TO_ALL: Final = stat.S_IROTH | stat.S_IWOTH
 
@@ -52,38 +52,47 @@ class Devices:
 
     def compat_folder(self, image: str) -> str | None:
         """Return the folder of an image's own CUDA driver library, if that is newer than the host's."""
-        names = [path.name for path in Path(image + _COMPAT_FOLDER).glob("libcuda.so.*.*")]
-        major = names[0].split(".")[2] if len(names) == 1 else ""
-        is_newer = self.driver_major is not None and major.isdecimal() and int(major) > self.driver_major
-        return _COMPAT_FOLDER if is_newer else None
+        libraries = list(Path(image + _COMPAT_FOLDER).glob("libcuda.so.*.*"))
+        if self.driver_major is None or len(libraries) != 1:
+            return None
+
+        _name, _so, major, *_ = libraries[0].name.split(".")
+        if major.isdecimal() and int(major) > self.driver_major:
+            return _COMPAT_FOLDER
+        return None
 
 
-def known() -> dict[str, list[Any]]:
+def _edits_by_device() -> dict[str, list[Any]]:
     """Return the `containerEdits` of every device in this machine's CDI files, by its full name."""
     edits: dict[str, list[Any]] = {}
-    for path in (path for folder in FOLDERS for path in sorted(folder.glob("*"))):
-        if path.suffix not in {".json", ".yaml"}:
-            continue
-        try:
-            data = path.read_bytes()
-            spec = (
-                strict_json.loads(data)
-                if path.suffix == ".json"
-                else strict_yaml.loads(data, where=str(path), limit=_LIMIT, anchors=True)
-            )
-            for device in spec["devices"]:
-                edits[f"{spec['kind']}={device['name']}"] = [
-                    spec.get("containerEdits"),
-                    device["containerEdits"],
-                ]
-        except (OSError, ValueError, LookupError, TypeError) as error:
-            raise FormatError(f"{path} is not a CDI file", found=repr(error)[:200]) from error
+    for folder in FOLDERS:
+        for path in sorted(folder.glob("*")):
+            if path.suffix in {".json", ".yaml"}:
+                edits.update(_read_cdi_file(path))
+    return edits
+
+
+def _read_cdi_file(path: Path) -> dict[str, list[Any]]:
+    """Return for each device of one file the edits that all of them share, and then its own."""
+    edits: dict[str, list[Any]] = {}
+    try:
+        data = path.read_bytes()
+        if path.suffix == ".json":
+            spec = strict_json.loads(data)
+        else:
+            spec = strict_yaml.loads(data, where=str(path), limit=_MAX_CDI_BYTES, anchors=True)
+
+        for device in spec["devices"]:
+            device_edits = [spec.get("containerEdits"), device["containerEdits"]]
+            edits[f"{spec['kind']}={device['name']}"] = device_edits
+    except (OSError, ValueError, LookupError, TypeError) as error:
+        raise FormatError(f"{path} is not a CDI file", found=repr(error)[:200]) from error
     return edits
 
 
 def default_names() -> tuple[str, ...]:
     """Return the devices of a recipe that names none: all GPUs, if a CDI file describes them."""
-    return (ALL_GPUS,) if ALL_GPUS in known() else ()
+    return (ALL_GPUS,) if ALL_GPUS in _edits_by_device() else ()
 
 
 def resolve(names: Sequence[str]) -> Devices:
@@ -92,57 +101,92 @@ def resolve(names: Sequence[str]) -> Devices:
     Raises:
         MachineError: no CDI file names one of them, or a node is not a character device (a disk, say).
     """
-    devices, edits = Devices(), known() if names else {}
+    edits = _edits_by_device() if names else {}
+
+    devices = Devices()
     for name in names:
         if name not in edits:
+            folders = " or ".join(map(str, FOLDERS))
             raise MachineError(
                 f"no CDI file names the device {name}",
-                found=", ".join(edits)[:300] or f"none in {' or '.join(map(str, FOLDERS))}",
+                found=", ".join(edits)[:300] or f"none in {folders}",
                 advice="Write one: nvidia-ctk cdi generate --output /etc/cdi/nvidia.yaml",
             )
+
         try:
-            for edit in filter(None, edits[name]):
-                _add(devices, edit)
+            for edit in edits[name]:
+                if edit:
+                    _apply_edit(devices, edit)
         except (LookupError, TypeError, AttributeError, ValueError) as error:
             raise FormatError(f"the CDI file of {name} is malformed", found=repr(error)[:200]) from error
-    for path in map(Path, devices.nodes.values()):
-        if not path.is_char_device():
-            raise MachineError(f"{path} of the CDI file is missing, or is no character device")
+
+    for node in map(Path, devices.nodes.values()):
+        if not node.is_char_device():
+            raise MachineError(f"{node} of the CDI file is missing, or is no character device")
+
         # A runtime creates a node for the container's user. The sandbox shows the host's node instead.
-        if (status := path.stat()).st_mode & _OPEN_TO_ALL != _OPEN_TO_ALL:
+        status = node.stat()
+        if status.st_mode & _OPEN_TO_ALL != _OPEN_TO_ALL:
             devices.groups.add(status.st_gid)
-    devices.groups.discard(0)  # as the specification demands
+
+    devices.groups.discard(0)  # CDI's specification never gives root's group
     return devices
 
 
-def _add(devices: Devices, edit: Any) -> None:
+def _apply_edit(devices: Devices, edit: Any) -> None:
+    """Add what one `containerEdits` object asks for."""
     for node in edit.get("deviceNodes") or ():
         devices.nodes[node["path"]] = node.get("hostPath") or node["path"]
+
     for mount in edit.get("mounts") or ():
-        host, inside = Path(mount["hostPath"]), Path(re.sub("^/var/run/", "/run/", mount["containerPath"]))
-        if host.is_file() or host.is_socket() or host.is_dir():
-            devices.mounts[str(inside)] = str(host)
-        for name in (inside.name, *_links(host)) if host.is_file() else ():
-            devices.driver.setdefault(name, str(host))
+        _add_mount(devices, mount)
+
     for hook in edit.get("hooks") or ():
-        _follow_hook(devices, " ".join(hook.get("args") or ()))
-    devices.environment.update(item.partition("=")[::2] for item in edit.get("env") or ())
-    devices.groups.update(map(int, edit.get("additionalGids") or ()))
+        command = " ".join(hook.get("args") or ())
+        _imitate_hook(devices, command)
+
+    for assignment in edit.get("env") or ():
+        name, _, value = assignment.partition("=")
+        devices.environment[name] = value
+
+    for group in edit.get("additionalGids") or ():
+        devices.groups.add(int(group))
 
 
-def _links(library: Path) -> Iterator[str]:
+def _add_mount(devices: Devices, mount: Any) -> None:
+    host_path = Path(mount["hostPath"])
+    sandbox_path = Path(re.sub("^/var/run/", "/run/", mount["containerPath"]))
+
+    if host_path.is_file() or host_path.is_socket() or host_path.is_dir():
+        devices.mounts[str(sandbox_path)] = str(host_path)
+
+    if host_path.is_file():
+        for name in (sandbox_path.name, *_other_names(host_path)):
+            devices.driver.setdefault(name, str(host_path))
+
+
+def _other_names(library: Path) -> Iterator[str]:
     """Yield the other names of a library, such as libcuda.so.1, which `ldconfig` would create."""
-    stem, dot, _ = library.name.partition(".so")
-    for path in library.parent.glob(f"{stem}.so*") if dot else ():
+    stem, suffix, _version = library.name.partition(".so")
+    if not suffix:
+        return
+
+    for path in library.parent.glob(f"{stem}.so*"):
         if path.is_symlink() and path.resolve() == library.resolve():
             yield path.name
-    if version := re.fullmatch(r"(libcuda|libnvidia-ml|libnvidia-ptxjitcompiler)\.so\.[\d.]+", library.name):
-        yield f"{version[1]}.so.1"  # a driver that is installed in a container has no links on the host
+
+    # A driver that is installed in a container has no links on the host.
+    if re.fullmatch(r"(libcuda|libnvidia-ml|libnvidia-ptxjitcompiler)\.so\.[\d.]+", library.name):
+        yield f"{stem}.so.1"
 
 
-def _follow_hook(devices: Devices, command: str) -> None:
+def _imitate_hook(devices: Devices, command: str) -> None:
+    """Take from a hook's command line the links that it would create, and the driver's version."""
     for target, link in re.findall(r"--link[ =](\S+)::(\S+)", command):
-        if source := devices.driver.get(Path(target).name):
-            devices.driver.setdefault(Path(link).name, source)
-    if compat := re.search(r"enable-cuda-compat .*--host-driver-version[ =](\d+)", command):
-        devices.driver_major = int(compat[1])
+        host_path = devices.driver.get(Path(target).name)
+        if host_path:
+            devices.driver.setdefault(Path(link).name, host_path)
+
+    driver_version = re.search(r"enable-cuda-compat .*--host-driver-version[ =](\d+)", command)
+    if driver_version:
+        devices.driver_major = int(driver_version[1])

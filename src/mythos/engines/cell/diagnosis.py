@@ -11,7 +11,7 @@ import os
 import re
 import signal
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from mythos._base import strict_yaml
 from mythos.errors import EngineError
@@ -26,8 +26,9 @@ _TRACEBACK_LINE: Final = re.compile(
     r'File "(/[^"\n]{1,300}\.py)", line (\d{1,5})\b|\b([A-Z]\w{0,40}Error)(?:: |$)', re.M
 )
 _SHOWN_EXCEPTIONS: Final = 2
-_WHILE_LOADING: Final = frozenset({"out_of_memory", "bad_recipe", "cannot_load"})
-_WHILE_SERVING: Final = frozenset({"out_of_memory", "crashed"})
+_SIGNAL_BY_STATUS: Final = {128 + number: number for number in signal.Signals}  # as a shell gives them
+_CODES_WHILE_LOADING: Final = frozenset({"out_of_memory", "bad_recipe", "cannot_load"})
+_CODES_WHILE_SERVING: Final = frozenset({"out_of_memory", "crashed"})
 
 
 def diagnose(
@@ -43,40 +44,78 @@ def diagnose(
         memory_kills: how many processes the kernel killed for memory in its last moments.
         recipe: what was run.
     """
-    signals, text = {128 + number: number.name for number in signal.Signals}, output.decode(errors="replace")
-    how = f"signal {signals[status]}" if status in signals else f"exit status {status}"
-    if not served and (exceptions := _exceptions(text, recipe)):
-        how += f", after {' and '.join(exceptions)}"
-    what = "the engine ended" if served else "the engine did not load the model"
-    if memory_kills and status == 128 + signal.SIGKILL:
+    text = output.decode(errors="replace")
+    summary = "the engine ended" if served else "the engine did not load the model"
+
+    ending_signal = _SIGNAL_BY_STATUS.get(status)
+    details = f"signal {ending_signal.name}" if ending_signal else f"exit status {status}"
+    exceptions = [] if served else _exceptions(text, recipe)
+    if exceptions:
+        details += f", after {' and '.join(exceptions)}"
+
+    # A server that the kernel kills for memory cannot say so itself.
+    if memory_kills and ending_signal == signal.SIGKILL:
         text += "\nout of memory"
+
+    recognised = _recognise_cause(text, _CODES_WHILE_SERVING if served else _CODES_WHILE_LOADING)
+    if recognised is None:
+        if memory_kills:  # perhaps one of its workers
+            details += ", while the kernel killed processes for memory"
+        return EngineError(summary, found=details, advice="" if served else ASK_THE_OWNER, code="crashed")
+
+    cause, printed = recognised
+    if recipe and cause.get("names_options"):
+        for option in _options_named_in(printed, recipe):
+            details += f", about {option}"
+
+    advice = cause.get("advice", ASK_THE_OWNER)
+    return EngineError(f"{summary}: {cause['says']}", found=details, advice=advice, code=cause["code"])
+
+
+def _recognise_cause(output: str, codes: frozenset[str]) -> tuple[Any, str] | None:
+    """Return the first cause in `causes.yaml` with one of these codes, and the line's text that shows it."""
     for cause in _CAUSES:
-        if cause["code"] not in (_WHILE_SERVING if served else _WHILE_LOADING):
+        if cause["code"] not in codes:
             continue
-        if match := re.search(f"(?:{'|'.join(cause['printed'])})(.{{0,300}})", text, re.I | re.M):
-            named = re.findall(r"-[\w.-]+", match[0]) if recipe and cause.get("names_options") else []
-            options = [word.partition("=")[0] for word in recipe.command] if recipe else []
-            how += "".join(f", about {option}" for option in dict.fromkeys(options) if option in named)
-            advice = cause.get("advice", ASK_THE_OWNER)
-            return EngineError(f"{what}: {cause['says']}", found=how, advice=advice, code=cause["code"])
-    if memory_kills:  # perhaps one of its workers
-        how += ", while the kernel killed processes for memory"
-    return EngineError(what, found=how, advice="" if served else ASK_THE_OWNER, code="crashed")
+
+        alternatives = "|".join(cause["printed"])
+        match = re.search(f"(?:{alternatives})(.{{0,300}})", output, re.IGNORECASE | re.MULTILINE)
+        if match:
+            return cause, match[0]
+    return None
+
+
+def _options_named_in(printed: str, recipe: Recipe) -> list[str]:
+    """List the recipe's own options that the server names, so that nothing else of its output is quoted."""
+    printed_options = re.findall(r"-[\w.-]+", printed)
+    recipe_options = dict.fromkeys(word.partition("=")[0] for word in recipe.command)
+    return [option for option in recipe_options if option in printed_options]
 
 
 def _exceptions(output: str, recipe: Recipe | None) -> list[str]:
     """Name the first exceptions in Python's tracebacks, each with the line of the server that raised it."""
-    exceptions: dict[str, None] = {}
+    descriptions: dict[str, None] = {}  # in their order, and each once
     place = ""
+
+    # Each match is either a frame of a traceback, with a path and a line, or the name of an exception.
     for path, line, name in _TRACEBACK_LINE.findall(output):
         if path and recipe and _is_pinned(path, recipe):
-            place = f" at {path.rpartition('-packages/')[2][-100:]}:{line}"
+            _, _, path_in_package = path.rpartition("-packages/")
+            place = f" at {path_in_package[-100:]}:{line}"
         elif name and (place or name in _EXCEPTIONS):
-            exceptions[(name if name in _EXCEPTIONS else "an error") + place], place = None, ""
-    return list(exceptions)[:_SHOWN_EXCEPTIONS]
+            shown_name = name if name in _EXCEPTIONS else "an error"  # another name could carry a secret
+            descriptions[shown_name + place] = None
+            place = ""
+
+    return list(descriptions)[:_SHOWN_EXCEPTIONS]
 
 
 def _is_pinned(path: str, recipe: Recipe) -> bool:
+    """Tell whether a path that the server printed is exactly that of a file which the recipe pins."""
+    if not recipe.image and not any(Path(path).is_relative_to(top) for top in recipe.files):
+        return False
+    if os.path.normpath(path) != path:
+        return False
+
     root = recipe.files[0] if recipe.image else ""
-    is_below = recipe.image or any(Path(path).is_relative_to(top) for top in recipe.files)
-    return is_below and os.path.normpath(path) == path and os.path.isfile(root + path)  # noqa: PTH113 (any text)
+    return os.path.isfile(root + path)  # noqa: PTH113 (unlike `Path`, it raises for no text)

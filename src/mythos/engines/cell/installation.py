@@ -22,10 +22,12 @@ from mythos.units import Digest
 
 NOT_OF_IMAGES: Final = frozenset({"proc", "sys", "dev", "tmp", "run", "model", "adapter"})
 """The top-level folders that the sandbox provides itself, and so does not take from an image."""
-_BATCH: Final = 64
-_CHUNK: Final = 256 << 10
+_FILES_PER_TASK: Final = 64
+_READ_BYTES: Final = 256 << 10
+_ROOT: Final = 0
 
 _Entry = tuple[str, os.stat_result]
+"""A path, and what `lstat` says of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,37 +51,68 @@ def examine(
             sandbox.
     """
     try:
-        tops = (
-            [f"{files[0]}/{name}" for name in os.listdir(files[0]) if name not in NOT_OF_IMAGES]
-            if image
-            else files
-        )
-        present = [entry for top in sorted(tops) for entry in _walk(top)]
-        entries = [entry for entry in present if "/__pycache__/" not in f"{entry[0]}/"]
-        total, done, whole = sum(status.st_size for _, status in entries), 0, hashlib.sha256()
-        batches = [entries[start : start + _BATCH] for start in range(0, len(entries), _BATCH)]
-        with ThreadPoolExecutor(cores()) as pool:
-            for batch, contents in zip(batches, pool.map(_contents, batches), strict=True):
-                for (path, status), content in zip(batch, contents, strict=True):
-                    whole.update(
-                        os.fsencode(path.removeprefix(files[0] if image else "")) + b"\0" + content + b"\0"
-                    )
-                    done += status.st_size
-                progress(done, total)
-        above = {folder for path in map(Path, files) for folder in (*path.parents, *path.resolve().parents)}
-        outer = [(str(folder), folder.stat()) for folder in ({*above, Path(files[0])} if image else above)]
+        entries: list[_Entry] = []
+        for top in sorted(_top_paths(files, image=image)):
+            entries += _walk(top)
+
+        pinned = [(path, status) for path, status in entries if "/__pycache__/" not in f"{path}/"]
+        digest = _digest(pinned, root=files[0] if image else "", progress=progress)
+
+        enclosing = [(str(folder), folder.stat()) for folder in _enclosing_folders(files, image=image)]
     except OSError as error:
         raise InputError(
             "the engine's files cannot be read", found=f"{error.filename}: {error.strerror}"
         ) from error
-    changeable = [path for path, status in outer if _others_can_change(status, sticky=True)]
-    changeable += [path for path, status in present if _others_can_change(status, sticky=False)]
-    return Installation(Digest(whole.digest()), min(changeable, default=None))
+
+    changeable = [path for path, status in enclosing if _others_can_change(status, sticky=True)]
+    changeable += [path for path, status in entries if _others_can_change(status, sticky=False)]
+    return Installation(digest, min(changeable, default=None))
+
+
+def _top_paths(files: Sequence[str], *, image: bool) -> Sequence[str]:
+    """List the paths below which everything is hashed."""
+    if not image:
+        return files
+
+    root = files[0]
+    return [f"{root}/{name}" for name in os.listdir(root) if name not in NOT_OF_IMAGES]
+
+
+def _enclosing_folders(files: Sequence[str], *, image: bool) -> set[Path]:
+    """Return the folders in which the files could be replaced as a whole, with and without links followed."""
+    folders: set[Path] = set()
+    for path in map(Path, files):
+        folders.update(path.parents, path.resolve().parents)
+
+    if image:
+        folders.add(Path(files[0]))
+    return folders
+
+
+def _digest(entries: list[_Entry], root: str, progress: Callable[[int, int], None]) -> Digest:
+    """Hash the name of each entry below `root`, and the description of its content, in the given order."""
+    total_bytes = sum(status.st_size for _, status in entries)
+    starts = range(0, len(entries), _FILES_PER_TASK)
+    batches = [entries[start : start + _FILES_PER_TASK] for start in starts]
+
+    hasher = hashlib.sha256()
+    done_bytes = 0
+    with ThreadPoolExecutor(cores()) as pool:
+        for batch, descriptions in zip(batches, pool.map(_describe_all, batches), strict=True):
+            for (path, status), description in zip(batch, descriptions, strict=True):
+                name = os.fsencode(path.removeprefix(root))
+                hasher.update(name + b"\0" + description + b"\0")
+                done_bytes += status.st_size
+            progress(done_bytes, total_bytes)
+
+    return Digest(hasher.digest())
 
 
 def _walk(path: str) -> Iterator[_Entry]:
+    """Yield a path and everything below it, sorted by name. Links are not followed."""
     status = os.lstat(path)
     yield path, status
+
     if stat.S_ISDIR(status.st_mode):
         for name in sorted(os.listdir(path)):
             yield from _walk(f"{path}/{name}")
@@ -87,25 +120,37 @@ def _walk(path: str) -> Iterator[_Entry]:
         raise InputError("the engine's files hold a socket, pipe or device", found=path, advice="Remove it.")
 
 
-def _contents(batch: list[_Entry]) -> list[bytes]:
-    buffer = memoryview(bytearray(_CHUNK))
-    return [_content(path, status.st_mode, buffer) for path, status in batch]
+def _describe_all(batch: list[_Entry]) -> list[bytes]:
+    buffer = memoryview(bytearray(_READ_BYTES))
+    return [_describe(path, status.st_mode, buffer) for path, status in batch]
 
 
-def _content(path: str, mode: int, buffer: memoryview) -> bytes:
+def _describe(path: str, mode: int, buffer: memoryview) -> bytes:
+    """Return an entry's kind, followed by the target of a link or by the SHA-256 of a file."""
     if stat.S_ISDIR(mode):
         return b"folder"
     if stat.S_ISLNK(mode):
         return b"link " + os.fsencode(os.readlink(path))
-    digest = hashlib.sha256()
+
+    hasher = hashlib.sha256()
     with open(path, "rb", buffering=0) as file:
         while count := file.readinto(buffer):
-            digest.update(buffer[:count])
-    return (b"program " if mode & stat.S_IXUSR else b"file ") + digest.hexdigest().encode()
+            hasher.update(buffer[:count])
+
+    kind = b"program " if mode & stat.S_IXUSR else b"file "
+    return kind + hasher.hexdigest().encode()
 
 
 def _others_can_change(status: os.stat_result, *, sticky: bool) -> bool:
     """Tell whether another user may change this. `sticky` excuses a folder like /tmp: they can only add."""
-    writable = status.st_mode & (stat.S_IWOTH | (stat.S_IWGRP if status.st_gid else 0))
-    excused = stat.S_ISLNK(status.st_mode) or (sticky and status.st_mode & stat.S_ISVTX)
-    return status.st_uid not in {0, os.geteuid()} or bool(writable and not excused)
+    if status.st_uid not in {_ROOT, os.geteuid()}:
+        return True
+
+    if stat.S_ISLNK(status.st_mode):  # the permissions of a link mean nothing
+        return False
+    if sticky and status.st_mode & stat.S_ISVTX:
+        return False
+
+    if status.st_mode & stat.S_IWOTH:
+        return True
+    return bool(status.st_mode & stat.S_IWGRP) and status.st_gid != _ROOT

@@ -22,11 +22,11 @@ TICK: Final = 0.25
 """Seconds between two reports of progress."""
 
 _LOOK_SECONDS: Final = 5.0  # between two looks at the server's processes, and for one health check
-_BUSY: Final = 0.05
+_BUSY_CORE_SHARE: Final = 0.05
 """The share of a core above which a loading server counts as working. Waiting in a loop takes less."""
-_COMPILING: Final = 12
+_COMPILING_FACTOR: Final = 12
 """A server may be busy without reading weights for this many times `patience`, while it compiles kernels."""
-_READ_STEP: Final = 16 << 20
+_PROGRESS_BYTES: Final = 16 << 20
 """Reading this many bytes, or a hundredth of a small model, is progress. A server that polls reads less."""
 
 _Result = TypeVar("_Result")
@@ -57,6 +57,8 @@ class Loading:
         self._decrypted = folder.done
         self._read_bytes = 0
         self._cpu_seconds = 0.0
+
+        # When the server last read weights, when it last did any work, and when its processes were examined.
         self._read_at = self._busy_at = self._looked_at = time.monotonic()
 
     async def until_healthy(self, relay: Relay) -> None:
@@ -102,11 +104,13 @@ class Loading:
                     raise EngineError(failure, found=stall, advice=advice, code="stalled")
 
                 total = self._folder.total
-                self._report("decrypting" if is_decrypting else stage, min(self._decrypted, total), total)
+                done = min(self._decrypted, total)  # through FUSE, some bytes are read more than once
+                self._report("decrypting" if is_decrypting else stage, done, total)
         finally:
             task.cancel()
 
     def _note_progress(self) -> None:
+        """Record whether the server has read or computed since the last call."""
         now = time.monotonic()
         if self._folder.done > self._decrypted:
             self._decrypted = self._folder.done
@@ -119,13 +123,14 @@ class Loading:
 
         # Only FUSE shows the custodian each read. Of plain files and of a tmpfs, the kernel counts them.
         read_bytes = self._server.read_bytes()
-        if read_bytes - self._read_bytes > min(_READ_STEP, self._folder.total // 100):
+        progress_bytes = min(_PROGRESS_BYTES, self._folder.total // 100)
+        if read_bytes - self._read_bytes > progress_bytes:
             self._read_bytes = read_bytes
             self._read_at = self._busy_at = now
         self._read_bytes = min(self._read_bytes, read_bytes)  # the count falls when an orphan ends
 
         cpu_seconds = self._server.cpu_seconds()
-        if cpu_seconds - self._cpu_seconds > _BUSY * elapsed:
+        if cpu_seconds - self._cpu_seconds > _BUSY_CORE_SHARE * elapsed:
             self._busy_at = now
         self._cpu_seconds = cpu_seconds
 
@@ -134,6 +139,6 @@ class Loading:
         now = time.monotonic()
         if now - self._busy_at > self._patience:
             return f"idle for {self._patience:g} s"
-        if now - self._read_at > _COMPILING * self._patience:
+        if now - self._read_at > _COMPILING_FACTOR * self._patience:
             return f"busy for {now - self._read_at:.0f} s without reading weights"
         return ""

@@ -14,7 +14,7 @@ from mythos._base.resources import cores
 from mythos.engines.cell.arguments import option_name, option_number, option_value
 from mythos.errors import InputError
 
-_RANKS: Final = {
+_RANK_OPTIONS: Final = {
     "vllm": (
         "--tensor-parallel-size",
         "--pipeline-parallel-size",
@@ -34,7 +34,7 @@ _ONLY_WITH_PEERS: Final = frozenset(
         "--rpc",
     }
 )
-_ALONE: Final = {
+_SINGLE_NODE_VALUES: Final = {
     "--nnodes": "1",
     "--node-rank": "0",
     "--data-parallel-start-rank": "0",
@@ -63,14 +63,16 @@ def require_one_node(server: str, command: Sequence[str], gpus: int | None = Non
     """
     if server == "vllm":
         command = [_VLLM_SHORT.get(word, word) for word in command]
+
     if option := _option_for_peers(command):
         raise InputError("this recipe needs several nodes", found=option, advice=_ADVICE, code="bad_recipe")
     if gpus is None:
         return
 
-    sizes = {option: option_number(command, option) or 1 for option in _RANKS.get(server, ())}
+    sizes = {option: option_number(command, option) or 1 for option in _RANK_OPTIONS.get(server, ())}
     ranks = math.prod(sizes.values())
-    if ranks > (gpus or max(cores(), _FEWEST_CPU_RANKS)):
+    max_ranks = gpus or max(cores(), _FEWEST_CPU_RANKS)
+    if ranks > max_ranks:
         options = " and ".join(f"{option} {size}" for option, size in sizes.items() if size > 1)
         raise InputError(
             "this recipe needs several nodes, or a larger one",
@@ -86,14 +88,15 @@ def _option_for_peers(command: Sequence[str]) -> str | None:
         if option_name(word) in _ONLY_WITH_PEERS:
             return option_name(word)
 
-    for option, alone in _ALONE.items():
+    for option, single_node_value in _SINGLE_NODE_VALUES.items():
         value = option_value(command, option)
-        if value not in {None, alone}:
+        if value not in {None, single_node_value}:
             return f"{option} {value}"[:100]
 
-    local = option_number(command, "--data-parallel-size-local")
-    if local is not None and local < (option_number(command, "--data-parallel-size") or 1):
-        return f"--data-parallel-size-local {local}"
+    local_ranks = option_number(command, "--data-parallel-size-local_ranks")
+    all_ranks = option_number(command, "--data-parallel-size") or 1
+    if local_ranks is not None and local_ranks < all_ranks:
+        return f"--data-parallel-size-local_ranks {local_ranks}"
 
     has_transfer = any(option_name(word).startswith("--kv-transfer-config") for word in command)
     if has_transfer and any(map(_REMOTE_CACHE.search, command)):

@@ -21,9 +21,9 @@ from mythos.engines.cell.claims import ClaimDecoder, with_token_claims
 from mythos.engines.cell.fields import RefusedFieldError, allowed, encode_escaped
 from mythos.engines.frames import LIMIT, Abilities, Body, DeltaFrame, EngineLoad, Frame
 from mythos.engines.generation import top_logprobs
-from mythos.engines.llama import Slots
 from mythos.engines.openai_client import OpenAIClient
 from mythos.engines.openai_wire import StreamDecoder
+from mythos.engines.slots import Slots
 from mythos.engines.templates import ControlTokens
 from mythos.errors import NetworkError
 from mythos.evidence.predicates import Recipe
