@@ -44,32 +44,26 @@ class TransformersEngine:
     """
 
     def __init__(self, model: Any, files: Files, options: LoadOptions) -> None:
-        self._model, self._seeded = model, options.seeded
-        config, generation = model.config.get_text_config(), model.generation_config
-        accepted = inspect.signature(model.forward).parameters
-        if "past_key_values" not in accepted:
+        self._model = model
+        self._seeded = options.seeded
+        self._worker = ThreadPoolExecutor(1)  # every forward pass runs on this thread
+        config = model.config.get_text_config()
+
+        forward_parameters = inspect.signature(model.forward).parameters
+        if "past_key_values" not in forward_parameters:
             raise WeightsError(f"{type(model).__name__} cannot be served: it has no attention cache")
-        self._arguments = {"logits_to_keep": 1} if "logits_to_keep" in accepted else {}
-        ends = generation.eos_token_id
-        if ends is None:
-            ends = getattr(config, "eos_token_id", None)
-        self.vocabulary = Vocabulary(
-            files, config.vocab_size, [ends] if isinstance(ends, int) else ends or ()
-        )
-        self._context: int = min(
-            options.context, getattr(config, "max_position_embeddings", None) or options.context
-        )
+        self._forward_arguments = {"logits_to_keep": 1} if "logits_to_keep" in forward_parameters else {}
+
+        self.vocabulary = Vocabulary(files, config.vocab_size, _end_tokens(model.generation_config, config))
+        self.defaults = _sampling_defaults(model.generation_config)
+
+        trained_context = getattr(config, "max_position_embeddings", None) or options.context
+        self._context: int = min(options.context, trained_context)
+        self._short_context_length = _short_context(config) or self._context
+
         # Only attention layers are sure to give the same result when a prompt comes in parts.
-        layers = set(getattr(config, "layer_types", None) or ())
-        recurrent = getattr(model, "_is_stateful", False) or layers - {"full_attention", "sliding_attention"}
-        self._batch = self._context if recurrent else options.batch
-        self.defaults: dict[str, Any] = _NEUTRAL | {
-            field: value
-            for field, name in _DEFAULTS.items()
-            if (value := getattr(generation, name)) is not None
-        }
-        self._short = _short_context(config) or self._context
-        self._worker = ThreadPoolExecutor(1)
+        self._batch = options.batch if _has_only_attention(model, config) else self._context
+
         self.abilities = Abilities(reasoning=self.vocabulary.template.reasons, context=self._context)
 
     @classmethod
@@ -81,6 +75,8 @@ class TransformersEngine:
             EngineError: Transformers could not load or run the model.
         """
         torch.set_num_threads(options.threads or len(os.sched_getaffinity(0)))
+
+        # This request uses the template, a grammar and log probabilities, so that their code is imported.
         body = {
             "messages": [{"role": "user", "content": "Hi"}],
             "max_tokens": 2,
@@ -89,9 +85,11 @@ class TransformersEngine:
         }
         try:
             engine = cls(load_model(checkpoint), checkpoint, options)
+            outcome = engine.generate("chat", body, lambda _event: False)
+
             # A template may reject this conversation and accept others; the model must run either way.
-            if isinstance(engine.generate("chat", body, lambda _: False), Failure):
-                engine.generate("text", body | {"prompt": [0]}, lambda _: False)
+            if isinstance(outcome, Failure):
+                engine.generate("text", body | {"prompt": [0]}, lambda _event: False)
         except MythosError:
             raise
         except Exception as error:
@@ -108,11 +106,13 @@ class TransformersEngine:
             prompt, tokens = self.prompt(kind, body)
             if kind == "count":
                 return Finish("stop", len(tokens), 0)
+
             if len(tokens) >= self._context:
                 message = (
                     f"The prompt has {len(tokens)} tokens; prompt and answer must fit in {self._context}."
                 )
                 return Failure("context_length_exceeded", message)
+
             return self._complete(prompt, tokens, self.defaults | body, emit)
         except InputError as error:
             return Failure("invalid_request", error.message[:500])
@@ -122,9 +122,18 @@ class TransformersEngine:
         vocabulary = self.vocabulary
         if kind == "embed":
             raise InputError("This model does not compute embeddings.")
-        prompt = Prompt("") if kind == "text" else vocabulary.template.render(body)
-        given: str | list[int] = body["prompt"] if kind == "text" else prompt.text
-        tokens = vocabulary.encode(given, start=kind == "text") if isinstance(given, str) else given
+
+        if kind == "text":
+            prompt = Prompt("")
+            text_or_tokens: str | list[int] = body["prompt"]
+            if isinstance(text_or_tokens, str):
+                tokens = vocabulary.encode(text_or_tokens, start=True)
+            else:
+                tokens = text_or_tokens
+        else:
+            prompt = vocabulary.template.render(body)
+            tokens = vocabulary.encode(prompt.text)  # the template writes the start token
+
         if not tokens:
             raise InputError("The prompt is empty.")
         if max(tokens) >= vocabulary.size:
@@ -142,44 +151,102 @@ class TransformersEngine:
             sequence.append(token)
 
     def _complete(self, prompt: Prompt, tokens: list[int], body: dict[str, Any], emit: Emit) -> Finish:
-        size, audited = self.vocabulary.size, self._seeded and "contract_seed" in body
-        sampler = TokenSampler(body, tokens, size, {}) if audited else Sampler(body, tokens, size)
-        stream = TokenStream(
-            DecodingState(self.vocabulary, prompt, body), sampler.draw, emit, audited=audited
-        )
-        limit = min(len(tokens) + body.get("max_tokens", self._context), self._context)
+        """Draw tokens until the answer ends, is cancelled, or reaches its limit."""
+        audited = self._seeded and "contract_seed" in body
+        if audited:
+            sampler = TokenSampler(body, tokens, self.vocabulary.size, metadata={})
+        else:
+            sampler = Sampler(body, tokens, self.vocabulary.size)
+
+        decoding = DecodingState(self.vocabulary, prompt, body)
+        stream = TokenStream(decoding, sampler.draw, emit, audited=audited)
+
+        max_tokens = body.get("max_tokens", self._context)
+        max_length = min(len(tokens) + max_tokens, self._context)
+
         sequence = list(tokens)
         passes = self._passes(sequence)
-        while not stream.send(Reading(len(tokens))) and not stream.over and len(sequence) < limit:
-            if (logits := next(passes)) is not None:
+        while True:
+            is_cancelled = stream.send(Reading(len(tokens)))
+            if is_cancelled or stream.over or len(sequence) >= max_length:
+                return stream.finish(len(tokens))
+
+            logits = next(passes)
+            if logits is not None:
                 sequence.append(stream.draw(logits))
-        return stream.finish(len(tokens))
 
     def _passes(self, sequence: list[int]) -> Iterator[Logits | None]:
-        """Read a sequence in parts. At its end yield the logits, and expect the caller to add a token."""
-        read, output = 0, None
+        """Read a sequence in parts, and yield None after each but the last.
+
+        After the last part this yields the logits, and expects the caller to add a token to `sequence`.
+        """
+        position = 0
+        output = None
         while True:
-            size = self._batch
-            if read <= self._short < len(sequence):
+            part_length = self._batch
+            if position <= self._short_context_length < len(sequence):
                 # LongRoPE switches its rotary factors by the last position of each pass. So the whole
                 # sequence is recomputed, with a first pass that reaches beyond the short context.
-                read, output, size = 0, None, max(size, self._short + 1)
-            part = sequence[read : read + size]
-            output, read = self._forward(part, output), read + len(part)
-            yield output.logits[0, -1].float().numpy() if read == len(sequence) else None
+                position = 0
+                output = None
+                part_length = max(part_length, self._short_context_length + 1)
+
+            part = sequence[position : position + part_length]
+            output = self._forward(part, output)
+            position += len(part)
+
+            if position == len(sequence):
+                yield output.logits[0, -1].float().numpy()
+            else:
+                yield None
 
     def _forward(self, tokens: list[int], previous: Any) -> Any:
+        """Run the model on further tokens, with the attention cache in its `previous` output."""
+
         def run() -> Any:
             cache = None if previous is None else previous["past_key_values"]
             with torch.inference_mode():
                 return self._model(
-                    input_ids=torch.tensor([tokens]), past_key_values=cache, use_cache=True, **self._arguments
+                    input_ids=torch.tensor([tokens]),
+                    past_key_values=cache,
+                    use_cache=True,
+                    **self._forward_arguments,
                 )
 
         return self._worker.submit(run).result()
 
 
+def _end_tokens(generation_config: Any, config: Any) -> Sequence[int]:
+    """List the end tokens of generation_config.json, or else of config.json. Either may name one or many."""
+    end_tokens = generation_config.eos_token_id
+    if end_tokens is None:
+        end_tokens = getattr(config, "eos_token_id", None)
+
+    if isinstance(end_tokens, int):
+        return [end_tokens]
+    return end_tokens or ()
+
+
+def _sampling_defaults(generation_config: Any) -> dict[str, Any]:
+    defaults: dict[str, Any] = dict(_NEUTRAL)
+    for field, setting in _DEFAULTS.items():
+        value = getattr(generation_config, setting)
+        if value is not None:
+            defaults[field] = value
+    return defaults
+
+
+def _has_only_attention(model: Any, config: Any) -> bool:
+    if getattr(model, "_is_stateful", False):
+        return False
+
+    layer_types = set(getattr(config, "layer_types", None) or ())
+    return layer_types <= {"full_attention", "sliding_attention"}
+
+
 def _short_context(config: Any) -> int | None:
     """Return the length beyond which a model with LongRoPE changes its rotary factors."""
     rope: dict[str, Any] = getattr(config, "rope_parameters", None) or {}
-    return rope.get("original_max_position_embeddings") if rope.get("rope_type") == "longrope" else None
+    if rope.get("rope_type") != "longrope":
+        return None
+    return rope.get("original_max_position_embeddings")

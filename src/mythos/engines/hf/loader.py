@@ -16,7 +16,7 @@ _library = cast("Any", transformers)
 
 
 def load_model(checkpoint: SealedCheckpoint) -> Any:
-    """The causal language model of a checkpoint. Each tensor is decrypted when Transformers asks for it.
+    """Load a checkpoint's causal language model. Each tensor is decrypted when Transformers asks for it.
 
     Raises:
         SealError: a segment was changed.
@@ -24,38 +24,55 @@ def load_model(checkpoint: SealedCheckpoint) -> Any:
     """
     settings = checkpoint.read_json("config.json")
     config, model_class = architecture(settings)
-    generation = checkpoint.read_json("generation_config.json", optional=True)
+
+    generation_settings = checkpoint.read_json("generation_config.json", optional=True)
+    if generation_settings:
+        generation_config = _library.GenerationConfig.from_dict(generation_settings)
+    else:
+        generation_config = _library.GenerationConfig.from_model_config(config)
+
     model, report = model_class.from_pretrained(
         None,
         config=config,
         state_dict={name: LazyTensor(checkpoint, name) for name in checkpoint.tensors},
-        generation_config=_library.GenerationConfig.from_dict(generation)
-        if generation
-        else _library.GenerationConfig.from_model_config(config),
+        generation_config=generation_config,
         dtype="auto",
         ignore_mismatched_sizes=True,  # so that they are reported, and refused below by name
         output_loading_info=True,
     )
-    # Transformers fills these with random numbers and only warns.
-    if wrong := sorted({*report["missing_keys"], *(name for name, *_ in report["mismatched_keys"])}):
-        raise WeightsError(
-            "the weights do not match config.json",
-            found=f"{len(wrong)} tensors missing or of another shape, such as {wrong[0]}",
-        )
-    # Layers for speculative decoding follow the ordinary ones, and the model is complete without them.
-    owners = (
-        (torch.nn.Linear,)
-        if settings.get("num_nextn_predict_layers")
-        else (torch.nn.Linear, torch.nn.ModuleList)
-    )
-    if unused := sorted(
-        name for name in report["unexpected_keys"] if isinstance(_owner(model, name), owners)
-    ):
-        raise WeightsError(
-            "the weights do not match config.json",
-            found=f"{len(unused)} tensors that the model would ignore, such as {unused[0][:100]!r}",
-        )
+    _refuse_missing_tensors(report)
+    _refuse_ignored_tensors(report, model, settings)
+
     return model.requires_grad_(False)
+
+
+def _refuse_missing_tensors(report: Any) -> None:
+    """Refuse tensors that are absent or misshapen. Transformers fills them at random, and only warns."""
+    misshapen = [name for name, *_shapes in report["mismatched_keys"]]
+    names = sorted({*report["missing_keys"], *misshapen})
+    if names:
+        raise WeightsError(
+            "the weights do not match config.json",
+            found=f"{len(names)} tensors missing or of another shape, such as {names[0]}",
+        )
+
+
+def _refuse_ignored_tensors(report: Any, model: Any, settings: dict[str, Any]) -> None:
+    """Refuse tensors that the model drops from a linear layer, and whole layers that it drops."""
+    # Layers for speculative decoding follow the ordinary ones, and the model is complete without them.
+    if settings.get("num_nextn_predict_layers"):
+        strict_modules = (torch.nn.Linear,)
+    else:
+        strict_modules = (torch.nn.Linear, torch.nn.ModuleList)
+
+    names = sorted(
+        name for name in report["unexpected_keys"] if isinstance(_owner(model, name), strict_modules)
+    )
+    if names:
+        raise WeightsError(
+            "the weights do not match config.json",
+            found=f"{len(names)} tensors that the model would ignore, such as {names[0][:100]!r}",
+        )
 
 
 def _owner(module: Any, tensor: str) -> Any:
@@ -70,18 +87,23 @@ def _owner(module: Any, tensor: str) -> Any:
 
 def architecture(settings: dict[str, Any]) -> tuple[Any, Any]:
     """Return the configuration and the class. A model that also reads images is served for text alone."""
-    kind = str(settings.get("model_type"))
-    if kind not in _library.CONFIG_MAPPING:
+    model_type = str(settings.get("model_type"))
+    if model_type not in _library.CONFIG_MAPPING:
         raise WeightsError(
-            f"Transformers {transformers.__version__} does not know models of type {kind[:80]!r}",
+            f"Transformers {transformers.__version__} does not know models of type {model_type[:80]!r}",
             advice="Upgrade Transformers. Code in the model's folder is never run.",
         )
     refuse_quantised(settings)
-    config = _library.CONFIG_MAPPING[kind].from_dict(settings)
+    config = _library.CONFIG_MAPPING[model_type].from_dict(settings)
+
     if type(config) in _library.MODEL_FOR_CAUSAL_LM_MAPPING:
         model_class = _library.MODEL_FOR_CAUSAL_LM_MAPPING[type(config)]
-        text_alone = model_class.config_class is config.sub_configs.get("text_config")
-        return config.get_text_config() if text_alone else config, model_class
+        is_text_part = model_class.config_class is config.sub_configs.get("text_config")
+        if is_text_part:
+            config = config.get_text_config()
+        return config, model_class
+
     if type(config) in _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING and not config.is_encoder_decoder:
         return config, _library.MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING[type(config)]
-    raise WeightsError(f"a model of type {kind!r} is no causal language model, and cannot be served")
+
+    raise WeightsError(f"a model of type {model_type!r} is no causal language model, and cannot be served")

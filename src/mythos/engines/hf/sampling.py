@@ -31,15 +31,20 @@ class Sampler:
 
     def __init__(self, options: dict[str, Any], prompt: list[int], size: int) -> None:
         self._options = options
-        self._random = torch.Generator().manual_seed(options.get("seed", secrets.randbits(63)))
+        seed = options.get("seed", secrets.randbits(63))
+        self._random = torch.Generator().manual_seed(seed)
+
+        # `repeat_penalty` counts the prompt's tokens too. The other penalties count only the answer's.
         self._generated: set[int] = set()
         self._seen = torch.zeros(size, dtype=torch.bool)
         self._seen[prompt] = True
+
         self._bias = torch.zeros(size)
         for token, bias in options.get("logit_bias", ()):
             if token >= size:
                 raise InputError(f"'logit_bias' names token {token}; this model has {size} tokens.")
             self._bias[token] += bias
+
         self._filters: list[Any] = []
         if options.get("top_k", 0) > 0:
             self._filters.append(TopKLogitsWarper(options["top_k"]))
@@ -51,26 +56,37 @@ class Sampler:
     def draw(self, scores: Logits, allowed: NDArray[np.bool_] | None = None) -> int:
         """Draw the next token from those `allowed`, given the model's scores."""
         logits = torch.tensor(scores)
-        if (penalty := self._options.get("repeat_penalty", 1)) != 1:
-            logits = torch.where(
-                self._seen, torch.where(logits < 0, logits * penalty, logits / penalty), logits
-            )
+
+        penalty = self._options.get("repeat_penalty", 1)
+        if penalty != 1:
+            penalised = torch.where(logits < 0, logits * penalty, logits / penalty)
+            logits = torch.where(self._seen, penalised, logits)
+
         logits = logits + self._bias
         if allowed is not None:
             logits[torch.tensor(~allowed)] = -torch.inf
+
         token = self._choose(logits)
+        self._penalise(token)
+        return token
+
+    def _penalise(self, token: int) -> None:
+        """Make a token that was just drawn less likely from now on."""
         self._bias[token] -= self._options.get("frequency_penalty", 0)
         if token not in self._generated:
             self._bias[token] -= self._options.get("presence_penalty", 0)
+
         self._generated.add(token)
         self._seen[token] = True
-        return token
 
     def _choose(self, logits: torch.Tensor) -> int:
         temperature = self._options.get("temperature", 1)
         if temperature < _GREEDY_BELOW:
             return int(logits.argmax())
-        scores = logits[None] / temperature
-        for keep in self._filters:
-            scores = keep(None, scores)
-        return int(torch.multinomial(scores.softmax(-1), 1, generator=self._random))
+
+        scores = logits[None] / temperature  # the filters take a batch
+        for apply_filter in self._filters:
+            scores = apply_filter(None, scores)
+
+        probabilities = scores.softmax(-1)
+        return int(torch.multinomial(probabilities, 1, generator=self._random))

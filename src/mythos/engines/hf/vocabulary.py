@@ -44,20 +44,23 @@ class Vocabulary:
 
     def __init__(self, checkpoint: Files, size: int, end_tokens: Iterable[int]) -> None:
         self.size = size
+
         settings = checkpoint.read_json("special_tokens_map.json", optional=True)
         settings |= checkpoint.read_json("tokenizer_config.json", optional=True)
-        self._tokenizer = tokenizer = _load_tokenizer(checkpoint, settings)
-        self.end_tokens: set[int] = {
-            token for token in (*end_tokens, tokenizer.eos_token_id) if token is not None
-        }
+        tokenizer = _load_tokenizer(checkpoint, settings)
+        self._tokenizer = tokenizer
+
+        candidates = (*end_tokens, tokenizer.eos_token_id)
+        self.end_tokens: set[int] = {token for token in candidates if token is not None}
         if not self.end_tokens:
             raise WeightsError("the model names no end token", expected="eos_token_id in config.json")
-        added = tokenizer.added_tokens_decoder.values()
-        control = [token.content for token in added if token.special]
-        unflagged = [token.content for token in added if not token.special]
-        self.template = ChatTemplate(
-            _template_of(checkpoint, settings), control, tokenizer.special_tokens_map, unflagged
-        )
+
+        added_tokens = tokenizer.added_tokens_decoder.values()
+        control = [token.content for token in added_tokens if token.special]
+        unflagged = [token.content for token in added_tokens if not token.special]
+        source = _template_of(checkpoint, settings)
+        self.template = ChatTemplate(source, control, tokenizer.special_tokens_map, unflagged)
+
         self.table = LLTokenizer(
             _tags_as_text(tokenizer.backend_tokenizer.to_str()),
             n_vocab=max(size, len(tokenizer)),
@@ -67,10 +70,11 @@ class Vocabulary:
     def encode(self, text: str, *, start: bool = False) -> list[int]:
         """Tokenise a text with its control words; with `start`, after the model's start token, if any."""
         # The batch call releases the GIL, so a long prompt does not hold up renewals.
-        return self._tokenizer.backend_tokenizer.encode_batch([text], add_special_tokens=start)[0].ids
+        [encoding] = self._tokenizer.backend_tokenizer.encode_batch([text], add_special_tokens=start)
+        return encoding.ids
 
     def token_bytes(self, token: int) -> bytes:
-        """The bytes of a token, which may be part of a character. Control tokens have none."""
+        """Return the bytes of a token, which may be part of a character. Control tokens have none."""
         return b"" if self.table.is_special_token(token) else self.table.decode_bytes([token])
 
 
@@ -78,12 +82,17 @@ def _template_of(checkpoint: Files, settings: dict[str, Any]) -> str:
     """Find the chat template in any of the places where Transformers has kept it."""
     if _TEMPLATE_FILE in checkpoint:
         return checkpoint.read_text(_TEMPLATE_FILE)
-    template: str | list[dict[str, str]] = settings.get("chat_template") or checkpoint.read_json(
-        "chat_template.json", optional=True
-    ).get("chat_template", "")
+
+    if not settings.get("chat_template"):
+        settings = checkpoint.read_json("chat_template.json", optional=True)
+
+    template: str | list[dict[str, str]] = settings.get("chat_template", "")
     if isinstance(template, str):
         return template
-    if (default := {named["name"]: named["template"] for named in template}.get("default")) is None:
+
+    templates_by_name = {entry["name"]: entry["template"] for entry in template}
+    default = templates_by_name.get("default")
+    if default is None:
         raise WeightsError("none of the model's chat templates is named default")
     return default
 
@@ -94,13 +103,16 @@ def _load_tokenizer(checkpoint: Files, settings: dict[str, Any]) -> Any:
     backend = library.Tokenizer.from_str(checkpoint.read_text("tokenizer.json"))
     backend.no_truncation()
     backend.no_padding()
-    for _, token in sorted(settings.get("added_tokens_decoder", {}).items(), key=lambda item: int(item[0])):
-        backend.add_tokens([library.AddedToken(**token)])
-    named = {
-        name: token if isinstance(token, str) else token["content"]
-        for name in ("bos_token", "eos_token", "unk_token", "pad_token")
-        if (token := settings.get(name))
-    }
+
+    added_tokens = settings.get("added_tokens_decoder", {})
+    for token_id in sorted(added_tokens, key=int):
+        backend.add_tokens([library.AddedToken(**added_tokens[token_id])])
+
+    named: dict[str, str] = {}
+    for name in ("bos_token", "eos_token", "unk_token", "pad_token"):
+        if token := settings.get(name):
+            named[name] = token if isinstance(token, str) else token["content"]
+
     return cast("Any", transformers).PreTrainedTokenizerFast(tokenizer_object=backend, **named)
 
 
@@ -112,7 +124,9 @@ def _tags_as_text(tokenizer: str) -> str:
     """
     document = strict_json.loads(tokenizer, duplicates=True)
     if document["model"]["type"] == "BPE":
-        added = document["added_tokens"]
-        document["model"]["vocab"] |= {token["content"]: token["id"] for token in added}
-        document["added_tokens"] = [t for t in added if t["special"] or not _TAG.fullmatch(t["content"])]
+        added_tokens = document["added_tokens"]
+        document["model"]["vocab"] |= {token["content"]: token["id"] for token in added_tokens}
+        document["added_tokens"] = [
+            token for token in added_tokens if token["special"] or not _TAG.fullmatch(token["content"])
+        ]
     return json.dumps(document)
