@@ -399,7 +399,8 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
 
     from mythos.custody.grant import check
     from mythos.hub.backends import approvers
-    from mythos.hub.backends import sealed as hub
+    from mythos.hub.backends.release_client import ReleaseClient
+    from mythos.hub.backends.site import Site
 
     guest = Guest(made("genoa"), GPUS())
     room = Room(tmp_path, guest, guest.processor.platform(gpus=2), names=(*NAMES, "approver-d"))
@@ -415,20 +416,19 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
         return reply.content
 
     monkeypatch.setattr(approvers, "_post", post)
-    monkeypatch.setattr(hub.Instant, "now", lambda: room.built.now)
-    site = hub.Site(room.built.grant, tmp_path, {name: name for name in services}, tmp_path, machine=guest)
+    monkeypatch.setattr(Instant, "now", lambda: room.built.now)
+    site = Site(room.built.grant, tmp_path, {name: name for name in services}, tmp_path, machine=guest)
     follower = room.built.approvers["approver-b"].follower
-    front = hub.Release(site, KEYS["host"], follower, Silent())  # type: ignore[arg-type]
+    front = ReleaseClient(KEYS["host"], follower, Silent())  # type: ignore[arg-type]
     granted: Any = check(room.built.grant, follower.update(), room.built.now)
     engine = EngineRelease(boot=lambda: 0.0)
-    ready = asyncio.run(front._ready(site, granted))
-    part = asyncio.run(front._request_release(site, granted, ready, engine.public, room.built.now))
+    ready = asyncio.run(front.ready_approvers(site, granted))
+    part = asyncio.run(front.request_release(site, granted, ready, engine.public, room.built.now))
     _, lease = engine.combine(
-        [*part.answers.values()], request=part.signed, manifest=room.built.manifest.to_bytes()
+        [*part.answers.values()], request=part.signed_request, manifest=room.built.manifest.to_bytes()
     )
     room.built.now = room.built.now.plus(600)
-    front._renewal = 1
-    replies = asyncio.run(front._request_renewals(part, room.built.now))
+    replies = asyncio.run(front.request_renewals(part, 1, room.built.now))
     assert (len(replies.answers), len(replies.errors)) == ((2, 1) if away else (3, 0))
     for token in replies.answers.values():
         lease = lease.renewed(token, 600.0)
@@ -436,7 +436,7 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
     assert asked.count("approver-b/v1/nonce") == 2
     without = replace(site, machine=None)
     with pytest.raises(GrantError) as refused:
-        asyncio.run(front._request_release(without, granted, ready, engine_key(), room.built.now))
+        asyncio.run(front.request_release(without, granted, ready, engine_key(), room.built.now))
     assert refused.value.code == "no_hardware"
 
 

@@ -1,9 +1,15 @@
 """The API server's part in a key release: ask the approvers, relay their shares to the engine, log it.
 
 The API server (the front) signs requests and forwards encrypted shares that it cannot decrypt. Before
-contacting an approver it checks the grant in the part of the log that two witnesses have cosigned. Statements
-go through the hub's outbox. A fact (a key-value entry in hub.db) stored with them marks an engine as open, so
-that a killed hub can log the wipe after it restarts.
+contacting an approver it checks the grant in the part of the log that two witnesses have cosigned. An engine
+opens one *part*, the base model, or two: the base and an adapter, each under a grant of its own.
+
+`Release` takes an engine through its life: opening, renewing, switching grants, and ending. It uses
+
+    site              what is opened, and the check that a grant fits it
+    release_client    the signed requests to the approvers
+    engine_journal    what hub.db says about the open engine, and the statements about its end
+    switches          what hub.db says about switching grants
 
 If a supervisor keeps file descriptors for this process (`leave`), the engine survives a killed front. The
 next front resumes from the inherited connection (`left`) and the lease stored in hub.db.
@@ -14,135 +20,57 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import functools
 import importlib.metadata
-import json
 import logging
-import secrets
 import socket
-from collections.abc import AsyncGenerator, Callable, Coroutine, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
 from mythos import __version__
-from mythos._base import strict_json
 from mythos._base.resources import cores
 from mythos.custody import (
     Follower,
     Granted,
-    Refused,
-    ReleaseRequest,
-    RenewalRequest,
     read_manifest,
-    sign_message,
 )
-from mythos.custody.approval import egress_part, hub_places, parent_part
-from mythos.custody.grant import check
-from mythos.custody.hardware import Prover
-from mythos.custody.messages import release_about, renewal_about, with_evidence
-from mythos.custody.presence import PresenceMessage, boot_id
+from mythos.custody.approval import egress_part, parent_part
 from mythos.custody.recipe import recipe_digest
-from mythos.engines import Ended, Engine, Frame, LoadOptions
+from mythos.engines import Ended, Engine, Frame
 from mythos.engines.cell.claims import require_claims
-from mythos.engines.cell.client import Cell, is_gone
+from mythos.engines.cell.client import Cell
 from mythos.engines.client import ALONE
 from mythos.engines.frames import LoadProgress
 from mythos.engines.libraries import library_for
-from mythos.errors import EngineError, GrantError, HubError, InputError, MythosError, NetworkError
+from mythos.errors import EngineError, GrantError, InputError, MythosError
 from mythos.evidence import predicates
 from mythos.evidence.note import SigningKey, decode64, encode64
-from mythos.evidence.statement import Json, Statement, Subject
-from mythos.hub.backends.approvers import ReleaseServices, Replies, ask_all, holders
+from mythos.evidence.statement import Statement, Subject
+from mythos.hub.backends.approvers import Replies, holders
+from mythos.hub.backends.engine_journal import EngineJournal, OpenGrant, trace_of
 from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Absence, Serving, renewals
+from mythos.hub.backends.release_client import ReleaseClient, ReleasedPart
 from mythos.hub.backends.renewal import RenewalAttempts, renewal_of
-from mythos.hub.backends.revocation import announce_presence, until_revoked
+from mythos.hub.backends.revocation import until_revoked
+from mythos.hub.backends.site import Site, require_grant
+from mythos.hub.backends.switches import MOVED as MOVED
+from mythos.hub.backends.switches import TAKE as TAKE
+from mythos.hub.backends.switches import TAKEN as TAKEN
+from mythos.hub.backends.switches import GrantSwitches, last_successor, with_successor
 from mythos.hub.storage.receipts import Receipts
 from mythos.units import Digest, Instant
 
 __all__ = ["Release", "Site"]
 
 _LOG: Final = logging.getLogger("mythos.hub")
-_STALL_SECONDS: Final = 300.0  # seconds that a loading engine may go without progress
-_EXIT_SECONDS: Final = 8.0  # seconds to wait for the engine's processes to end; a supervisor allows ten
-_FACT: Final = "engine"
-_SERVING: Final = "serving"
-_TRACE: Final = "cell"
 _POLL_SECONDS: Final = 1.0
 
-TAKE: Final = "take"
-TAKEN: Final = "taken"
-MOVED: Final = "grants"
-"""Keys in the hub's database: the grant to switch to, the last one tried with its error, successors."""
+_STALL_SECONDS: Final = 300.0
+"""How long a loading engine may go without progress."""
 
-
-@dataclass(frozen=True, slots=True)
-class Site:
-    """Everything a hub needs to open one model: the grant, the sealed folder, the approvers, engine options.
-
-    Attributes:
-        grant: the grant's leaf in the log.
-        folder: the sealed folder.
-        approvers: release services by the approver's key name.
-        runtime: a private folder with a short path, for the inference library's Unix socket.
-        load: the options with which the engine loads the model.
-        purpose: what the engine does; the grant must be for it.
-        engine: the command that starts it; empty for the one that answers requests.
-        library: the library that the engine uses, for the statement; empty for the one that the files need.
-        message: extra fields sent to the engine with the release.
-        adapter: opened beside the base, under a grant of its own; it is then the model that is served.
-        instance: tells this hub apart from others that share its data directory.
-        machine: produces attestation evidence, if the grant requires attested hardware.
-        boot: identifies the machine of the front; a grant serves on one machine at a time.
-        cell: the socket of `mythos cell serve`, the sandbox for an inference server. Without it, the server
-            that a grant names runs in a child process of the front.
-        region: the country that the operator names; the grant must allow it.
-        replica: this hub's number among the grant's replicas.
-    """
-
-    grant: Digest
-    folder: Path
-    approvers: Mapping[str, str]
-    runtime: Path
-    load: LoadOptions = field(default_factory=LoadOptions)
-    purpose: str = "serve"
-    engine: tuple[str, ...] = ()
-    library: str = "xllamacpp"
-    message: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    adapter: Site | None = None
-    instance: str = ""
-    machine: Prover | None = None
-    boot: str = field(default_factory=boot_id)
-    cell: Path | None = field(default=None, kw_only=True)
-    region: str | None = field(default=None, kw_only=True)
-    replica: int = field(default=0, kw_only=True)
-
-    @property
-    def parts(self) -> tuple[Site, ...]:
-        """The base, and the adapter where there is one."""
-        return (self,) if self.adapter is None else (self, self.adapter)
-
-
-@dataclass(slots=True)
-class _ReleasedFolder:
-    """A sealed folder that was released: the grant, the signed request, the approvers' answers by name."""
-
-    site: Site
-    granted: Granted
-    signed: bytes
-    answers: dict[str, bytes]
-
-    @property
-    def about(self) -> Subject:
-        return Subject(self.granted.request.model, self.granted.request.weights)
-
-    @property
-    def message(self) -> Frame:
-        return {
-            "folder": str(self.site.folder.resolve()),
-            "request": encode64(self.signed),
-            "answers": [encode64(one) for one in self.answers.values()],
-        }
+_BASE: Final = 0
+"""The base model's number among the parts. An adapter has the number 1."""
 
 
 class Release:
@@ -171,27 +99,28 @@ class Release:
         renew: bool = True,
         slot: str = "",
     ) -> None:
-        self._renews = renew
-        self._fact, self._state, self._trace = (name + slot for name in (_FACT, _SERVING, _TRACE))
-        self._opening: Engine | None = None
-        self._session = secrets.token_hex(16)
         self._site = site
         self._signer = signer
         self._follower = follower
         self._receipts = receipts
-        self._services = ReleaseServices(receipts)
-        self._attempts = RenewalAttempts()
-        self._left = left
-        self._leave = leave
-        self._refused = ""
-        self._parts: list[_ReleasedFolder] = []
-        self._ends: list[tuple[Digest, Subject]] = []
-        self._renewal = 0
+        self._inherited_socket = left
+        self._save_socket = leave
+        self._renews_while_loading = renew
+
+        self._client = ReleaseClient(signer, follower, receipts)
+        self._services = self._client.services
+        self._journal = EngineJournal(receipts, signer.verify_key.id, site.replica, slot)
+        self._switches = GrantSwitches(receipts)
+        self._renewal_attempts = RenewalAttempts()
+
+        self._loading_engine: Engine | None = None
+        self._parts: list[ReleasedPart] = []
+        self._renewal_number = 0
 
     @property
     def loading(self) -> LoadProgress | None:
         """The progress of the engine that is being opened, if there is one."""
-        return self._opening.loading if self._opening else None
+        return self._loading_engine.loading if self._loading_engine else None
 
     @property
     def waiting_for(self) -> tuple[Absence, ...]:
@@ -203,6 +132,8 @@ class Release:
         """The approvers who failed when they were last asked for a renewal."""
         return self._services.not_renewing
 
+    # Opening an engine
+
     async def open(self) -> Serving:
         """Start an engine and have it decrypt the weights, or reattach to an engine that is already open.
 
@@ -213,79 +144,262 @@ class Release:
             NetworkError, LogError, EngineError: try again.
         """
         try:
-            return await self._open_or_reattach()
+            self._site = await self._with_current_grants(self._site)
+
+            if self._inherited_socket is not None:
+                serving = await self._reattach(self._inherited_socket)
+                if serving is not None:
+                    return serving
+
+            return await self._open_new_engine()
         except MythosError as error:
             if error.code != APPROVERS_AWAY:
                 self._services.waiting_for = ()
             raise
 
-    async def _open_or_reattach(self) -> Serving:
-        self._site = await self._with_current_grants(self._site)
-        if self._left is not None and (serving := await self._reattach(self._left)):
-            return serving
+    async def _open_new_engine(self) -> Serving:
+        """Check the grants, wait for their approvers, and start an engine that decrypts the weights."""
         await self.recover()
-        self._site = await self._with_renewals(self._site)
-        granted = await asyncio.to_thread(self.check_grants)
+        self._site = await self._with_renewed_grants(self._site)
+        grants = await asyncio.to_thread(self.check_grants)
 
-        # An engine's lease counts from its start, so none is started while the hub has to wait.
-        ready = [await self._ready(*part) for part in zip(self._site.parts, granted, strict=True)]
+        # Protocol 10, Waiting for a quorum: no release request is sent until a quorum is ready. No engine is
+        # started either, because its lease counts from its start.
+        ready_by_part: list[list[str]] = []
+        for site, granted in zip(self._site.parts, grants, strict=True):
+            ready_by_part.append(await self._client.ready_approvers(site, granted))
         self._services.waiting_for = ()
 
-        engine = self._opening = await self._launch(granted[0].request.recipe)
+        engine = await self._launch(grants[_BASE].request.recipe)
+        self._loading_engine = engine
         try:
-            serving = await self._open(engine, granted, ready)
+            serving = await self._release_to(engine, grants, ready_by_part)
         except BaseException:
             await engine.close()
             raise
         finally:
-            self._opening = None
-        if self._leave is not None:
-            self._leave(engine.descriptor)
+            self._loading_engine = None
+
+        if self._save_socket is not None:
+            self._save_socket(engine.descriptor)
         return serving
 
+    def check_grants(self) -> list[Granted]:
+        """Check that the grants are valid now, for this hub and these folders; raises as `open`."""
+        grants = [self._require_grant(site) for site in self._site.parts]
+
+        recipe = grants[_BASE].request.recipe
+        if any(granted.request.recipe != recipe for granted in grants):
+            raise GrantError("the grants of model and adapter name different recipes", code="other_recipe")
+
+        if recipe is None:
+            self._library()  # This raises if no installed library reads these files.
+        elif self._site.load.seeded:
+            require_claims(recipe.server, recipe.command)
+
+        return grants
+
+    def _require_grant(self, site: Site) -> Granted:
+        """Refresh the view of the log, and check one part's grant by it."""
+        return require_grant(site, self._follower.update(), self._signer.verify_key)
+
     async def _launch(self, recipe: predicates.Recipe | None) -> Engine:
+        """Start Mythos's own engine, or get a cell if the grant names a server."""
         if recipe is None:
             return await Engine.launch(command=self._site.engine)
-        return await (
-            Cell.connect(self._site.cell) if self._site.cell else Cell.launch(command=self._site.engine)
-        )
+        if self._site.cell:
+            return await Cell.connect(self._site.cell)
+        return await Cell.launch(command=self._site.engine)
 
-    async def _reattach(self, left: socket.socket) -> Serving | None:
-        """Reattach to a killed front's engine under its lease; None if a new engine is needed.
+    async def _release_to(
+        self, engine: Engine, grants: Sequence[Granted], ready_by_part: Sequence[list[str]]
+    ) -> Serving:
+        """Get the shares of each part for a new engine, and have it load. If it then fails, log the wipe."""
+        engine_keys = await _public_keys(engine, grants[_BASE].request.recipe)
+        now = Instant.now()
+
+        parts: list[ReleasedPart] = []
+        for number, site in enumerate(self._site.parts):
+            granted = grants[number]
+            ready = ready_by_part[number]
+            parts.append(await self._client.request_release(site, granted, ready, engine_keys[number], now))
+        self._parts = parts
+        self._renewal_number = 0
+
+        # The approvers accepted this hub, so its statements may be published.
+        self._receipts.hold(held=False)
+
+        open_grants = [OpenGrant(part.site.grant, part.subject) for part in parts]
+        await self._journal.record_release(open_grants, engine)
+
+        try:
+            return await self._unless_ended(self._load(engine, now))
+        except BaseException as error:
+            self._loading_engine = None
+            await engine.close()
+
+            code = error.code if isinstance(error, MythosError) else "stopped"
+            await self._journal.log_end(engine, Ended(code, "the weights were released and never served"))
+            raise
+
+    async def _unless_ended(self, opening: Coroutine[Any, Any, Serving]) -> Serving:
+        """Run an opening, which can take hours; abort it on a revocation or if a second host appears."""
+        loading = asyncio.create_task(opening)
+        watches = [asyncio.create_task(self.revoked())]
+        if self._site.purpose == "serve":
+            watches += [asyncio.create_task(self._client.stay_present(part)) for part in self._parts]
+
+        async with _until_first_ends([loading, *watches]):
+            for watch in watches:
+                if watch.done():
+                    ended = watch.result()
+                    raise GrantError(f"{ended.code}: {ended.detail}", code=ended.code)
+
+            return loading.result()
+
+    async def _load(self, engine: Engine, now: Instant) -> Serving:
+        """Send the engine its shares, log that it has opened the weights, and wait until it serves."""
+        with _temporary_socket_path(self._site.runtime, engine) as socket_path:
+            frame = await self._open_frame(socket_path)
+            reply = await engine.release(frame, _STALL_SECONDS)
+
+            serving = await self._log_opened(engine, reply, now)
+            return await self._renew_until_ready(serving)
+
+    async def _open_frame(self, socket_path: Path) -> Frame:
+        """Return the fields of the frame `open`, which gives the engine its shares."""
+        base, *adapters = self._parts
+
+        load_options = dataclasses.asdict(self._site.load)
+        load_options["threads"] = self._site.load.threads or cores()
+
+        frame = {
+            **base.to_frame(),
+            "alias": self._served_model.name,
+            "listen": str(socket_path),
+            "load": load_options,
+            "adapter": [adapter.to_frame() for adapter in adapters],
+        }
+        if self._save_socket is not None:
+            frame["alone"] = ALONE
+
+        # The engine checks that approvers of this root released both parts.
+        if adapters:
+            record = await asyncio.to_thread(self._follower.latest)
+            frame["trustRoot"] = record.root.to_dict() if record.root else {}
+
+        return {**frame, **self._site.message}
+
+    async def _log_opened(self, engine: Engine, reply: Frame, now: Instant) -> Serving:
+        """Log an `opened` and the first lease for each part, from the engine's reply to the frame `open`."""
+        until = Instant.parse(reply["until"])
+        build = self._build(self._parts[_BASE].granted, engine)
+        part_replies = [reply, *reply.get("adapter", ())]
+
+        statements: list[Statement] = []
+        for part, part_reply in zip(self._parts, part_replies, strict=True):
+            manifest = Digest.parse(part_reply["manifest"])
+            size = part_reply["bytes"]
+            opened = predicates.Opened(
+                part.site.grant, manifest, build, size, Instant.now(), replica=part.site.replica
+            )
+            statements.append(opened.statement(part.subject))
+            statements.append(_lease_statement(part, 0, now, until))
+
+        lease = _describe_first_lease(self._parts, engine, now, until)
+        self._client.forget_refusal()
+
+        serving = self._serving(engine, lease, reply["bytes"])
+        await self._journal.record_lease(statements, self._state_to_resume(serving))
+        return serving
+
+    async def _renew_until_ready(self, serving: Serving) -> Serving:
+        """Renew the lease while the engine loads. Once it is ready, return it with its newest lease."""
+        engine = serving.process
+        history = [serving]
+
+        tasks: list[asyncio.Task[Any]] = []
+        if self._renews_while_loading:
+            tasks.append(asyncio.create_task(renewals(self, serving, history.append)))
+        ready = asyncio.create_task(engine.until_ready(_STALL_SECONDS))
+        tasks.append(ready)
+
+        try:
+            recorded_trace = b""
+            while not ready.done():
+                await asyncio.wait([ready], timeout=_POLL_SECONDS)
+
+                trace = trace_of(engine)
+                if trace != recorded_trace:
+                    recorded_trace = trace
+                    await self._journal.record_trace(trace)
+
+            ready.result()  # This raises if the engine failed to load.
+        finally:
+            for task in tasks:
+                task.cancel()
+
+        return history[-1]
+
+    # Going on with the engine of a killed front
+
+    async def _reattach(self, inherited_socket: socket.socket) -> Serving | None:
+        """Reattach to a killed front's engine under its lease. Return None if a new engine is needed.
 
         Raises:
             LogError, NetworkError: the grant cannot be checked now. The engine waits a while.
         """
-        self._left = None
+        self._inherited_socket = None
+
         try:
-            engine = await (Cell if await self._receipts.fact(self._trace) else Engine).reattach(left)
+            engine_class = Cell if await self._journal.is_cell() else Engine
+            engine = await engine_class.reattach(inherited_socket)
         except EngineError as error:
             _LOG.warning("%s", error)
             return None
+
         try:
-            serving = await self._restore(
-                engine, strict_json.loads(await self._receipts.fact(self._state) or b"{}")
-            )
+            serving = await self._restore(engine, await self._journal.saved_state())
         except (GrantError, EngineError, InputError, LookupError, ValueError) as error:
             _LOG.warning("the engine of the former front is ended: %s", error)
             await engine.close()
             return None
+
         _LOG.warning("the former front was killed; its engine (process %d) goes on", engine.pid)
         return serving
 
     async def _restore(self, engine: Engine, state: Mapping[str, Any]) -> Serving:
-        """Restore the serving state that the previous front saved with its last lease."""
-        parts: list[_ReleasedFolder] = []
-        for site, (signed, names) in zip(self._site.parts, state["parts"], strict=True):
-            granted = await asyncio.to_thread(self._granted, site)
-            parts.append(_ReleasedFolder(site, granted, decode64(signed), dict.fromkeys(names, b"")))
-        if state["build"] != (build := self._build(parts[0].granted, engine)):
+        """Restore what the previous front saved with its last lease, if it still fits the engine."""
+        parts: list[ReleasedPart] = []
+        for site, (encoded_request, approvers) in zip(self._site.parts, state["parts"], strict=True):
+            granted = await asyncio.to_thread(self._require_grant, site)
+            answers = dict.fromkeys(approvers, b"")  # The engine has used the shares. Only the names matter.
+            parts.append(ReleasedPart(site, granted, decode64(encoded_request), answers))
+        base = parts[_BASE]
+
+        build = self._build(base.granted, engine)
+        if state["build"] != build:
             raise EngineError("it is of another release", expected=build, found=state["build"])
-        if engine.hello["request"] != str(Digest.of(parts[0].signed)):
+        if engine.hello["request"] != str(base.release_request):
             raise EngineError("it was opened for another request than this hub's last")
-        self._parts, self._renewal = parts, state["renewal"]
-        self._ends = self._decode_ends(await self._receipts.fact(self._fact) or b"[]")
+
+        self._parts = parts
+        self._renewal_number = state["renewal"]
+        await self._journal.resume(self._site.grant)
+
         return self._serving(engine, state["lease"], state["size"])
+
+    def _state_to_resume(self, serving: Serving) -> dict[str, Any]:
+        """Return what the next front needs to go on with this engine. `_restore` reads it."""
+        return {
+            "build": serving.build,
+            "size": serving.size,
+            "renewal": self._renewal_number,
+            "parts": [[encode64(part.signed_request), list(part.answers)] for part in self._parts],
+            "lease": dict(serving.lease),
+        }
+
+    # Renewing the lease
 
     async def renew(self, serving: Serving, /) -> Serving:
         """Ask every approver for a renewal and have the engine verify them; a quorum of them is enough.
@@ -293,512 +407,335 @@ class Release:
         Raises:
             MythosError: too few renewed; the lease is what it was.
         """
-        self._renewal += 1
+        self._renewal_number += 1
         now = Instant.now()
-        replies = [await self._request_renewals(part, now) for part in self._parts]
 
-        errors = {name: error for part in replies for name, error in part.errors.items()}
-        organisations = {name: of for part in self._parts for name, of in holders(part.granted).items()}
-        self._services.note_renewals(organisations, errors)
-        if not all(part.answers for part in replies):
-            raise next(iter(errors.values()))
+        replies_by_part: list[Replies] = []
+        for part in self._parts:
+            replies_by_part.append(await self._client.request_renewals(part, self._renewal_number, now))
 
-        tokens = [[encode64(token) for token in part.answers.values()] for part in replies]
-        reply = await serving.process.renew({"renewals": tokens[0], "adapterRenewals": tokens[1:]})
+        errors = self._note_failed_renewals(replies_by_part)
+        if not all(replies.answers for replies in replies_by_part):
+            raise errors[0]
+
+        # Only the engine judges the renewals. If its lease did not grow, those that failed were needed.
+        base_tokens, *adapter_tokens = [_encode_answers(replies) for replies in replies_by_part]
+        reply = await serving.process.renew({"renewals": base_tokens, "adapterRenewals": adapter_tokens})
         until = Instant.parse(reply["until"])
         if until <= serving.until and errors:
-            raise next(iter(errors.values()))
+            raise errors[0]
 
-        lease = {**serving.lease, "renewal": self._renewal, "from": str(now), "until": str(until)}
+        lease = {**serving.lease, "renewal": self._renewal_number, "from": str(now), "until": str(until)}
         serving = replace(serving, lease=lease, until=until)
-        statements = [self._lease_statement(part, self._renewal, now, until) for part in self._parts]
-        await self._receipts.post(statements, **{self._state: self._resume_state(serving)})
+
+        statements = [_lease_statement(part, self._renewal_number, now, until) for part in self._parts]
+        await self._journal.record_lease(statements, self._state_to_resume(serving))
         return serving
 
-    def _lease_statement(
-        self, part: _ReleasedFolder, renewal: int, now: Instant, until: Instant
-    ) -> Statement:
-        act = predicates.Lease(part.site.grant, renewal, now, until, replica=part.site.replica)
-        return act.statement(part.about)
+    def _note_failed_renewals(self, replies_by_part: Sequence[Replies]) -> list[MythosError]:
+        """Remember which approvers did not renew, for `not_renewing`, and return their errors."""
+        errors: dict[str, MythosError] = {}
+        for replies in replies_by_part:
+            errors.update(replies.errors)
 
-    async def _request_renewals(self, part: _ReleasedFolder, now: Instant) -> Replies:
-        """The renewals of those approvers who gave one, and why the others did not."""
-        site = part.site
-        names = [name for name in holders(part.granted) if name in part.answers or name in site.approvers]
-        released = Digest.of(part.signed)
-        try:
-            evidence = await self._proof(
-                site, part.granted, renewal_about(site.grant, released, self._renewal)
-            )
-        except (NetworkError, HubError) as error:  # nobody gave a nonce
-            return Replies({}, dict.fromkeys(names, error))
+        organisations: dict[str, str] = {}
+        for part in self._parts:
+            organisations.update(holders(part.granted))
 
-        message = RenewalRequest(site.grant, released, self._renewal, now, _evidence_digest(evidence))
-        request = with_evidence(sign_message(message, part.about.digest, self._signer), evidence)
-        return await ask_all(site.approvers, names, "/v1/renew", request)
+        self._services.note_renewals(organisations, errors)
+        return list(errors.values())
+
+    # Watching an engine that serves, and switching it to another grant
 
     async def watch(self, serving: Serving, /) -> Ended | Serving:
         """Wait for a revocation, the end of presence at the approvers, or a switch to another grant."""
-        tasks: list[asyncio.Task[Ended | Serving]] = [
-            asyncio.create_task(self.revoked()),
-            *(asyncio.create_task(self._announce_presence(part)) for part in self._parts),
-            asyncio.create_task(self._await_new_grant(serving)),
-        ]
-        try:
-            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-            return next(task for task in tasks if task.done()).result()
-        finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
-
-    async def _await_new_grant(self, serving: Serving) -> Serving:
-        """Wait until the hub is given another usable grant or its own is renewed, and switch to it."""
-        while True:
-            await asyncio.sleep(_POLL_SECONDS)
-            wanted = await self._receipts.fact(TAKE) or b""
-            if wanted in {str(part.site.grant).encode() for part in self._parts}:
-                await self._record_switch(wanted)  # already in use: do not spend another opening
-            elif wanted:
-                try:
-                    switched = await self._switch_grant(serving, Digest.parse(wanted.decode()))
-                except (MythosError, OSError) as error:  # the engine keeps its current grant
-                    await self._record_switch(wanted, str(error))
-                else:
-                    await self._record_switch(wanted)
-                    return switched
-            elif renewed := await self._take_renewal(serving):
-                return renewed
-
-    async def _take_renewal(self, serving: Serving) -> Serving | None:
-        """Switch to a renewal of one of the grants, if the log has one and its shares can be had now."""
-        record = await asyncio.to_thread(self._follower.remembered)  # `revoked` keeps it current
+        tasks: list[asyncio.Task[Ended | Serving]] = [asyncio.create_task(self.revoked())]
         for part in self._parts:
-            renewal = renewal_of(part.site.grant, record)
-            if renewal is None or not self._attempts.is_due(renewal):
-                continue
-            try:
-                renewed = await self._switch_grant(serving, renewal)
-            except (MythosError, OSError) as error:  # the engine keeps its current grant
-                self._attempts.failed(renewal, error)
-                continue
-            _LOG.info("took the renewal %s, which ends at %s", renewal, renewed.grant_until)
-            return renewed
-        return None
+            tasks.append(asyncio.create_task(self._client.stay_present(part)))
+        tasks.append(asyncio.create_task(self._until_switched(serving)))
 
-    async def _with_renewals(self, site: Site) -> Site:
-        """Return the site with the grants that renewed its own while no engine was open."""
-        if renewal := renewal_of(site.grant, await asyncio.to_thread(self._follower.latest)):
-            await self._record_successor(site.grant, renewal)
-            site = replace(site, grant=renewal)
-        return replace(site, adapter=await self._with_renewals(site.adapter)) if site.adapter else site
-
-    async def _record_successor(self, former: Digest, taken: Digest) -> None:
-        moved = _with_successor(strict_json.loads(await self._receipts.fact(MOVED) or b"{}"), former, taken)
-        await self._receipts.post([], **{MOVED: json.dumps(moved).encode()})
-
-    async def _record_switch(
-        self, wanted: bytes, problem: str = "", *, moved: Mapping[str, str] | None = None
-    ) -> None:
-        """Record the outcome of a grant switch, and which grant was replaced."""
-        facts = {TAKE: b"", TAKEN: json.dumps([wanted.decode(), problem]).encode()}
-        await self._receipts.post([], **facts, **({MOVED: json.dumps(moved).encode()} if moved else {}))
-
-    async def _switch_grant(self, serving: Serving, wanted: Digest) -> Serving:
-        """Repeat the key release under another grant, without restarting the engine."""
-        number, site = await asyncio.to_thread(self._site_for_grant, wanted)
-        granted = await asyncio.to_thread(self._granted, site)
-        try:
-            ready = await self._ready(site, granted)
-            now = Instant.now()
-            key = (await serving.process.new_release_key(number))["publicKey"]
-            part = await self._request_release(site, granted, ready, key, now)
-        finally:
-            self._services.waiting_for = ()  # the engine serves on, so nothing waits
-
-        reply = await serving.process.switch_grant({**part.message, "part": number})
-        until, former = Instant.parse(reply["until"]), self._parts[number]
-        self._parts[number] = part
-        self._site = site if number == 0 else replace(self._site, adapter=site)
-        if (wanted, part.about) not in self._ends:
-            self._ends.append((wanted, part.about))
-        statement = self._lease_statement(part, 0, now, until)
-        name = "adapterGrant" if number else "grant"
-        lease = {**serving.lease, name: str(wanted), "renewal": 0, "from": str(now), "until": str(until)}
-        lease |= {"replica": site.replica} if granted.request.replicas > 1 else {}
-        serving = self._with_grant_terms(replace(serving, lease=lease, until=until))
-        facts = {self._fact: _encode_ends(self._ends), self._state: self._resume_state(serving)}
-        await self._receipts.post([statement], **facts)
-        await self._record_successor(former.site.grant, wanted)
-        return serving
-
-    def _site_for_grant(self, wanted: Digest) -> tuple[int, Site]:
-        """Return the index and site of the part (base model or adapter) whose manifest a grant names."""
-        found = self._follower.latest().act(wanted, predicates.Grant)
-        advice = "To open another version or recipe beside this one, name its folder with --sealed."
-        for number, site in enumerate(self._site.parts):
-            if found and read_manifest(site.folder).digest == found[1].request.manifest:
-                if self._parts and found[1].request.recipe != self._parts[0].granted.request.recipe:
-                    raise GrantError("the grant is for another recipe", advice=advice, code="other_recipe")
-                return number, replace(site, grant=wanted)
-        raise GrantError(
-            "no grant of what this hub serves", found=str(wanted), advice=advice, code="other_seal"
-        )
-
-    async def _with_current_grants(self, site: Site) -> Site:
-        """Return the site with each grant replaced by its latest successor, applying any pending switch."""
-        moved = strict_json.loads(await self._receipts.fact(MOVED) or b"{}")
-        if wanted := await self._receipts.fact(TAKE):
-            try:
-                number, other = await asyncio.to_thread(self._site_for_grant, Digest.parse(wanted.decode()))
-                moved = _with_successor(moved, site.parts[number].grant, other.grant)
-                await self._record_switch(wanted, moved=moved)
-            except GrantError as error:
-                await self._record_switch(wanted, str(error))
-        grant = site.grant
-        while str(grant) in moved:
-            grant = Digest.parse(moved.pop(str(grant)))
-        adapter = await self._with_current_grants(site.adapter) if site.adapter else None
-        return replace(site, grant=grant, adapter=adapter)
-
-    async def _announce_presence(self, part: _ReleasedFolder) -> Ended:
-        heartbeat = functools.partial(self._presence, part.site, part.granted)
-        return await announce_presence([part.site.approvers[name] for name in part.answers], heartbeat)
-
-    def _presence(self, site: Site, granted: Granted) -> bytes:
-        """Sign a message that says which hub this is."""
-        message = PresenceMessage(
-            site.grant, site.instance, self._session, Instant.now(), site.boot, replica=site.replica
-        )
-        return sign_message(message, granted.request.weights, self._signer)
-
-    async def wiped(self, serving: Serving, ended: Ended, /) -> None:
-        """Log that the engine and its plaintext weights are gone, and an incident if that was unplanned."""
-        await self._log_end(serving.process, self._ends, ended)
-
-    def check_grants(self) -> list[Granted]:
-        """Check that the grants are valid now, for this hub and these folders; raises as `open`."""
-        granted = [self._granted(site) for site in self._site.parts]
-        recipe = granted[0].request.recipe
-        if recipe != granted[-1].request.recipe:
-            raise GrantError("the grants of model and adapter name different recipes", code="other_recipe")
-        if recipe is None:
-            self._library()
-        elif self._site.load.seeded:
-            require_claims(recipe.server, recipe.command)
-        return granted
-
-    def _library(self) -> str:
-        site = self._site
-        return site.library or library_for(read_manifest(site.folder).formats, adapter=bool(site.adapter))
-
-    def _build(self, granted: Granted, engine: Engine) -> str:
-        """Describe the software that computes the answers, for the `opened` statement and every receipt."""
-        if (recipe := granted.request.recipe) and isinstance(engine, Cell):
-            server = f"{recipe.server} of recipe {recipe_digest(recipe)}"
-            return f"mythos {__version__}, {server}, walls {engine.walls}"
-        library = self._library()
-        return f"mythos {__version__}, {library} {importlib.metadata.version(library)}"
-
-    def _granted(self, site: Site) -> Granted:
-        granted = check(site.grant, self._follower.update(), Instant.now())
-        if isinstance(granted, Refused):
-            raise GrantError(granted.reason, found=granted.cite, code=granted.code)
-        if granted.hub_key != self._signer.verify_key:
-            raise GrantError(
-                "the grant is for another hub", expected=granted.hub_key.id, found=self._signer.verify_key.id
-            )
-        if granted.request.purpose.partition(":")[0] != site.purpose:
-            raise GrantError(
-                "the grant is for another purpose",
-                expected=site.purpose,
-                found=granted.request.purpose,
-                code="other_purpose",
-                advice=f"Ask for one: mythos grant request --purpose {site.purpose}",
-            )
-        places = {granted.request.hub.country} if granted.request.hub.country else hub_places(granted.request)
-        if site.region and site.region not in places:
-            allowed = " or ".join(sorted(places))
-            message = "--region contradicts the grant"
-            raise GrantError(message, expected=allowed, found=site.region, code="other_country")
-        manifest = read_manifest(site.folder)
-        if manifest.digest != granted.request.manifest:
-            raise InputError(
-                "this is not the sealed folder that was granted",
-                expected=str(granted.request.manifest),
-                found=str(manifest.digest),
-            )
-        return granted
-
-    async def _open(self, engine: Engine, granted: list[Granted], ready: list[list[str]]) -> Serving:
-        recipe = granted[0].request.recipe
-        hello = await engine.prepare(recipe) if recipe and isinstance(engine, Cell) else engine.hello
-        now, keys = Instant.now(), (hello["publicKey"], hello.get("adapterKey", ""))
-        parts = zip(self._site.parts, granted, ready, keys, strict=False)
-        self._parts = [await self._request_release(*part, now) for part in parts]
-        self._receipts.hold(held=False)  # the approvers accepted this hub, so its statements may be published
-        self._renewal = 0
-        self._ends = ends = [(part.site.grant, part.about) for part in self._parts]
-        await self._receipts.post([], **{self._fact: _encode_ends(ends), self._trace: _trace_of(engine)})
-        try:  # from here on a wipe is always logged
-            return await self._unless_revoked(self._load(engine, now))
-        except BaseException as error:
-            self._opening = None
-            await engine.close()
-            code = error.code if isinstance(error, MythosError) else "stopped"
-            await self._log_end(engine, ends, Ended(code, "the weights were released and never served"))
-            raise
-
-    async def _load(self, engine: Engine, now: Instant) -> Serving:
-        """Send the engine its shares, and renew its lease until it serves."""
-        first, *adapters = self._parts
-        async with self._socket(engine) as listen:
-            release = {
-                **first.message,
-                "alias": self._parts[-1].about.name,
-                "listen": str(listen),
-                "load": dataclasses.asdict(self._site.load) | {"threads": self._site.load.threads or cores()},
-                "adapter": [part.message for part in adapters],
-                **({} if self._leave is None else {"alone": ALONE}),
-            }
-            if adapters:  # the engine checks that approvers of this root released both
-                root = (await asyncio.to_thread(self._follower.latest)).root
-                release["trustRoot"] = root.to_dict() if root else {}
-            reply = await engine.release({**release, **self._site.message}, _STALL_SECONDS)
-            leases = [await self._log_opened(engine, reply, now)]
-            renewing = asyncio.create_task(
-                renewals(self, leases[0], leases.append) if self._renews else asyncio.sleep(0)
-            )
-            ready, noted = asyncio.create_task(engine.until_ready(_STALL_SECONDS)), b""
-            try:
-                while not ready.done():
-                    await asyncio.wait([ready], timeout=_POLL_SECONDS)
-                    if (trace := _trace_of(engine)) != noted:  # the trace grows when the server starts
-                        await self._receipts.post([], **{self._trace: (noted := trace)})
-                ready.result()
-            finally:
-                renewing.cancel()
-                ready.cancel()
-        return leases[-1]
-
-    async def _unless_revoked(self, opening: Coroutine[Any, Any, Serving]) -> Serving:
-        """Run an opening, which can take hours; abort it on a revocation or if a second host appears."""
-        loading = asyncio.create_task(opening)
-        watches = [asyncio.create_task(self.revoked())]
-        if self._site.purpose == "serve":
-            watches += [asyncio.create_task(self._announce_presence(part)) for part in self._parts]
-        try:
-            await asyncio.wait([loading, *watches], return_when=asyncio.FIRST_COMPLETED)
-            if ended := next((task.result() for task in watches if task.done()), None):
-                raise GrantError(f"{ended.code}: {ended.detail}", code=ended.code)
-            return loading.result()
-        finally:
-            for task in (loading, *watches):
-                task.cancel()
-            await asyncio.gather(loading, *watches, return_exceptions=True)
-
-    async def _log_opened(self, engine: Engine, reply: Frame, now: Instant) -> Serving:
-        until, build = Instant.parse(reply["until"]), self._build(self._parts[0].granted, engine)
-        statements: list[Statement] = []
-        for part, opened in zip(self._parts, [reply, *reply.get("adapter", ())], strict=True):
-            manifest = Digest.parse(opened["manifest"])
-            grant, size = part.site.grant, opened["bytes"]
-            act = predicates.Opened(grant, manifest, build, size, Instant.now(), replica=part.site.replica)
-            statements += [act.statement(part.about), self._lease_statement(part, 0, now, until)]
-        first, last = self._parts[0], self._parts[-1]
-        lease = {
-            "grant": str(first.site.grant),
-            "releaseRequest": str(Digest.of(first.signed)),
-            "renewal": 0,
-            "from": str(now),
-            "until": str(until),
-            "approvers": list(first.answers),
-        }
-        if first.granted.request.replicas > 1:
-            lease["replica"] = first.site.replica
-        if last is not first:
-            lease |= {"adapterGrant": str(last.site.grant), "base": str(first.about.digest)}
-        if (recipe := first.granted.request.recipe) and isinstance(engine, Cell):
-            lease |= {"recipe": str(recipe_digest(recipe)), "walls": engine.walls}
-        self._refused = ""
-        serving = self._serving(engine, lease, reply["bytes"])
-        await self._receipts.post(statements, **{self._state: self._resume_state(serving)})
-        return serving
-
-    def _serving(self, engine: Engine, lease: Mapping[str, Any], size: int) -> Serving:
-        about, until = self._parts[-1].about, Instant.parse(lease["until"])
-        build = self._build(self._parts[0].granted, engine)
-        return self._with_grant_terms(
-            Serving(engine, about.name, about.digest, build, lease, until, size=size)
-        )
-
-    def _with_grant_terms(self, serving: Serving) -> Serving:
-        """Return `serving` with the strictest of each term of the grants that it now runs under."""
-        requests = [part.granted.request for part in self._parts]
-        return replace(
-            serving,
-            retention_days=min(request.retention_days for request in requests),
-            attested=all(request.hardware for request in requests),
-            egress=min(map(egress_part, requests)),
-            grant_until=min(part.granted.not_after for part in self._parts),
-            withheld=frozenset(name for request in requests for name in request.withheld),
-            parent_tokens=min(filter(None, map(parent_part, requests)), default=None),
-        )
-
-    def _resume_state(self, serving: Serving) -> bytes:
-        """Serialise what the next front needs to resume this engine; see `_restore`."""
-        parts = [[encode64(part.signed), list(part.answers)] for part in self._parts]
-        state = {"build": serving.build, "size": serving.size, "renewal": self._renewal, "parts": parts}
-        return json.dumps({**state, "lease": dict(serving.lease)}).encode()
-
-    async def _ready(self, site: Site, granted: Granted) -> list[str]:
-        """Return a quorum of approvers who would release now. If they refuse, log a `refused` statement."""
-        try:
-            return await self._services.ready(site.approvers, granted, self._presence(site, granted))
-        except GrantError as error:
-            await self._log_refusal(granted, error)
-            raise
-
-    async def _request_release(
-        self, site: Site, granted: Granted, ready: list[str], key: str, now: Instant
-    ) -> _ReleasedFolder:
-        """Ask the approvers of one grant for their shares. If they refuse, log a `refused` statement."""
-        request, nonce = granted.request, secrets.token_hex(32)
-        try:
-            evidence = await self._proof(site, granted, release_about(site.grant, key, nonce))
-            message = ReleaseRequest(
-                grant=site.grant,
-                hub=request.hub.name,
-                engine_key=key,
-                nonce=nonce,
-                evidence=_evidence_digest(evidence),
-                requested_at=now,
-                instance=site.instance,
-                session=self._session,
-                boot=site.boot,
-                replica=site.replica,
-            )
-            signed = sign_message(message, request.weights, self._signer)
-            answers = await self._services.shares(
-                site.approvers, granted, ready, with_evidence(signed, evidence)
-            )
-            return _ReleasedFolder(site, granted, signed, answers)
-        except GrantError as error:
-            await self._log_refusal(granted, error)
-            raise
-
-    async def _proof(self, site: Site, granted: Granted, about: Json) -> bytes:
-        """Hardware evidence covering each reachable approver's nonce; empty if the grant requires none."""
-        if not granted.request.hardware:
-            return b""
-        if site.machine is None:
-            raise GrantError(
-                "the grant is for hardware that proves itself, and this hub was given none",
-                code="no_hardware",
-            )
-        replies = await ask_all(site.approvers, holders(granted), "/v1/nonce", b"")
-        nonces = [nonce for answer in replies.answers.values() if (nonce := _nonce_in(answer))]
-        if not nonces:
-            raise next(iter(replies.errors.values()), HubError("no release service gave a nonce"))
-        record = await asyncio.to_thread(self._follower.latest)
-        known = (record.root.platforms if record.root else None) or {}
-        gpus = any(known[name].gpus for name in granted.request.hardware if name in known)
-        prove = functools.partial(site.machine.prove, about, nonces, gpus=gpus, now=Instant.now())
-        return await asyncio.to_thread(prove)
+        # If several end together, the order of the list lets a revocation win.
+        async with _until_first_ends(tasks):
+            finished = [task for task in tasks if task.done()]
+            return finished[0].result()
 
     async def revoked(self) -> Ended:
         """Wait until the log shows that one of the grants is revoked."""
         return await until_revoked(self._follower, [part.site.grant for part in self._parts])
 
-    @contextlib.asynccontextmanager
-    async def _socket(self, engine: Engine) -> AsyncGenerator[Path]:
-        """Yield the socket path for the inference library's server while it starts; unlink it afterwards."""
-        path = self._site.runtime / f"engine-{engine.pid}.sock"
-        path.unlink(missing_ok=True)
+    async def _until_switched(self, serving: Serving) -> Serving:
+        """Wait until the hub is given another usable grant or its own is renewed, and switch to it."""
+        while True:
+            await asyncio.sleep(_POLL_SECONDS)
+
+            if requested := await self._switches.requested():
+                switched = await self._take_requested_grant(serving, requested)
+            else:
+                switched = await self._take_renewed_grant(serving)
+
+            if switched is not None:
+                return switched
+
+    async def _take_requested_grant(self, serving: Serving, requested: str) -> Serving | None:
+        """Switch to the grant that a command asked for, and record the outcome. None if nothing changed."""
+        if any(str(part.site.grant) == requested for part in self._parts):
+            await self._switches.answer(requested)  # It is in use already, so no opening is spent.
+            return None
+
         try:
-            yield path
+            switched = await self._switch_grant(serving, Digest.parse(requested))
+        except (MythosError, OSError) as error:  # The engine keeps its current grant.
+            await self._switches.answer(requested, str(error))
+            return None
+
+        await self._switches.answer(requested)
+        return switched
+
+    async def _take_renewed_grant(self, serving: Serving) -> Serving | None:
+        """Switch to a renewal of one of the grants, if the log has one and its shares can be had now."""
+        record = await asyncio.to_thread(self._follower.remembered)  # `revoked` keeps it current.
+
+        for part in self._parts:
+            renewal = renewal_of(part.site.grant, record)
+            if renewal is None or not self._renewal_attempts.is_due(renewal):
+                continue
+
+            try:
+                switched = await self._switch_grant(serving, renewal)
+            except (MythosError, OSError) as error:  # The engine keeps its current grant.
+                self._renewal_attempts.failed(renewal, error)
+                continue
+
+            _LOG.info("took the renewal %s, which ends at %s", renewal, switched.grant_until)
+            return switched
+
+        return None
+
+    async def _switch_grant(self, serving: Serving, new_grant: Digest) -> Serving:
+        """Repeat the key release under another grant, without restarting the engine."""
+        number, site = await asyncio.to_thread(self._site_for_grant, new_grant)
+        granted = await asyncio.to_thread(self._require_grant, site)
+
+        # Protocol 10, Switching: send `ask_anew`, get a release for the engine's new key, and send `go_on`.
+        try:
+            ready = await self._client.ready_approvers(site, granted)
+            now = Instant.now()
+            key_reply = await serving.process.new_release_key(number)
+            part = await self._client.request_release(site, granted, ready, key_reply["publicKey"], now)
         finally:
-            path.unlink(missing_ok=True)
+            self._services.waiting_for = ()  # The engine serves on, so nothing waits.
+
+        reply = await serving.process.switch_grant({**part.to_frame(), "part": number})
+        until = Instant.parse(reply["until"])
+
+        former_grant = self._parts[number].site.grant
+        self._parts[number] = part
+        self._site = site if number == _BASE else replace(self._site, adapter=site)
+
+        lease = _describe_switched_lease(serving.lease, number, part, now, until)
+        serving = self._with_grant_terms(replace(serving, lease=lease, until=until))
+
+        open_grant = OpenGrant(new_grant, part.subject)
+        statement = _lease_statement(part, 0, now, until)
+        await self._journal.record_switch(open_grant, statement, self._state_to_resume(serving))
+        await self._switches.record_successor(former_grant, new_grant)
+        return serving
+
+    def _site_for_grant(self, leaf: Digest) -> tuple[int, Site]:
+        """Return the number of the part whose manifest a grant names, and its site under that grant."""
+        advice = "To open another version or recipe beside this one, name its folder with --sealed."
+
+        logged = self._follower.latest().act(leaf, predicates.Grant)
+        if logged is not None:
+            _, grant = logged
+            for number, site in enumerate(self._site.parts):
+                if read_manifest(site.folder).digest != grant.request.manifest:
+                    continue
+
+                # An open engine cannot change its server.
+                if self._parts and grant.request.recipe != self._parts[_BASE].granted.request.recipe:
+                    raise GrantError("the grant is for another recipe", advice=advice, code="other_recipe")
+
+                return number, replace(site, grant=leaf)
+
+        raise GrantError(
+            "no grant of what this hub serves", found=str(leaf), advice=advice, code="other_seal"
+        )
+
+    async def _with_current_grants(self, site: Site) -> Site:
+        """Return the site with each grant replaced by its latest successor, applying any pending switch."""
+        successors = await self._switches.successors()
+
+        if requested := await self._switches.requested():
+            try:
+                number, new_site = await asyncio.to_thread(self._site_for_grant, Digest.parse(requested))
+                successors = with_successor(successors, site.parts[number].grant, new_site.grant)
+                await self._switches.answer(requested, successors=successors)
+            except GrantError as error:
+                await self._switches.answer(requested, str(error))
+
+        grant = last_successor(site.grant, successors)
+        adapter = await self._with_current_grants(site.adapter) if site.adapter else None
+        return replace(site, grant=grant, adapter=adapter)
+
+    async def _with_renewed_grants(self, site: Site) -> Site:
+        """Return the site with the grants that renewed its own while no engine was open."""
+        record = await asyncio.to_thread(self._follower.latest)
+        if renewal := renewal_of(site.grant, record):
+            await self._switches.record_successor(site.grant, renewal)
+            site = replace(site, grant=renewal)
+
+        if site.adapter:
+            site = replace(site, adapter=await self._with_renewed_grants(site.adapter))
+        return site
+
+    # Logging an engine's end
+
+    async def wiped(self, serving: Serving, ended: Ended, /) -> None:
+        """Log that the engine and its plaintext weights are gone, and an incident if that was unplanned."""
+        await self._journal.log_end(serving.process, ended)
 
     async def recover(self) -> None:
         """Log the wipe of an engine whose hub was killed."""
-        if stored := await self._receipts.fact(self._fact):
-            trace = await self._receipts.fact(self._trace)
-            ended = Ended("hub_killed", "the hub ended without saying so; its engine ended with it")
-            empty = not trace or await is_gone(strict_json.loads(trace))
-            await self._log_wiped(self._decode_ends(stored), ended, empty=empty)
+        await self._journal.recover(self._site.grant)
 
-    def _decode_ends(self, stored: bytes) -> list[tuple[Digest, Subject]]:
-        """Parse the output of `_encode_ends`."""
-        rows = strict_json.loads(stored)
-        if rows and isinstance(rows[0], str):  # the previous version stored one name and digest
-            rows = [[str(self._site.grant), *rows]]
-        return [(Digest.parse(g), Subject(name, Digest.parse(d))) for g, name, d in rows]
+    # Describing what is served
 
-    async def _log_end(self, engine: Engine, ends: Sequence[tuple[Digest, Subject]], ended: Ended) -> None:
-        """Log the wipe once no process of the engine is left. A worker can hang in a GPU's driver."""
-        emptied = asyncio.ensure_future(engine.wait_until_empty())
-        try:
-            if not (await asyncio.wait([emptied], timeout=_EXIT_SECONDS))[0]:
-                _LOG.warning("processes of the engine are still there; `wiped` is logged when they are gone")
-                if ended.code == "stopped":  # the next start logs the wipe
-                    return
-            await self._log_wiped(ends, ended, empty=await emptied)
-        finally:
-            emptied.cancel()
+    @property
+    def _served_model(self) -> Subject:
+        """The model that answers: the adapter if there is one, and otherwise the base."""
+        return self._parts[-1].subject
 
-    async def _log_wiped(self, ends: Sequence[tuple[Digest, Subject]], ended: Ended, *, empty: bool) -> None:
-        now, reason = Instant.now(), f"{ended.code}: {ended.detail}"
-        statements = [
-            predicates.Wiped(grant, reason, now, replica=self._site.replica).statement(about)
-            for grant, about in ends
-            if empty
-        ]
-        if not empty:
-            reason = f"{ended.code}: nobody saw the cell's last process end, so no wipe is stated"
-        if not empty or ended.code not in {"stopped", "replaced", "lease_ended", "grant_ended", "revoked"}:
-            incident = predicates.Incident(
-                kind="engine-ended",
-                severity="warning",
-                hub=self._signer.verify_key.id,
-                description=reason,
-                acts=tuple(grant for grant, _ in ends),
-                occurred_at=now,
-                reported_at=now,
-            )
-            statements.append(incident.statement(ends[-1][1]))
-        await self._receipts.post(statements, **dict.fromkeys((self._fact, self._state, self._trace), b""))
+    def _serving(self, engine: Engine, lease: Mapping[str, Any], size: int) -> Serving:
+        """Describe an open engine to the rest of the hub."""
+        model = self._served_model
+        until = Instant.parse(lease["until"])
+        build = self._build(self._parts[_BASE].granted, engine)
 
-    async def _log_refusal(self, granted: Granted, error: GrantError) -> None:
-        if error.code == self._refused:
-            return
-        self._refused = error.code
-        refused = predicates.Refused(granted.leaf, error.message, error.code, Instant.now())
-        about = Subject(granted.request.model, granted.request.weights)
-        await self._receipts.post([refused.statement(about)])
+        serving = Serving(engine, model.name, model.digest, build, lease, until, size=size)
+        return self._with_grant_terms(serving)
 
+    def _with_grant_terms(self, serving: Serving) -> Serving:
+        """Return `serving` with the strictest of each term of the grants that it now runs under."""
+        requests = [part.granted.request for part in self._parts]
 
-def _with_successor(moved: Mapping[str, str], former: Digest, taken: Digest) -> dict[str, str]:
-    """Record a grant's successor. A grant that is used again loses its own, or a restart would follow it."""
-    return {old: new for old, new in moved.items() if old != str(taken)} | {str(former): str(taken)}
+        withheld: set[str] = set()
+        parent_token_limits: list[int] = []
+        for request in requests:
+            withheld.update(request.withheld)
+            if limit := parent_part(request):
+                parent_token_limits.append(limit)
+
+        return replace(
+            serving,
+            retention_days=min(request.retention_days for request in requests),
+            attested=all(request.hardware for request in requests),
+            egress=min(egress_part(request) for request in requests),
+            grant_until=min(part.granted.not_after for part in self._parts),
+            withheld=frozenset(withheld),
+            parent_tokens=min(parent_token_limits, default=None),
+        )
+
+    def _build(self, granted: Granted, engine: Engine) -> str:
+        """Describe the software that computes the answers, for the `opened` statement and every receipt."""
+        recipe = granted.request.recipe
+        if recipe and isinstance(engine, Cell):
+            server = f"{recipe.server} of recipe {recipe_digest(recipe)}"
+            return f"mythos {__version__}, {server}, walls {engine.walls}"
+
+        library = self._library()
+        return f"mythos {__version__}, {library} {importlib.metadata.version(library)}"
+
+    def _library(self) -> str:
+        """Return the inference library of Mythos's own engine: the site's, or the one that the files need."""
+        if self._site.library:
+            return self._site.library
+
+        formats = read_manifest(self._site.folder).formats
+        return library_for(formats, adapter=bool(self._site.adapter))
 
 
-def _encode_ends(ends: Sequence[tuple[Digest, Subject]]) -> bytes:
-    """Serialise the engine's grants and weights, so that a killed hub can log their wipe later."""
-    return json.dumps([[str(grant), about.name, str(about.digest)] for grant, about in ends]).encode()
+async def _public_keys(engine: Engine, recipe: predicates.Recipe | None) -> tuple[str, str]:
+    """Return a new engine's HPKE keys for the base and for an adapter. A cell first checks its server."""
+    greeting = engine.hello
+    if recipe and isinstance(engine, Cell):
+        greeting = await engine.prepare(recipe)
+
+    return greeting["publicKey"], greeting.get("adapterKey", "")
 
 
-def _trace_of(engine: Engine) -> bytes:
-    """Serialise the data with which a restarted front can check that a cell has no process left."""
-    return json.dumps(engine.trace).encode() if isinstance(engine, Cell) else b""
+def _describe_first_lease(
+    parts: Sequence[ReleasedPart], engine: Engine, now: Instant, until: Instant
+) -> dict[str, Any]:
+    """Return `Serving.lease` for an engine that has just opened these parts."""
+    base, *adapters = parts
+    lease: dict[str, Any] = {
+        "grant": str(base.site.grant),
+        "releaseRequest": str(base.release_request),
+        "renewal": 0,
+        "from": str(now),
+        "until": str(until),
+        "approvers": list(base.answers),
+    }
+
+    if base.granted.request.replicas > 1:
+        lease["replica"] = base.site.replica
+
+    if adapters:
+        lease["adapterGrant"] = str(adapters[0].site.grant)
+        lease["base"] = str(base.subject.digest)
+
+    recipe = base.granted.request.recipe
+    if recipe and isinstance(engine, Cell):
+        lease["recipe"] = str(recipe_digest(recipe))
+        lease["walls"] = engine.walls
+
+    return lease
 
 
-def _nonce_in(answer: bytes) -> str | None:
-    """Read a service's nonce. One service's bad answer must not stop a quorum of the others."""
-    with contextlib.suppress(ValueError, KeyError, TypeError):
-        return str(strict_json.loads(answer)["nonce"])
-    return None
+def _describe_switched_lease(
+    former: Mapping[str, Any], number: int, part: ReleasedPart, now: Instant, until: Instant
+) -> dict[str, Any]:
+    """Return `Serving.lease` after the part with this number has switched to another grant."""
+    grant_field = "grant" if number == _BASE else "adapterGrant"
+    lease = {**former, grant_field: str(part.site.grant), "renewal": 0, "from": str(now), "until": str(until)}
+
+    if part.granted.request.replicas > 1:
+        lease["replica"] = part.site.replica
+
+    return lease
 
 
-def _evidence_digest(evidence: bytes) -> str | None:
-    return str(Digest.of(evidence)) if evidence else None
+def _lease_statement(part: ReleasedPart, renewal: int, now: Instant, until: Instant) -> Statement:
+    """Return the `lease` statement for one part. The lease of the release itself is renewal 0."""
+    lease = predicates.Lease(part.site.grant, renewal, now, until, replica=part.site.replica)
+    return lease.statement(part.subject)
+
+
+def _encode_answers(replies: Replies) -> list[str]:
+    """Return the approvers' answers in base64, as a frame carries them."""
+    return [encode64(answer) for answer in replies.answers.values()]
+
+
+@contextlib.asynccontextmanager
+async def _until_first_ends(tasks: Sequence[asyncio.Task[Any]]) -> AsyncGenerator[None]:
+    """Enter the block once one of the tasks has ended. On leaving it, cancel the others and wait for them."""
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        yield
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+
+@contextlib.contextmanager
+def _temporary_socket_path(folder: Path, engine: Engine) -> Generator[Path]:
+    """Yield the socket path for the inference library's server while it starts; unlink it afterwards."""
+    path = folder / f"engine-{engine.pid}.sock"
+    path.unlink(missing_ok=True)
+
+    try:
+        yield path
+    finally:
+        path.unlink(missing_ok=True)
