@@ -29,9 +29,11 @@ from cryptography.hazmat.primitives.serialization import load_der_public_key
 from mythos.errors import AttestationError
 from mythos.units import Digest, Instant
 
-_CONSTRAINTS: Final = "2.5.29.19"
-_LONGEST: Final = 8
-_SALT: Final = 48
+_BASIC_CONSTRAINTS_OID: Final = "2.5.29.19"
+_MIN_CHAIN_LENGTH: Final = 2
+_MAX_CHAIN_LENGTH: Final = 8
+_PSS_SALT_BYTES: Final = 48
+_DER_SEQUENCE_TAG: Final = b"\x30"
 _PEM: Final = re.compile(rb"-----BEGIN (?:CERTIFICATE|X509 CRL)-----(.+?)-----END", re.DOTALL)
 
 
@@ -59,6 +61,8 @@ class _Validity:
 
 @asn1.sequence
 class _Body:
+    """The signed part of a certificate, which RFC 5280 calls TBSCertificate."""
+
     version: Annotated[int, asn1.Explicit(0)]
     serial: int
     algorithm: asn1.TLV
@@ -71,6 +75,8 @@ class _Body:
 
 @asn1.sequence
 class _Constraints:
+    """The extension BasicConstraints, which says whether a certificate may issue others."""
+
     authority: Annotated[bool, asn1.Default(False)]
     length: int | None
 
@@ -88,18 +94,24 @@ class Certificate:
     @property
     def authority(self) -> bool:
         """Whether it may issue certificates."""
-        value = self.extensions.get(_CONSTRAINTS)
+        value = self.extensions.get(_BASIC_CONSTRAINTS_OID)
         return value is not None and asn1.decode_der(_Constraints, value).authority
 
 
 def blocks(data: bytes) -> list[bytes]:
     """Return the DER blocks of a DER or PEM file; none for any other file."""
-    if data[:1] == b"\x30":
+    if data.startswith(_DER_SEQUENCE_TAG):
         return [data]
-    try:
-        return [base64.b64decode(b"".join(block.split()), validate=True) for block in _PEM.findall(data)]
-    except ValueError:
-        return []
+
+    decoded: list[bytes] = []
+    for pem_body in _PEM.findall(data):
+        without_white_space = b"".join(pem_body.split())
+        try:
+            decoded.append(base64.b64decode(without_white_space, validate=True))
+        except ValueError:
+            return []
+
+    return decoded
 
 
 def valid_until(certificate: bytes) -> Instant:
@@ -110,7 +122,7 @@ def valid_until(certificate: bytes) -> Instant:
 
 
 def chain(certificates: Sequence[bytes], roots: Collection[Digest], now: Instant) -> list[Certificate]:
-    """Verify a chain from its root down; the certificates in the order given.
+    """Verify a chain from its root down, and return its certificates in the order given.
 
     Args:
         certificates: DER, the leaf first, the root last.
@@ -120,33 +132,41 @@ def chain(certificates: Sequence[bytes], roots: Collection[Digest], now: Instant
     Raises:
         AttestationError: `unknown_root`, `certificate` (a signature, a date or the form is wrong).
     """
-    if not 2 <= len(certificates) <= _LONGEST:
-        raise _wrong("a chain from the signing key to the vendor's root", f"{len(certificates)} certificates")
-    if Digest.of(certificates[-1]) not in roots:
+    if not _MIN_CHAIN_LENGTH <= len(certificates) <= _MAX_CHAIN_LENGTH:
+        expected = "a chain from the signing key to the vendor's root"
+        raise _invalid_certificate(expected, f"{len(certificates)} certificates")
+
+    *below_root, root = certificates
+    if Digest.of(root) not in roots:
         raise AttestationError(
             "the certificates do not lead to a hardware vendor's root",
-            found=str(Digest.of(certificates[-1])),
+            found=str(Digest.of(root)),
             code="unknown_root",
             advice="Give the vendor's own chain, with its root last.",
         )
-    issuer = read(certificates[-1], now)
-    validated = [issuer]
-    for data in reversed(certificates[:-1]):
-        if not signed_by(issuer.key, data) or not issuer.authority:
-            raise _wrong("a certificate signed by its issuer", "another signature")
-        above, issuer = issuer, read(data, now)
-        if issuer.issuer != above.subject:
-            raise _wrong("a certificate that names its issuer", "another issuer")
-        validated.insert(0, issuer)
-    return validated
+
+    verified = [read(root, now)]
+    for der in reversed(below_root):
+        issuer = verified[0]
+        if not signed_by(issuer.key, der) or not issuer.authority:
+            raise _invalid_certificate("a certificate signed by its issuer", "another signature")
+
+        certificate = read(der, now)
+        if certificate.issuer != issuer.subject:
+            raise _invalid_certificate("a certificate that names its issuer", "another issuer")
+
+        verified.insert(0, certificate)
+
+    return verified
 
 
 def signed_by(key: ec.EllipticCurvePublicKey | rsa.RSAPublicKey, data: bytes) -> bool:
-    """Whether a key signed a certificate or a revocation list (DER); the signed body is not parsed."""
+    """Tell whether a key signed a certificate or a revocation list (DER). The signed body is not parsed."""
     try:
         outer = asn1.decode_der(_SignedStructure, data)
     except ValueError as error:
-        raise _wrong("DER", str(error)[:120]) from error
+        raise _invalid_certificate("DER", str(error)[:120]) from error
+
     return verify_signature(key, outer.signature.as_bytes(), asn1.encode_der(outer.body))
 
 
@@ -156,12 +176,14 @@ def verify_signature(
     """Verify a signature with the algorithm that vendors use for this key type."""
     try:
         if isinstance(key, rsa.RSAPublicKey):
-            scheme = padding.PSS(padding.MGF1(hashes.SHA384()), _SALT)
+            scheme = padding.PSS(padding.MGF1(hashes.SHA384()), _PSS_SALT_BYTES)
             key.verify(signature, data, scheme, hashes.SHA384())
         else:
-            key.verify(signature, data, ec.ECDSA(hashes.SHA256() if key.key_size == 256 else hashes.SHA384()))
+            digest = hashes.SHA256() if key.key_size == 256 else hashes.SHA384()
+            key.verify(signature, data, ec.ECDSA(digest))
     except InvalidSignature:
         return False
+
     return True
 
 
@@ -169,6 +191,7 @@ def p384(key: object, r: bytes, s: bytes, data: bytes) -> bool:
     """Verify a P-384 signature given as two big-endian integers."""
     if not isinstance(key, ec.EllipticCurvePublicKey) or not isinstance(key.curve, ec.SECP384R1):
         return False
+
     signature = encode_dss_signature(int.from_bytes(r, "big"), int.from_bytes(s, "big"))
     return verify_signature(key, signature, data)
 
@@ -187,75 +210,121 @@ def refuse_revoked(
     Raises:
         AttestationError: `revoked_certificate`, `revocations_expired`, `revocations_missing`.
     """
-    issuers, known, ended = certificates[1:], dict[bytes, set[int]](), dict[bytes, Instant]()
-    for data in lists:
-        issuer = next((one for one in issuers if signed_by(one.key, data)), None)
+    # Both are by the issuer's name.
+    revoked_serials: dict[bytes, set[int]] = {}
+    outdated_until: dict[bytes, Instant] = {}
+
+    for der in lists:
+        issuer = _signer_of(der, certificates[1:])
         if issuer is None:
             continue
-        try:
-            read = x509.load_der_x509_crl(data)
-            begins, ends = (
-                _instant(read.last_update_utc),
-                _instant(read.next_update_utc or read.last_update_utc),
-            )
-            serials = {one.serial_number for one in read}
-        except ValueError as error:  # what the signature does not cover was changed
-            raise _wrong("a revocation list", str(error)[:120]) from error
-        if begins <= now < ends:
-            known.setdefault(issuer.subject, set()).update(serials)
+
+        revocation_list = _read_revocation_list(der)
+        if revocation_list.begins <= now < revocation_list.ends:
+            revoked_serials.setdefault(issuer.subject, set()).update(revocation_list.serials)
         else:
-            ended[issuer.subject] = ends
-    for one in certificates:
-        if one.serial in known.get(one.issuer, ()):
+            outdated_until[issuer.subject] = revocation_list.ends
+
+    for certificate in certificates:
+        if certificate.serial in revoked_serials.get(certificate.issuer, ()):
             raise AttestationError(
                 "the vendor has revoked a certificate of this hardware",
-                found=f"serial number {one.serial:x}",
+                found=f"serial number {certificate.serial:x}",
                 code="revoked_certificate",
             )
+
     for issuer in certificates[-needed:]:
-        if issuer.subject in known:
-            continue
-        if issuer.subject in ended:
-            raise AttestationError(
-                "the certificate revocation list is out of date",
-                expected=f"one in force at {now}",
-                found=f"until {ended[issuer.subject]}",
-                code="revocations_expired",
-                advice="Give the vendor's newest list.",
-            )
-        raise AttestationError(
-            "there is no certificate revocation list for this hardware",
-            expected="the maker's, in DER",
-            code="revocations_missing",
-            advice="Give the revocation lists along with the certificates.",
+        if issuer.subject not in revoked_serials:
+            raise _no_current_list(outdated_until.get(issuer.subject), now)
+
+
+@dataclass(frozen=True, slots=True)
+class _RevocationList:
+    """The serial numbers that an issuer has revoked, and the time for which it says so."""
+
+    serials: set[int]
+    begins: Instant
+    ends: Instant
+
+
+def _signer_of(revocation_list: bytes, issuers: Sequence[Certificate]) -> Certificate | None:
+    """Return the issuer who signed a revocation list, or None if the list belongs to another chain."""
+    for issuer in issuers:
+        if signed_by(issuer.key, revocation_list):
+            return issuer
+
+    return None
+
+
+def _read_revocation_list(der: bytes) -> _RevocationList:
+    """Read a list whose signature is verified. One that names no next update is never current."""
+    try:
+        parsed = x509.load_der_x509_crl(der)
+        begins = _instant(parsed.last_update_utc)
+        ends = _instant(parsed.next_update_utc or parsed.last_update_utc)
+        serials = {revoked.serial_number for revoked in parsed}
+    except ValueError as error:  # A part that the signature does not cover was changed.
+        raise _invalid_certificate("a revocation list", str(error)[:120]) from error
+
+    return _RevocationList(serials, begins, ends)
+
+
+def _no_current_list(outdated_until: Instant | None, now: Instant) -> AttestationError:
+    """Return the error for an issuer that has only an outdated revocation list, or none."""
+    if outdated_until is not None:
+        return AttestationError(
+            "the certificate revocation list is out of date",
+            expected=f"one in force at {now}",
+            found=f"until {outdated_until}",
+            code="revocations_expired",
+            advice="Give the vendor's newest list.",
         )
+
+    return AttestationError(
+        "there is no certificate revocation list for this hardware",
+        expected="the maker's, in DER",
+        code="revocations_missing",
+        advice="Give the revocation lists along with the certificates.",
+    )
 
 
 def read(data: bytes, now: Instant) -> Certificate:
-    """Read a certificate that is known to be genuine."""
+    """Read a certificate that is known to be genuine, and require that it is valid now."""
     try:
         outer = asn1.decode_der(_SignedStructure, data)
         body = cast("_Body", outer.body.parse(_Body))  # pyright: ignore[reportUnknownMemberType]
+
+        # The outer algorithm is not signed, so it has to equal the inner one.
         if asn1.encode_der(outer.algorithm) != asn1.encode_der(body.algorithm):
             raise ValueError("two algorithms for one signature")
+
         key = load_der_public_key(asn1.encode_der(body.key))
     except (ValueError, UnsupportedAlgorithm) as error:
-        raise _wrong("a certificate", str(error)[:120]) from error
+        raise _invalid_certificate("a certificate", str(error)[:120]) from error
+
     if not isinstance(key, ec.EllipticCurvePublicKey | rsa.RSAPublicKey):
-        raise _wrong("an RSA or elliptic-curve key", type(key).__name__)
-    begins, ends = (_instant(one.as_datetime()) for one in (body.validity.begins, body.validity.ends))
+        raise _invalid_certificate("an RSA or elliptic-curve key", type(key).__name__)
+
+    begins = _instant(body.validity.begins.as_datetime())
+    ends = _instant(body.validity.ends.as_datetime())
     if not begins <= now < ends:
-        raise _wrong(f"valid at {now}", f"from {begins} to {ends}")
-    extensions = {one.name.dotted_string: one.value for one in body.extensions}
-    subject, issuer = asn1.encode_der(body.subject), asn1.encode_der(body.issuer)
-    return Certificate(body.serial, subject, issuer, key, extensions)
+        raise _invalid_certificate(f"valid at {now}", f"from {begins} to {ends}")
+
+    return Certificate(
+        serial=body.serial,
+        subject=asn1.encode_der(body.subject),
+        issuer=asn1.encode_der(body.issuer),
+        key=key,
+        extensions={extension.name.dotted_string: extension.value for extension in body.extensions},
+    )
 
 
 def _instant(time: datetime) -> Instant:
+    """Convert a certificate's time, which is UTC if it names no zone."""
     return Instant.of(time.replace(tzinfo=time.tzinfo or UTC))
 
 
-def _wrong(expected: str, found: str) -> AttestationError:
+def _invalid_certificate(expected: str, found: str) -> AttestationError:
     return AttestationError(
         "a hardware certificate is invalid", expected=expected, found=found, code="certificate"
     )

@@ -71,7 +71,7 @@ class Evidence(Record):
     statuses: tuple[str, ...] = ()
 
     def to_bytes(self) -> bytes:
-        """Canonical JSON."""
+        """Return the canonical JSON that a machine sends."""
         return canonical(self.to_dict())
 
 
@@ -120,9 +120,10 @@ def gpu_nonce(about: Json, nonces: Sequence[str]) -> bytes:
 
 
 def report_data(about: Json, nonces: Sequence[str], gpus: Sequence[GpuEvidence]) -> bytes:
-    """The 64 bytes that the processor is to put into its report."""
-    shown = [str(Digest.of(canonical(gpu.to_dict()))) for gpu in gpus]
-    return hashlib.sha512(canonical({"about": about, "gpus": shown, "nonces": list(nonces)})).digest()
+    """Return the 64 bytes that the processor is to put into its report."""
+    gpu_digests = [str(Digest.of(canonical(gpu.to_dict()))) for gpu in gpus]
+    bound_data = canonical({"about": about, "gpus": gpu_digests, "nonces": list(nonces)})
+    return hashlib.sha512(bound_data).digest()
 
 
 def read(data: bytes) -> Evidence:
@@ -134,25 +135,25 @@ def read(data: bytes) -> Evidence:
     return Evidence.from_dict(parse_canonical(data, LIMIT))
 
 
-def quote_of(shown: Evidence, now: Instant, makers: Makers, lists: Sequence[bytes] = ()) -> Quote:
+def quote_of(evidence: Evidence, now: Instant, makers: Makers, lists: Sequence[bytes] = ()) -> Quote:
     """Verify and return the processor's quote; `lists` are additional revocation lists.
 
     Raises:
         AttestationError: as `snp.verify` and `tdx.verify`; `other_hardware` for a kind that is not known.
     """
-    report = decode64(shown.report, what="the report")
-    if shown.kind == TDX:
-        return tdx.verify(report, shown.collateral, now, makers.intel)
-    if shown.kind != SEV_SNP:
-        raise AttestationError(
-            "unknown kind of hardware",
-            expected="sev-snp or tdx",
-            found=shown.kind[:40],
-            code="other_hardware",
-        )
-    certificates = [decode64(one, what="a certificate") for one in shown.certificates]
-    sent = [decode64(one, what="a revocation list") for one in shown.revocations]
-    return snp.verify(report, certificates, [*sent, *lists], now, makers.amd)
+    report = decode64(evidence.report, what="the report")
+
+    if evidence.kind == TDX:
+        return tdx.verify(report, evidence.collateral, now, makers.intel)
+
+    if evidence.kind == SEV_SNP:
+        certificates = [decode64(text, what="a certificate") for text in evidence.certificates]
+        sent_lists = [decode64(text, what="a revocation list") for text in evidence.revocations]
+        return snp.verify(report, certificates, [*sent_lists, *lists], now, makers.amd)
+
+    raise AttestationError(
+        "unknown kind of hardware", expected="sev-snp or tdx", found=evidence.kind[:40], code="other_hardware"
+    )
 
 
 SHOW: Final[Json] = {"act": "show"}
@@ -165,9 +166,14 @@ def examined(data: bytes, now: Instant, makers: Makers | None = None) -> Examine
     Raises:
         AttestationError: it is not genuine, or is bound to something else.
     """
-    makers, evidence = makers or Makers(), read(data)
+    makers = makers or Makers()
+    evidence = read(data)
+
     quote = quote_of(evidence, now, makers)
-    gpus, switches = _split_devices(_devices(evidence, quote, SHOW, now, makers))
+    _require_binding(quote, evidence, SHOW)
+    devices = _verify_devices(evidence, SHOW, now, makers)
+
+    gpus, switches = _split_devices(devices)
     return Examined(Digest.of(data), quote, gpus, switches=switches)
 
 
@@ -199,46 +205,66 @@ def judge(
     Raises:
         AttestationError: with a code for every reason.
     """
-    makers, evidence = makers or Makers(), read(data)
-    if not any(map(asked, evidence.nonces)):
+    makers = makers or Makers()
+    evidence = read(data)
+
+    # Protocol 13, step 1: one of the nonces is a current nonce of this service.
+    if not any(asked(nonce) for nonce in evidence.nonces):
         raise AttestationError(
             "the evidence does not contain a current nonce of this approver",
             found=f"{len(evidence.nonces)} nonces",
             code="stale_nonce",
             advice="Ask the approver for a new nonce, and attest again.",
         )
+
+    # Protocol 13, step 2: the report verifies up to the vendor's root, and its guest is closed to the host.
     quote = quote_of(evidence, now, makers, lists)
-    devices = _devices(evidence, quote, about, now, makers, statuses)
+
+    # Protocol 13, step 3: the report's user data binds it to the request, the nonces and the GPUs' reports.
+    _require_binding(quote, evidence, about)
+
+    # Protocol 13, step 4: each GPU report verifies up to NVIDIA's root, and has the right nonce.
+    devices = _verify_devices(evidence, about, now, makers, statuses)
+
+    # Protocol 13, step 5: the machine matches one of the platforms.
+    platform = match(quote, devices, platforms, countries)
+
     gpus, switches = _split_devices(devices)
-    return Proven(
-        Digest.of(data), quote, gpus, match(quote, devices, platforms, countries), switches=switches
-    )
+    return Proven(Digest.of(data), quote, gpus, platform, switches=switches)
 
 
-def _devices(
-    evidence: Evidence, quote: Quote, about: Json, now: Instant, makers: Makers, held: Sequence[bytes] = ()
-) -> list[nvidia.GpuReport]:
-    """Check that the processor's report is bound to this request and the device reports, and verify those."""
+def _require_binding(quote: Quote, evidence: Evidence, about: Json) -> None:
+    """Require that the processor's report covers `about`, and the nonces and GPU reports of the evidence."""
     if quote.data != report_data(about, evidence.nonces, evidence.gpus):
         raise AttestationError(
             "the report is not bound to this engine, this grant and these nonces",
             found=quote.data.hex()[:32],
             code="report_data",
         )
-    if len(evidence.statuses) > ocsp.MOST:
+
+
+def _verify_devices(
+    evidence: Evidence, about: Json, now: Instant, makers: Makers, own_statuses: Sequence[bytes] = ()
+) -> list[nvidia.GpuReport]:
+    """Verify the report of each GPU and switch, with the host's OCSP responses and the verifier's own."""
+    if len(evidence.statuses) > ocsp.MAX_RESPONSES:
         raise MalformedError(
             "the evidence has too many OCSP responses",
-            expected=f"at most {ocsp.MOST}",
+            expected=f"at most {ocsp.MAX_RESPONSES}",
             advice="Delete the hub's *.ocsp files of GPUs that it no longer has.",
         )
+
     nonce = gpu_nonce(about, evidence.nonces)
-    statuses = [*(decode64(text, what="an OCSP response") for text in evidence.statuses), *held]
-    return [_device(gpu, nonce, now, makers, statuses) for gpu in evidence.gpus]
+    sent_statuses = [decode64(text, what="an OCSP response") for text in evidence.statuses]
+    statuses = [*sent_statuses, *own_statuses]
+
+    return [_verify_device(gpu, nonce, now, makers, statuses) for gpu in evidence.gpus]
 
 
-def _device(
+def _verify_device(
     gpu: GpuEvidence, nonce: bytes, now: Instant, makers: Makers, statuses: Sequence[bytes]
 ) -> nvidia.GpuReport:
+    """Verify that one GPU or switch is in a confidential mode, and verify its report."""
     if gpu.mode not in {ON, PROTECTED_PCIE}:
         raise AttestationError(
             "a GPU or a switch does not protect its memory from the host",
@@ -246,9 +272,11 @@ def _device(
             found=gpu.mode[:40],
             code="gpu_open",
         )
+
     certificates = [decode64(text, what="a certificate") for text in gpu.certificates]
     report = decode64(gpu.report, what="a report")
     device = nvidia.verify(report, certificates, nonce, now, makers.nvidia, statuses)
+
     # Older drivers do not sign the mode; then the mode that the attested guest reported is used.
     return replace(device, protected_pcie=device.protected_pcie or gpu.mode == PROTECTED_PCIE)
 
@@ -257,7 +285,9 @@ def _split_devices(
     devices: Sequence[nvidia.GpuReport],
 ) -> tuple[tuple[nvidia.GpuReport, ...], tuple[nvidia.GpuReport, ...]]:
     """Return the GPUs and the switches."""
-    return tuple(d for d in devices if not d.is_switch), tuple(d for d in devices if d.is_switch)
+    gpus = tuple(device for device in devices if not device.is_switch)
+    switches = tuple(device for device in devices if device.is_switch)
+    return gpus, switches
 
 
 def encoded(parts: Sequence[bytes]) -> tuple[str, ...]:

@@ -23,10 +23,13 @@ from mythos.units import Instant
 if TYPE_CHECKING:
     from mythos.custody.hardware.evidence import Makers, Proven
 
-FRESH: Final = 300.0
-"""Seconds for which a nonce can be answered."""
-_TIME: Final = 8
-_RANDOM: Final = 16
+_NONCE_LIFETIME_SECONDS: Final = 300.0
+_TOLERANCE_SECONDS: Final = 1.0
+"""A nonce still counts if the clock has been set back by this much since it was issued."""
+
+_TIME_BYTES: Final = 8
+_RANDOM_BYTES: Final = 16
+_MICROS_PER_SECOND: Final = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,18 +48,26 @@ class Examiner:
 
     def nonce(self, now: Instant) -> str:
         """Return a new nonce in hex."""
-        payload = (now.micros // 1_000_000).to_bytes(_TIME, "big") + os.urandom(_RANDOM)
+        seconds = now.micros // _MICROS_PER_SECOND
+        payload = seconds.to_bytes(_TIME_BYTES, "big") + os.urandom(_RANDOM_BYTES)
         return (payload + self._mac(payload)).hex()
 
     def asked(self, nonce: str, now: Instant) -> bool:
-        """Whether this examiner issued the nonce recently."""
+        """Tell whether this examiner issued the nonce recently."""
         try:
             data = bytes.fromhex(nonce)
         except ValueError:
             return False
-        payload, code = data[: _TIME + _RANDOM], data[_TIME + _RANDOM :]
-        since = now.since(Instant(int.from_bytes(payload[:_TIME], "big") * 1_000_000))
-        return hmac.compare_digest(code, self._mac(payload)) and -1 <= since <= FRESH
+
+        payload = data[: _TIME_BYTES + _RANDOM_BYTES]
+        mac = data[_TIME_BYTES + _RANDOM_BYTES :]
+        if not hmac.compare_digest(mac, self._mac(payload)):
+            return False
+
+        # Protocol 13: a service recognises its nonce for 300 seconds.
+        issued_seconds = int.from_bytes(payload[:_TIME_BYTES], "big")
+        age = now.since(Instant(issued_seconds * _MICROS_PER_SECOND))
+        return -_TOLERANCE_SECONDS <= age <= _NONCE_LIFETIME_SECONDS
 
     def examine(
         self,
@@ -88,7 +99,10 @@ class Examiner:
         )
 
     def _read_files(self, pattern: str) -> list[bytes]:
-        return [path.read_bytes() for path in sorted(self.lists.glob(pattern))] if self.lists else []
+        """Return the contents of the approver's own revocation files that match a pattern."""
+        if self.lists is None:
+            return []
+        return [path.read_bytes() for path in sorted(self.lists.glob(pattern))]
 
     def _mac(self, payload: bytes) -> bytes:
         return hmac.digest(self._key, payload, hashlib.sha256)

@@ -27,22 +27,32 @@ BOARD_GPUS: Final = 8
 BOARD_SWITCHES: Final = 4
 """Protected PCIe exists only for a whole HGX board."""
 
-_REQUEST: Final = 37
+# A report is the request, followed by the response:
+#   header | measurements | the device's nonce | length | opaque fields | signature
+_REQUEST_BYTES: Final = 37
 _NONCE: Final = slice(4, 36)
-_SIGNATURE: Final = 96
-_IDENTITIES: Final = ("2.23.133.5.4.1", "2.23.133.5.4.1.1")
+_RESPONSE_HEADER_BYTES: Final = 8
+_MEASUREMENTS_LENGTH: Final = slice(_REQUEST_BYTES + 5, _REQUEST_BYTES + 8)
+_DEVICE_NONCE_BYTES: Final = 32
+_OPAQUE_LENGTH: Final = struct.Struct("<H")
+_FIELD_NUMBER_AND_LENGTH: Final = struct.Struct("<HH")
+_P384_INTEGER_BYTES: Final = 48
+
+_FIRMWARE_DIGEST_BYTES: Final = 48
+_TCB_INFO_OIDS: Final = ("2.23.133.5.4.1", "2.23.133.5.4.1.1")
 """TCG DICE TcbInfo, as Hopper and as Blackwell name it: the firmware that a certificate is for."""
 
-# The fields beside the measurements, numbered as in NVIDIA's attestation SDK.
-_DRIVER: Final = 3
-_BIOS: Final = 6
-_FIRMWARE: Final = 20
-_SWITCHES: Final = 22
+# The opaque fields beside the measurements, numbered as in NVIDIA's attestation SDK.
+_DRIVER_FIELD: Final = 3
+_BIOS_FIELD: Final = 6
+_FIRMWARE_FIELD: Final = 20
+_SWITCHES_FIELD: Final = 22
 """In a GPU's report, the ID of the switch at each link. In a switch's report, the switch's own ID."""
-_GPUS: Final = 26
-_MODE: Final = 36
-_PROTECTED_PCIE: Final = 2
-_ID: Final = 8
+_GPUS_FIELD: Final = 26
+_MODE_FIELD: Final = 36
+
+_PROTECTED_PCIE_MODE: Final = 2
+_DEVICE_ID_BYTES: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,8 +110,11 @@ def verify(
         AttestationError: as `certificates.chain` and `ocsp.is_good`; `gpu_signature`, `gpu_nonce`,
             `gpu_firmware`.
     """
+    # Protocol 13, step 4: the report verifies up to NVIDIA's root.
     signer, chip, *_ = chain(certificates, roots, now)
-    facts = _signed_facts(report, signer)
+    fields = _parse_fields(_verified_opaque_data(report, signer))
+
+    # Protocol 13, step 4: it has the nonce that binds it to this request.
     if report[_NONCE] != nonce:
         raise AttestationError(
             "the GPU's report contains another nonce",
@@ -109,20 +122,33 @@ def verify(
             found=report[_NONCE].hex(),
             code="gpu_nonce",
         )
-    is_switch = _GPUS in facts
-    if _FIRMWARE in facts or not is_switch:  # a switch need not state its firmware's digest
-        _check_firmware(facts.get(_FIRMWARE, b""), signer)
-    bios = facts.get(_BIOS, b"").ljust(5, b"\0")
+
+    # Only a switch lists GPUs. A switch need not state its firmware's digest.
+    is_switch = _GPUS_FIELD in fields
+    if _FIRMWARE_FIELD in fields or not is_switch:
+        _check_firmware(fields.get(_FIRMWARE_FIELD, b""), signer)
+
+    switch_ids = _device_ids(fields.get(_SWITCHES_FIELD, b""))
+    if is_switch:
+        bios = _text(fields.get(_BIOS_FIELD, b"")).lower()
+        gpu_ids = _device_ids(fields[_GPUS_FIELD][: BOARD_GPUS * _DEVICE_ID_BYTES])
+    else:
+        bios = _gpu_bios_version(fields.get(_BIOS_FIELD, b""))
+        gpu_ids = None
+
+        # A GPU writes a switch's ID in the opposite byte order from the switch itself.
+        switch_ids = frozenset(switch_id[::-1] for switch_id in switch_ids)
+
+    mode = int.from_bytes(fields.get(_MODE_FIELD, b""), "little")
     return GpuReport(
-        driver=_text(facts.get(_DRIVER, b"")),
-        bios=_text(bios).lower() if is_switch else (bios[3::-1] + bios[4:5]).hex("."),
+        driver=_text(fields.get(_DRIVER_FIELD, b"")),
+        bios=bios,
         processor=Digest.of(chip.subject),
         serial=f"{chip.serial:x}",
         hopper=not is_switch and b"GH100" in chip.subject,
-        protected_pcie=int.from_bytes(facts.get(_MODE, b""), "little") == _PROTECTED_PCIE,
-        # A GPU writes a switch's ID in the opposite byte order from the switch itself.
-        switches=frozenset(name if is_switch else name[::-1] for name in _ids(facts.get(_SWITCHES, b""))),
-        gpus=_ids(facts[_GPUS][: BOARD_GPUS * _ID]) if is_switch else None,
+        protected_pcie=mode == _PROTECTED_PCIE_MODE,
+        switches=switch_ids,
+        gpus=gpu_ids,
         vouched=ocsp.is_good(certificates, responses, now),
     )
 
@@ -135,64 +161,104 @@ def check_board(gpus: Sequence[GpuReport], switches: Sequence[GpuReport]) -> Non
     Raises:
         AttestationError: `switch_missing`, `gpu_missing`, `gpu_wiring`.
     """
-    attested = frozenset(name for switch in switches for name in switch.switches)
-    if len(attested) != BOARD_SWITCHES:
+    attested_switch_ids: frozenset[bytes] = frozenset()
+    for switch in switches:
+        attested_switch_ids |= switch.switches
+
+    if len(attested_switch_ids) != BOARD_SWITCHES:
         raise AttestationError(
             "these Hopper GPUs exchange plain text through NVSwitches that are not all attested",
             expected=f"{BOARD_SWITCHES} switches",
-            found=f"{len(attested)}",
+            found=f"{len(attested_switch_ids)}",
             code="switch_missing",
             advice="Give the machine the whole board in Protected PCIe mode, and install libnvidia-nscq.",
         )
-    if (count := len({gpu.serial for gpu in gpus})) != BOARD_GPUS:
+
+    gpu_serials = {gpu.serial for gpu in gpus}
+    if len(gpu_serials) != BOARD_GPUS:
         raise AttestationError(
             "not every GPU of the board is attested",
             expected=f"{BOARD_GPUS}",
-            found=f"{count}",
+            found=f"{len(gpu_serials)}",
             code="gpu_missing",
         )
-    wired = {switch.gpus or frozenset() for switch in switches}
-    if any(gpu.switches != attested for gpu in gpus) or [len(seen) for seen in wired] != [BOARD_GPUS]:
+
+    gpus_see_these_switches = all(gpu.switches == attested_switch_ids for gpu in gpus)
+    gpus_seen = switches[0].gpus or frozenset()
+    switches_agree = all(switch.gpus == gpus_seen for switch in switches)
+
+    if not (gpus_see_these_switches and switches_agree and len(gpus_seen) == BOARD_GPUS):
         raise AttestationError(
             "the GPUs and the attested switches are not wired to each other alone", code="gpu_wiring"
         )
 
 
-def _signed_facts(report: bytes, signer: Certificate) -> Mapping[int, bytes]:
-    """Verify the signature, and return the fields beside the measurements by their number."""
+def _verified_opaque_data(report: bytes, signer: Certificate) -> bytes:
+    """Verify a report's signature, and return its opaque data, which is the last part that is signed."""
+    measurements_length = int.from_bytes(report[_MEASUREMENTS_LENGTH], "little")
+    length_position = _REQUEST_BYTES + _RESPONSE_HEADER_BYTES + measurements_length + _DEVICE_NONCE_BYTES
     try:
-        start = _REQUEST + 8 + int.from_bytes(report[_REQUEST + 5 : _REQUEST + 8], "little") + 32
-        (length,) = struct.unpack_from("<H", report, start)
+        (opaque_length,) = _OPAQUE_LENGTH.unpack_from(report, length_position)
     except struct.error as error:
         raise _refused("the GPU's report is truncated", f"{len(report)} bytes") from error
-    at, end = start + 2, start + 2 + length
-    signature, rest = report[end : end + _SIGNATURE], report[end + _SIGNATURE :]
-    if any(rest) or not p384(signer.key, signature[:48], signature[48:], report[:end]):
+
+    opaque_start = length_position + _OPAQUE_LENGTH.size
+    signed_end = opaque_start + opaque_length
+
+    # The signature is two integers. Only zeros may follow it.
+    unsigned_part = report[signed_end:]
+    r = unsigned_part[:_P384_INTEGER_BYTES]
+    s = unsigned_part[_P384_INTEGER_BYTES : 2 * _P384_INTEGER_BYTES]
+    padding = unsigned_part[2 * _P384_INTEGER_BYTES :]
+    if any(padding) or not p384(signer.key, r, s, report[:signed_end]):
         raise _refused("the report is not signed by this GPU", f"{len(report)} bytes")
+
+    return report[opaque_start:signed_end]
+
+
+def _parse_fields(opaque_data: bytes) -> Mapping[int, bytes]:
+    """Return the opaque fields by their numbers. Each is written as its number, its length and its value."""
     fields: dict[int, bytes] = {}
-    while at + 4 <= end:
-        kind, length = struct.unpack_from("<HH", report, at)
-        fields[kind] = report[at + 4 : min(at + 4 + length, end)]
-        at += 4 + length
+
+    position = 0
+    while position + _FIELD_NUMBER_AND_LENGTH.size <= len(opaque_data):
+        number, length = _FIELD_NUMBER_AND_LENGTH.unpack_from(opaque_data, position)
+        position += _FIELD_NUMBER_AND_LENGTH.size
+
+        fields[number] = opaque_data[position : position + length]
+        position += length
+
     return fields
 
 
-def _check_firmware(firmware: bytes, signer: Certificate) -> None:
-    if len(firmware) != 48 or not any(firmware in signer.extensions.get(name, b"") for name in _IDENTITIES):
+def _check_firmware(firmware_digest: bytes, signer: Certificate) -> None:
+    """Require that the signing key's certificate names the firmware that the report states."""
+    is_certified = any(firmware_digest in signer.extensions.get(oid, b"") for oid in _TCB_INFO_OIDS)
+    if len(firmware_digest) != _FIRMWARE_DIGEST_BYTES or not is_certified:
         raise AttestationError(
             "the certificate is not for the firmware that the GPU runs",
-            found=firmware.hex()[:32],
+            found=firmware_digest.hex()[:32],
             code="gpu_firmware",
         )
 
 
-def _ids(data: bytes) -> frozenset[bytes]:
-    """Split a list of device IDs; that of an unused link is zero."""
-    return frozenset(data[at : at + _ID] for at in range(0, len(data), _ID)) - {bytes(_ID)}
+def _gpu_bios_version(field: bytes) -> str:
+    """Format a GPU's BIOS version as NVIDIA does: the first four bytes in reverse, then the fifth."""
+    padded = field.ljust(5, b"\0")
+    in_display_order = padded[:4][::-1] + padded[4:5]
+    return in_display_order.hex(".")
 
 
-def _text(data: bytes) -> str:
-    return data.rstrip(b"\0").decode("ascii", "replace")
+def _device_ids(field: bytes) -> frozenset[bytes]:
+    """Split a list of device IDs, and leave out the zeros that stand for an unused link."""
+    starts = range(0, len(field), _DEVICE_ID_BYTES)
+    ids = frozenset(field[start : start + _DEVICE_ID_BYTES] for start in starts)
+    return ids - {bytes(_DEVICE_ID_BYTES)}
+
+
+def _text(field: bytes) -> str:
+    """Decode a field of text, which is padded with zeros."""
+    return field.rstrip(b"\0").decode("ascii", "replace")
 
 
 def _refused(message: str, found: str) -> AttestationError:

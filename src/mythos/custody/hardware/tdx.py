@@ -23,8 +23,23 @@ from mythos.units import Digest, Instant
 ROOT: Final = Digest.parse("sha256:44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3")
 """Intel's root certificate."""
 
-_HEADER: Final = 48
-_BODY: Final = {4: 584, 5: 0}
+# The lengths in bytes of a quote's fixed parts.
+_HEADER_BYTES: Final = 48
+_VERSION_4_BODY_BYTES: Final = 584
+_SIGNATURE_AND_KEY_BYTES: Final = 128
+_ENCLAVE_REPORT_AND_SIGNATURE_BYTES: Final = 448
+
+# The fields that say how much follows them.
+_SHORT_LENGTH: Final = struct.Struct("<H")
+_LENGTH: Final = struct.Struct("<I")
+_TYPE_AND_LENGTH: Final = struct.Struct("<HI")
+
+# The types of certification data.
+_PCK_CHAIN_TYPE: Final = 5
+_ENCLAVE_REPORT_TYPE: Final = 6
+
+_TDX_TEE_TYPE: Final = 0x81
+
 _REGISTERS: Final = {
     "mr_td": "mrtd",
     "rt_mr0": "rtmr0",
@@ -38,14 +53,19 @@ _REGISTERS: Final = {
     "mr_signer_seam": "mrSignerSeam",
     "seam_attributes": "seamAttributes",
 }
-_PARTS: Final = ("module", "moduleMajor", "microcode")
+"""The names that a platform gives the registers, by the library's names."""
+
+_FIRMWARE_COMPONENTS: Final = ("module", "moduleMajor", "microcode")
 """The versions in the first bytes of TEE_TCB_SVN."""
 
+# The bits of a machine's attributes.
 _DEBUG: Final = 0xFF
 _MIGRATION: Final = 1 << 29
 _SEPT_VE_DISABLE: Final = 1 << 28
 """Without this attribute the host can make the machine fault at an address of its choice."""
-_KNOWN: Final = _SEPT_VE_DISABLE | 1 << 27 | 1 << 30 | 1 << 31 | 1 << 63
+_PROCESSOR_FEATURES: Final = 1 << 27 | 1 << 30 | 1 << 31 | 1 << 63  # LASS, PKS, KL and PERFMON
+_KNOWN_ATTRIBUTES: Final = _SEPT_VE_DISABLE | _PROCESSOR_FEATURES
+
 _CERTIFICATE: Final = re.compile(rb"-----BEGIN CERTIFICATE-----\n.+?\n-----END CERTIFICATE-----\n", re.DOTALL)
 
 _CODES: Final = (
@@ -89,47 +109,61 @@ def verify(quote: bytes, collateral: str, now: Instant, root: bytes | None = Non
             expected="dcap-qvl",
             advice=f"Install it: {install_command('attestation')}",
         ) from error
-    seconds = now.micros // 1_000_000
-    validated = chain(certificates(quote), {ROOT if root is None else Digest.of(root)}, now)
+
+    # Protocol 13, step 2: the quote verifies up to the vendor's root, with current revocation lists.
+    root_digest = ROOT if root is None else Digest.of(root)
+    verified_chain = chain(certificates(quote), {root_digest}, now)
+
     try:
         parsed_collateral = dcap_qvl.QuoteCollateralV3.from_json(collateral)
     except ValueError as error:
         raise _refused("Intel's collateral cannot be read", "collateral", str(error)) from error
-    refuse_revoked(
-        validated,
-        [one for one in (parsed_collateral.root_ca_crl, parsed_collateral.pck_crl) if one],
-        now,
-        needed=2,
-    )
+
+    # Both the root and the intermediate issue a list.
+    lists = [der for der in (parsed_collateral.root_ca_crl, parsed_collateral.pck_crl) if der]
+    refuse_revoked(verified_chain, lists, now, needed=2)
+
+    seconds = now.micros // 1_000_000
     try:
         verifier = dcap_qvl.QuoteVerifier(root)
-        claims = verifier.verify_with_policy(
-            quote, parsed_collateral, seconds, dcap_qvl.QuotePolicy.claims_only(seconds)
-        )
+        policy = dcap_qvl.QuotePolicy.claims_only(seconds)
+        claims = verifier.verify_with_policy(quote, parsed_collateral, seconds, policy)
     except ValueError as error:
-        reason = str(error)
-        code = next((code for words, code in _CODES if words in reason), "quote_signature")
-        raise _refused("the quote is invalid", code, reason) from error
+        raise _refused("the quote is invalid", _code_for(str(error)), str(error)) from error
+
     return _to_quote(strict_json.loads(claims.to_json()))
 
 
+def _code_for(library_message: str) -> str:
+    """Return the error code for the library's reason to refuse a quote."""
+    for phrase, code in _CODES:
+        if phrase in library_message:
+            return code
+
+    return "quote_signature"
+
+
 def _to_quote(claims: Mapping[str, Any]) -> Quote:
-    if claims["header"]["tee_type"] != 0x81:
-        raise _refused("not an Intel TDX quote", "quote_signature", f"{claims['header']['tee_type']}")
-    report = _flat(next(iter(claims["report"].values())))
+    """Check the claims of a verified quote, as the library returns them, and convert them."""
+    tee_type = claims["header"]["tee_type"]
+    if tee_type != _TDX_TEE_TYPE:
+        raise _refused("not an Intel TDX quote", "quote_signature", f"{tee_type}")
+
+    # The library puts the report under one key, which names its version.
+    versioned_report = next(iter(claims["report"].values()))
+    report = _flat(versioned_report)
+
+    # Protocol 13, step 2: its guest cannot be debugged or migrated.
     attributes = int.from_bytes(bytes.fromhex(report["td_attributes"]), "little")
-    if attributes & _DEBUG:
-        raise host_access_error("its host can debug it", "debug", f"attributes {attributes:#x}")
-    if attributes & _MIGRATION:
-        raise host_access_error("it can be migrated", "migration", f"attributes {attributes:#x}")
-    if attributes & ~_KNOWN or not attributes & _SEPT_VE_DISABLE:
-        raise host_access_error("its attributes allow something unknown", "policy", f"{attributes:#x}")
-    begun = bytes.fromhex(report["tee_tcb_svn"])
-    present = bytes.fromhex(report.get("tee_tcb_svn2", report["tee_tcb_svn"]))
-    versions = map(min, begun, present)
-    firmware = dict(zip(_PARTS, versions, strict=False)) | {"evaluation": claims["tcb"]["eval_data_number"]}
+    _require_closed_attributes(attributes)
+
+    firmware = _oldest_firmware(report)
+    firmware["evaluation"] = claims["tcb"]["eval_data_number"]
+
     registers = {name: bytes.fromhex(report[field]) for field, name in _REGISTERS.items() if field in report}
-    certificate = claims["platform"]["pck"]
+    chip_certificate = claims["platform"]["pck"]
+    is_smt_off = chip_certificate["smt_enabled"] == "False"
+
     return Quote(
         kind="tdx",
         registers=nonzero_registers(registers),
@@ -137,9 +171,32 @@ def _to_quote(claims: Mapping[str, Any]) -> Quote:
         data=bytes.fromhex(report["report_data"]),
         verdict=claims["tcb"]["status"],
         advisories=tuple(claims["tcb"]["advisory_ids"]),
-        chip=bytes(certificate["ppid"]).hex(),
-        features=("smt-off",) if certificate["smt_enabled"] == "False" else (),
+        chip=bytes(chip_certificate["ppid"]).hex(),
+        features=("smt-off",) if is_smt_off else (),
     )
+
+
+def _require_closed_attributes(attributes: int) -> None:
+    """Refuse a machine whose attributes allow debugging, migration or anything unknown."""
+    if attributes & _DEBUG:
+        raise host_access_error("its host can debug it", "debug", f"attributes {attributes:#x}")
+    if attributes & _MIGRATION:
+        raise host_access_error("it can be migrated", "migration", f"attributes {attributes:#x}")
+    if attributes & ~_KNOWN_ATTRIBUTES or not attributes & _SEPT_VE_DISABLE:
+        raise host_access_error("its attributes allow something unknown", "policy", f"{attributes:#x}")
+
+
+def _oldest_firmware(report: Mapping[str, str]) -> dict[str, int]:
+    """Return each component's version at the guest's launch or now, whichever is older."""
+    launch_versions = bytes.fromhex(report["tee_tcb_svn"])
+    current_versions = bytes.fromhex(report.get("tee_tcb_svn2", report["tee_tcb_svn"]))
+
+    return {
+        component: min(at_launch, current)
+        for component, at_launch, current in zip(
+            _FIRMWARE_COMPONENTS, launch_versions, current_versions, strict=False
+        )
+    }
 
 
 def _flat(report: Mapping[str, Any]) -> dict[str, str]:
@@ -156,25 +213,62 @@ def _flat(report: Mapping[str, Any]) -> dict[str, str]:
 def certificates(quote: bytes) -> list[bytes]:
     """Return a quote's certificate chain (DER), checking that the unsigned parts are canonical."""
     try:
-        at = _HEADER + _BODY[int.from_bytes(quote[:2], "little")]
-        if at == _HEADER:
-            at += 6 + struct.unpack_from("<HI", quote, at)[1]
-        (size,) = struct.unpack_from("<I", quote, at)
-        end = at + 4 + size
-        kind, inner = struct.unpack_from("<HI", quote, at + 4 + 128)
-        at += 4 + 128 + 6
-        (extra,) = struct.unpack_from("<H", quote, at + 448)
-        form, length = struct.unpack_from("<HI", quote, at + 450 + extra)
-        text = quote[at + 456 + extra : end]
-        pem_blocks = _CERTIFICATE.findall(text)
-        certificates = [ssl.PEM_cert_to_DER_cert(one.decode("ascii")) for one in pem_blocks]
-        again = "".join(map(ssl.DER_cert_to_PEM_cert, certificates)).encode()
-    except (struct.error, KeyError, ValueError) as error:
+        pem, is_framed_exactly = _find_chain(quote)
+        chain_der = [ssl.PEM_cert_to_DER_cert(block.decode("ascii")) for block in _CERTIFICATE.findall(pem)]
+        canonical_pem = "".join(ssl.DER_cert_to_PEM_cert(der) for der in chain_der).encode()
+    except (struct.error, ValueError) as error:
         raise _refused("not a quote of version 4 or 5", "quote_signature", quote[:4].hex()) from error
-    whole = (kind, form, inner, length) == (6, 5, end - at, len(text))
-    if not whole or any(quote[end:]) or text not in {again, again + b"\0"}:
+
+    if not is_framed_exactly or pem not in {canonical_pem, canonical_pem + b"\0"}:
         raise _refused("the quote is not in canonical form", "quote_signature", f"{len(quote)} bytes")
-    return certificates
+
+    return chain_der
+
+
+def _find_chain(quote: bytes) -> tuple[bytes, bool]:
+    """Return the PEM text of a quote's chain, and whether all types, lengths and padding around it are right.
+
+    After the quote's header and body come these parts. All of them end at the same place:
+
+        signature data        length | the quote's signature and key | certification data of type 6
+        type 6                type, length | the quoting enclave's report and its signature
+                              | length, authentication data | certification data of type 5
+        type 5                type, length | the chain
+    """
+    position = _end_of_body(quote)
+    (signature_data_length,) = _LENGTH.unpack_from(quote, position)
+    position += _LENGTH.size
+    end = position + signature_data_length
+
+    position += _SIGNATURE_AND_KEY_BYTES
+    outer_type, outer_length = _TYPE_AND_LENGTH.unpack_from(quote, position)
+    position += _TYPE_AND_LENGTH.size
+    is_outer_exact = outer_type == _ENCLAVE_REPORT_TYPE and position + outer_length == end
+
+    position += _ENCLAVE_REPORT_AND_SIGNATURE_BYTES
+    (authentication_length,) = _SHORT_LENGTH.unpack_from(quote, position)
+    position += _SHORT_LENGTH.size + authentication_length
+
+    inner_type, inner_length = _TYPE_AND_LENGTH.unpack_from(quote, position)
+    position += _TYPE_AND_LENGTH.size
+    pem = quote[position:end]
+    is_inner_exact = inner_type == _PCK_CHAIN_TYPE and inner_length == len(pem)
+
+    is_padding_zero = not any(quote[end:])
+    return pem, is_outer_exact and is_inner_exact and is_padding_zero
+
+
+def _end_of_body(quote: bytes) -> int:
+    """Return where a quote's body ends. Version 4 has a fixed length, and version 5 states it."""
+    version = int.from_bytes(quote[:2], "little")
+    if version == 4:
+        return _HEADER_BYTES + _VERSION_4_BODY_BYTES
+
+    if version == 5:
+        _, body_length = _TYPE_AND_LENGTH.unpack_from(quote, _HEADER_BYTES)
+        return _HEADER_BYTES + _TYPE_AND_LENGTH.size + body_length
+
+    raise ValueError(f"version {version}")
 
 
 def _refused(message: str, code: str, found: str) -> AttestationError:
