@@ -14,7 +14,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from mythos.cli._options import as_option, home_option, json_option, log_option
+from mythos.cli._options import as_option, home_option, json_option, log_option, stacked
 from mythos.home.layout import Home
 from mythos.home.party import Party
 
@@ -28,7 +28,8 @@ def acting(party: str = "owner") -> Callable[[Callable[..., None]], Callable[...
             with Party(home, party, log) as acting_party:
                 function(acting_party, **options)
 
-        return home_option(as_option(party, any_role=True)(log_option(json_option(wrapper))))
+        add_options = stacked(home_option, as_option(party, any_role=True), log_option, json_option)
+        return add_options(wrapper)
 
     return decorate
 
@@ -41,4 +42,5 @@ def reading(function: Callable[..., None]) -> Callable[..., None]:
         with Party(home, "owner", log) as reader:
             function(reader, **options)
 
-    return home_option(log_option(json_option(wrapper)))
+    add_options = stacked(home_option, log_option, json_option)
+    return add_options(wrapper)

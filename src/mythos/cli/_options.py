@@ -46,13 +46,19 @@ def stacked(*options: Callable[[Any], Any]) -> Callable[[_F], _F]:
 
 def named(items: Sequence[str]) -> dict[str, str]:
     """Parse `NAME=TEXT` options into a dictionary."""
-    pairs = dict(item.split("=", 1) for item in items if "=" in item)
-    if wrong := [item for item in items if "=" not in item]:
-        raise InputError("the option value has no '='", expected="NAME=TEXT", found=wrong[0][:80])
-    return pairs
+    texts_by_name: dict[str, str] = {}
+    for item in items:
+        if "=" not in item:
+            raise InputError("the option value has no '='", expected="NAME=TEXT", found=item[:80])
+
+        name, _, text = item.partition("=")
+        texts_by_name[name] = text
+
+    return texts_by_name
 
 
 def _to_home(_context: click.Context, _parameter: click.Parameter, path: Path) -> Home:
+    """Open the home that `--home` names, and use its certificates for this process's connections."""
     home = open_home(path)
     home.use_tls()
     return home
@@ -90,7 +96,8 @@ def as_option(default: str, *, any_role: bool = False) -> Callable[[_F], _F]:
 
         substitute = "" if is_fixed else ", or else the party that this data directory holds"
         help_ = f"The party whose keys to use. Default: {default}{substitute}."
-        return cast("_F", click.option("--as", "party", default=default, metavar="PARTY", help=help_)(call))
+        add_option = click.option("--as", "party", default=default, metavar="PARTY", help=help_)
+        return cast("_F", add_option(call))
 
     return decorate
 

@@ -10,11 +10,19 @@ from typing import Any, Final
 import click
 
 _JSON: Final = "mythos.json"
+_ALLOWED_WHITE_SPACE: Final = "\n\t\u3000"  # The last is the ideographic space of Japanese text.
 
 
 def plain(text: str) -> str:
     """Escape control and bidirectional characters, since the text may contain untrusted names."""
-    return "".join(c if c.isprintable() or c in "\n\t\u3000" else f"⟨U+{ord(c):04X}⟩" for c in text)
+    return "".join(_printable(character) for character in text)
+
+
+def _printable(character: str) -> str:
+    """Return a character itself if it is safe to print, and otherwise its code point."""
+    if character.isprintable() or character in _ALLOWED_WHITE_SPACE:
+        return character
+    return f"⟨U+{ord(character):04X}⟩"
 
 
 def note_json(context: click.Context, _option: click.Parameter, given: bool) -> None:
@@ -32,10 +40,11 @@ def emit(document: Any, line: str = "") -> None:
     """Print the result: `document` under `--json`, else the human-readable `line`."""
     if wants_json():
         encoding = sys.stdout.encoding or "utf-8"  # None when a test or a drill captures the output
-        utf8 = encoding.lower() in {"utf-8", "utf8"}
-        sys.stdout.write(json.dumps(document, ensure_ascii=not utf8) + "\n")
+        is_utf8 = encoding.lower() in {"utf-8", "utf8"}
+        sys.stdout.write(json.dumps(document, ensure_ascii=not is_utf8) + "\n")
     elif line:
         sys.stdout.write(plain(line) + "\n")
+
     sys.stdout.flush()
 
 
@@ -45,6 +54,8 @@ def say(text: str) -> None:
 
 
 class _Say(logging.Handler):
+    """Prints each record of a logger on standard error, as `say` does."""
+
     def emit(self, record: logging.LogRecord) -> None:
         say(record.getMessage())
 

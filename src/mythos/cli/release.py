@@ -41,16 +41,21 @@ def serve(home: Home, party: str, log: str | None, mirrors: Sequence[str], addre
     mythos release serve --as approver-a
     mythos release serve --as approver-b --address http://127.0.0.1:7002 --log http://log.example:7000
     """
-    with Party(home, party, log) as holder:
-        approver = release_service.approver(holder, mirrors)
-        where = address or find_peers(home).listen_address(f"release-{party}")
-        say(f"release service of {approver.key.id}: {where}")
-        release_service.publish_first_root(holder)
+    with Party(home, party, log) as share_holder:
+        approver = release_service.approver(share_holder, mirrors)
+
+        service_name = f"release-{party}"
+        address = address or find_peers(home).listen_address(service_name)
+        say(f"release service of {approver.key.id}: {address}")
+
+        release_service.publish_first_root(share_holder)
+
         # Read a long log now, while no hub is waiting for an answer.
         with contextlib.suppress(MythosError):
             approver.follower.update()
-        with running_service(home, f"release-{party}", ServiceStart("release", where, log=log)):
-            run(release_service.service(home, approver), where)
+
+        with running_service(home, service_name, ServiceStart("release", address, log=log)):
+            run(release_service.service(home, approver), address)
 
 
 @command.command()

@@ -41,7 +41,10 @@ def serve(home: Home, party: str, name: str | None, address: str | None, policy:
     mythos witness serve --as host --name host-witness --address http://127.0.0.1:7001
     """
     app = witness(home, party, name, policy)
-    where = address or find_peers(home).listen_address(name or party)
-    say(f"listening at {where}")
-    with running_service(home, name or party, ServiceStart("witness", where)):
-        run(app, where)
+
+    service_name = name or party
+    address = address or find_peers(home).listen_address(service_name)
+    say(f"listening at {address}")
+
+    with running_service(home, service_name, ServiceStart("witness", address)):
+        run(app, address)

@@ -43,26 +43,35 @@ def identity_for(folder: Path, host: str, now: datetime) -> bytes:
     Raises:
         InputError: the organisation's own certificate has expired or is for another name.
     """
+    certificate_path = folder / "tls.crt"
+
     with locked_folder(private_folder(folder)):
-        if (folder / "tls.crt").exists() and not is_self_issued(folder):
-            return _own_issuer(folder, host, now).public_bytes(serialization.Encoding.DER)
+        if certificate_path.exists() and not is_self_issued(folder):
+            return _to_der(_own_issuer(folder, host, now))
 
         if not (folder / "issuer.crt").exists():
             _make_issuer(folder, now)
 
         # The trust root lists an earlier name until everybody has signed the change, so that name is kept.
-        earlier = _names_in(_read_chain(folder / "tls.crt")[0]) if (folder / "tls.crt").exists() else []
-        _issue(folder, list(dict.fromkeys([host, *earlier])), now)
-        return _read_chain(folder / "issuer.crt")[0].public_bytes(serialization.Encoding.DER)
+        names = [host]
+        if certificate_path.exists():
+            names += _names_in(_read_first(certificate_path))
+        distinct_names = list(dict.fromkeys(names))
+
+        _issue(folder, distinct_names, now)
+        return _to_der(_read_first(folder / "issuer.crt"))
 
 
 def renew(folder: Path, now: datetime) -> None:
     """Renew tls.crt if the issuer in this folder signed it, and it is near its end or not valid now."""
     if not is_self_issued(folder):
         return
-    certificate = _read_chain(folder / "tls.crt")[0]
-    if certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc - RENEW_WITHIN:
+
+    certificate = _read_first(folder / "tls.crt")
+    due = certificate.not_valid_after_utc - RENEW_WITHIN
+    if certificate.not_valid_before_utc <= now < due:
         return
+
     with locked_folder(folder):
         _issue(folder, _names_in(certificate), now)
     _LOG.info("renewed %s until %s", folder / "tls.crt", (now + LIFETIME).date())
@@ -75,17 +84,20 @@ def keep_valid(folder: Path) -> None:
 
 
 def is_self_issued(folder: Path) -> bool:
-    """Whether the issuer in this folder signed its tls.crt, so that Mythos renews it."""
-    if not ((folder / "issuer.crt").exists() and (folder / "tls.crt").exists()):
+    """Tell whether the issuer in this folder signed its tls.crt, so that Mythos renews it."""
+    if not (folder / "issuer.crt").exists() or not (folder / "tls.crt").exists():
         return False
-    return _read_chain(folder / "tls.crt")[0].issuer == _read_chain(folder / "issuer.crt")[0].subject
+
+    certificate = _read_first(folder / "tls.crt")
+    issuer = _read_first(folder / "issuer.crt")
+    return certificate.issuer == issuer.subject
 
 
 def issuer_in(folder: Path) -> bytes | None:
     """Return the issuer of the folder's certificate in DER, or None if Mythos did not issue it."""
     if not is_self_issued(folder):
         return None
-    return _read_chain(folder / "issuer.crt")[0].public_bytes(serialization.Encoding.DER)
+    return _to_der(_read_first(folder / "issuer.crt"))
 
 
 def check_issuer(issuer: bytes, host: str, now: datetime) -> None:
@@ -99,6 +111,7 @@ def check_issuer(issuer: bytes, host: str, now: datetime) -> None:
         end = x509.load_der_x509_certificate(issuer).not_valid_after_utc
     except ValueError as error:
         raise InputError(f"the TLS issuer of {host} is not an X.509 certificate", advice=advice) from error
+
     if end <= now:
         raise InputError(f"the TLS issuer of {host} expired on {end.date()}", advice=advice)
 
@@ -113,7 +126,8 @@ def _own_issuer(folder: Path, host: str, now: datetime) -> x509.Certificate:
         raise InputError(f"{path} expired on {chain[0].not_valid_after_utc.date()}", advice=advice)
 
     names = _names_in(chain[0])
-    if host not in names and re.sub(r"^[^.]+", "*", host) not in names:
+    wildcard = re.sub(r"^[^.]+", "*", host)
+    if host not in names and wildcard not in names:
         raise InputError(
             f"{path} is for another name", expected=host, found=", ".join(names) or "none", advice=advice
         )
@@ -129,9 +143,11 @@ def _own_issuer(folder: Path, host: str, now: datetime) -> x509.Certificate:
 
 
 def _make_issuer(folder: Path, now: datetime) -> None:
+    """Write issuer.crt, a self-signed certificate that never expires, and make its key if that is missing."""
     key = _private_key(folder, "issuer.key")
     key_id = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     name = _common_name(f"Mythos issuer {key_id.digest.hex()}")  # OpenSSL finds an issuer by its name
+
     certificate = (
         _draft(name, name, key, now, _NO_END)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
@@ -149,12 +165,15 @@ def _issue(folder: Path, hosts: Sequence[str], now: datetime) -> None:
             advice="Restore it from a backup. If it is lost, move the folder away and send a new card.",
             code="tls_files",
         )
-    issuer = _read_chain(folder / "issuer.crt")[0]
+
+    issuer = _read_first(folder / "issuer.crt")
     issuer_key = _private_key(folder, "issuer.key")
+    key = _private_key(folder, "tls.key")
+
     authority = x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key())
     purposes = [ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]
     certificate = (
-        _draft(_common_name(hosts[0]), issuer.subject, _private_key(folder, "tls.key"), now, now + LIFETIME)
+        _draft(_common_name(hosts[0]), issuer.subject, key, now, now + LIFETIME)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_key_usage(signs_certificates=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
@@ -168,6 +187,7 @@ def _issue(folder: Path, hosts: Sequence[str], now: datetime) -> None:
 def _draft(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, end: datetime
 ) -> x509.CertificateBuilder:
+    """Begin a certificate for `key` with the fields that an issuer's and a host's have in common."""
     return (
         x509.CertificateBuilder()
         .subject_name(subject)
@@ -181,6 +201,7 @@ def _draft(
 
 
 def _key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
+    """Allow a key to sign either certificates or TLS handshakes, and nothing else."""
     return x509.KeyUsage(
         digital_signature=not signs_certificates,
         key_cert_sign=signs_certificates,
@@ -198,30 +219,41 @@ def _private_key(folder: Path, name: str) -> ec.EllipticCurvePrivateKey:
     """Load a key, or make it. A party's key store protects it through the password that it wraps."""
     path = folder / name
     if not path.exists():
-        password = tls_key.password(folder)
-        encryption = (
-            serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
-        )
-        key = ec.generate_private_key(ec.SECP256R1())
-        write_private(
-            path, key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
-        )
+        write_private(path, _new_key_pem(tls_key.password(folder)))
 
-    data = read_private(path)
+    pem = read_private(path)
     try:
-        key = serialization.load_pem_private_key(
-            data, tls_key.password(folder) if b"ENCRYPTED" in data else None
-        )
+        password = tls_key.password(folder) if b"ENCRYPTED" in pem else None
+        key = serialization.load_pem_private_key(pem, password)
     except (ValueError, TypeError) as error:
         raise HomeError(
             f"cannot load the TLS key {path}", found=str(error)[:200], code="tls_files"
         ) from error
+
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         raise HomeError(f"{path} is not an ECDSA key", advice="Move it away.", code="tls_files")
     return key
 
 
+def _new_key_pem(password: bytes) -> bytes:
+    """Make a P-256 key, and return it in PEM. It is encrypted unless the password is empty."""
+    encryption = serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
+
+    key = ec.generate_private_key(ec.SECP256R1())
+    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
+
+
+def _to_der(certificate: x509.Certificate) -> bytes:
+    return certificate.public_bytes(serialization.Encoding.DER)
+
+
+def _read_first(path: Path) -> x509.Certificate:
+    """Read the first certificate in a PEM file."""
+    return _read_chain(path)[0]
+
+
 def _read_chain(path: Path) -> list[x509.Certificate]:
+    """Read all certificates in a PEM file."""
     try:
         return x509.load_pem_x509_certificates(path.read_bytes())
     except ValueError as error:
@@ -229,6 +261,7 @@ def _read_chain(path: Path) -> list[x509.Certificate]:
 
 
 def _names_in(certificate: x509.Certificate) -> list[str]:
+    """Return the DNS names and IP addresses that a certificate is for, in lower case."""
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -237,6 +270,7 @@ def _names_in(certificate: x509.Certificate) -> list[str]:
 
 
 def _general_name(host: str) -> x509.GeneralName:
+    """Return a host as a certificate names it: as an IP address if it is one, and otherwise as a DNS name."""
     try:
         return x509.IPAddress(ipaddress.ip_address(host))
     except ValueError:
@@ -244,4 +278,5 @@ def _general_name(host: str) -> x509.GeneralName:
 
 
 def _common_name(text: str) -> x509.Name:
+    """Return a name with only a common name, which X.509 limits to 64 characters."""
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, text[:64])])

@@ -14,8 +14,9 @@ from mythos.home.layout import Home, check_party
 def signing_key(home: Home, party: str) -> SigningKey:
     """Load a party's signing key (mode 0600). If it is missing, the error says how to create it."""
     check_party(home, party)
+
     path = home.key(party)
-    _require(path, f"mythos keys new --as {party}")
+    _require_key_file(path, f"mythos keys new --as {party}")
     return read_key(path, unlock=True)
 
 
@@ -25,20 +26,39 @@ def own_keys(home: Home, party: str, name: str | None = None) -> list[SigningKey
     If the key is a link, for instance into a mounted Secret, rotated keys may also lie beside its target.
     """
     check_party(home, party)
+
     path = home.key(party, name)
-    _require(path, f"mythos keys new --as {party} --name {name or party}")
-    folders = [path.parent, (path.parent / path.readlink()).parent] if path.is_symlink() else [path.parent]
-    former = {file.name: file for folder in folders for file in folder.glob(f"{path.stem}.former-*.key")}
-    return [read_key(path, unlock=True), *(read_key(former[file]) for file in sorted(former, reverse=True))]
+    _require_key_file(path, f"mythos keys new --as {party} --name {name or party}")
+    former_paths = _former_key_files(path)
+
+    keys = [read_key(path, unlock=True)]
+    keys += [read_key(former_path) for former_path in former_paths]
+    return keys
 
 
-def _require(path: Path, command: str) -> None:
+def _former_key_files(path: Path) -> list[Path]:
+    """Return the files of a key's predecessors, newest first. They lie beside it, or beside its target."""
+    folders = [path.parent]
+    if path.is_symlink():
+        target = path.parent / path.readlink()
+        folders.append(target.parent)
+
+    files_by_name: dict[str, Path] = {}
+    for folder in folders:
+        for file in folder.glob(f"{path.stem}.former-*.key"):
+            files_by_name[file.name] = file
+
+    return [files_by_name[name] for name in sorted(files_by_name, reverse=True)]
+
+
+def _require_key_file(path: Path, command: str) -> None:
     """Raise if the key file is missing, and say how to get it. `command` would create a new key."""
     if path.is_symlink() and not path.exists():
         raise InputError(
             f"the key {path} is a link to {path.readlink()}, which does not exist",
             advice="Put the key back there. In Kubernetes, add it to the Secret that is mounted there.",
         )
+
     if not path.exists():
         raise InputError(f"no key {path}", advice=f"Make it: {command}")
 
@@ -54,4 +74,5 @@ def read_policy(path: Path) -> Policy:
         raise NoTrustError(
             f"no policy at {path}", advice="Make one with `mythos trust init`, or give --policy."
         )
+
     return Policy.parse(path.read_bytes())

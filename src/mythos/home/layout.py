@@ -19,20 +19,29 @@ PARTIES: Final = ("owner", "approver-a", "approver-b", "host", "witness")
 DEFAULT_HOME: Final = Path(".mythos")
 DEFAULT_PORT: Final = 8642
 
+_MAX_RUNTIME_BASE_CHARACTERS: Final = 40
+"""A longer XDG_RUNTIME_DIR leaves too little of a socket's path for the socket's name."""
+
+_TYPO_SIMILARITY: Final = 0.75
+"""An unknown party's name that is at least so similar to a known one is taken for a typo."""
+
 
 def _tls_password(folder: Path) -> bytes:
+    """Return the password of the TLS key in a home's folder `tls`."""
     from mythos.evidence.stores import tls_key  # few commands need the stores
 
     return tls_key.password(folder)
 
 
 def _tls_issuers(folder: Path) -> dict[str, bytes]:
+    """Return the TLS issuer of each host that the home with this folder `tls` knows."""
     from mythos.home.peers import find_peers  # it would slow down `mythos --help`
 
     return find_peers(Home(folder.parent)).issuers
 
 
 def _renew_certificate(folder: Path) -> None:
+    """Renew the certificate in a home's folder `tls` if Mythos issued it, and it is due."""
     if (folder / "issuer.crt").exists():
         from mythos.home.certificates import keep_valid  # X.509 is loaded only where Mythos is the issuer
 
@@ -46,30 +55,37 @@ class Home:
     path: Path
 
     def party(self, name: str) -> Path:
-        """The private folder of a party (made on first use, mode 0700)."""
+        """Return the private folder of a party. It is made on first use, with the mode 0700."""
         private_folder(self.path)
-        if not (self.path / "format").exists():
-            write_atomic(self.path / "format", f"{FORMAT}\n".encode())
+
+        format_file = self.path / "format"
+        if not format_file.exists():
+            write_atomic(format_file, f"{FORMAT}\n".encode())
+
         return private_folder(self.path / name)
 
     def key(self, party: str, name: str | None = None) -> Path:
-        """The file of a party's signing key."""
+        """Return the file of a party's signing key. `name` chooses among several keys of one party."""
         return private_folder(self.party(party) / "keys") / f"{name or party}.key"
 
     @property
     def runtime(self) -> Path:
         """A private folder with a short path, for sockets: a Unix socket's path has at most 107 bytes."""
-        tag = hashlib.sha256(str(self.path.resolve()).encode()).hexdigest()[:10]
+        home_tag = hashlib.sha256(str(self.path.resolve()).encode()).hexdigest()[:10]
+
         base = os.environ.get("XDG_RUNTIME_DIR", "")
-        folder = Path(base) / f"mythos-{tag}" if base and len(base) < 40 and Path(base).is_dir() else None
-        return private_folder(folder or Path(f"/tmp/mythos-{os.getuid()}-{tag}"))  # noqa: S108 (0700, owner checked)
+        if base and len(base) < _MAX_RUNTIME_BASE_CHARACTERS and Path(base).is_dir():
+            return private_folder(Path(base) / f"mythos-{home_tag}")
+
+        # Anybody can write to /tmp, but `private_folder` refuses a folder that is open to others.
+        return private_folder(Path(f"/tmp/mythos-{os.getuid()}-{home_tag}"))  # noqa: S108
 
     def socket(self, service: str) -> str:
-        """The address of a service for which the trust root names no host."""
+        """Return the address of a service for which the trust root names no host."""
         return f"unix:{self.runtime / service}.sock"
 
     def address(self, service: str) -> str:
-        """The address at which a service is reached if none is typed; see `mythos.home.peers`."""
+        """Return the address at which a service is reached if none is typed; see `mythos.home.peers`."""
         from mythos.home.peers import find_peers  # it would slow down `mythos --help`
 
         return find_peers(self).address(service)
@@ -111,11 +127,16 @@ class Home:
 
 def open_home(path: Path) -> Home:
     """Return the home at `path`, refusing one that a newer release has written."""
-    file = path / "format"
-    if file.exists() and (version := file.read_text(encoding="utf-8").strip()) != str(FORMAT):
+    format_file = path / "format"
+    if not format_file.exists():
+        return Home(path)
+
+    version = format_file.read_text(encoding="utf-8").strip()
+    if version != str(FORMAT):
         from mythos._base.databases import newer  # sqlite3 would slow down `mythos --help`
 
-        raise newer(file, FORMAT, version)
+        raise newer(format_file, FORMAT, version)
+
     return Home(path)
 
 
@@ -129,17 +150,24 @@ def check_party(home: Home, party: str) -> None:
     """
     if party in PARTIES or (home.path / party).exists():
         return
-    known = {*PARTIES, *(path.parent.name for path in home.path.glob("*/keys"))}
-    stems = {_stem(name) for name in known}
-    if _stem(party) not in stems and (matches := get_close_matches(_stem(party), stems, cutoff=0.75)):
-        suggestions = sorted(name for name in known if _stem(name) == matches[0])
-        raise InputError(
-            f"this home has no party {party!r}",
-            expected=" or ".join(suggestions),
-            found=party,
-            advice=f"If the name is correct, create the party: mkdir -m 700 -p {home.path / party}",
-            code="no_party",
-        )
+
+    known_parties = set(PARTIES) | {keys_folder.parent.name for keys_folder in home.path.glob("*/keys")}
+    known_stems = {_stem(name) for name in known_parties}
+    if _stem(party) in known_stems:
+        return
+
+    similar_stems = get_close_matches(_stem(party), known_stems, cutoff=_TYPO_SIMILARITY)
+    if not similar_stems:
+        return
+
+    suggestions = sorted(name for name in known_parties if _stem(name) == similar_stems[0])
+    raise InputError(
+        f"this home has no party {party!r}",
+        expected=" or ".join(suggestions),
+        found=party,
+        advice=f"If the name is correct, create the party: mkdir -m 700 -p {home.path / party}",
+        code="no_party",
+    )
 
 
 def _stem(name: str) -> str:
@@ -148,11 +176,16 @@ def _stem(name: str) -> str:
 
 
 def state_folder(home: Home) -> Path:
-    """The default folder for a home's replicas: in the user's state folder, named after the first log key."""
-    base = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
-    path = home.key("owner", "log").with_suffix(".first")  # exists once the log key has been rotated
-    key = (path if path.exists() else path.with_suffix(".pub")).read_bytes()
-    return base / "mythos" / hashlib.sha256(key.strip()).hexdigest()[:16]
+    """Return the default folder for a home's replicas. It is named after the log's first key."""
+    user_state = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
+
+    # The file `.first` exists once the log's key has been rotated.
+    key_file = home.key("owner", "log").with_suffix(".first")
+    if not key_file.exists():
+        key_file = key_file.with_suffix(".pub")
+
+    first_key = key_file.read_bytes().strip()
+    return user_state / "mythos" / hashlib.sha256(first_key).hexdigest()[:16]
 
 
 def hub_folder(home: Home, party: str, hub: str | None) -> Path:
@@ -165,11 +198,13 @@ def hub_folder(home: Home, party: str, hub: str | None) -> Path:
         return home.party(party)
     if not hub.isidentifier():
         raise InputError("invalid hub name", expected="letters, digits and _", found=hub[:40])
-    folder = private_folder(private_folder(home.party(party) / "hubs") / hub)
+
+    hubs = private_folder(home.party(party) / "hubs")
+    folder = private_folder(hubs / hub)
     private_folder(folder / "keys")
     return folder
 
 
 def hardware_folder(home: Home, party: str) -> Path:
-    """The folder for a party's hardware vendor data: certificates, revocation lists and collateral."""
+    """Return the folder for a party's vendor data: certificates, revocation lists and collateral."""
     return home.party(party) / "hardware"

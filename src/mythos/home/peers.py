@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 LEARNED: Final = "peers.txt"
 """The file in a home with the services of a trust root that is newer than the policy."""
 
-_RELEASE: Final = "release-"
+_RELEASE_PREFIX: Final = "release-"
 _KINDS: Final = {
     "owner": LOG,
     "approver-a": "release",
@@ -59,8 +59,13 @@ class Peers:
     @cached_property
     def parties(self) -> list[str]:
         """The parties whose private keys are in this data directory."""
-        folders = self.home.path.glob("*/keys")
-        return sorted(keys.parent.name for keys in folders if (keys / f"{keys.parent.name}.key").exists())
+        parties: list[str] = []
+        for keys_folder in self.home.path.glob("*/keys"):
+            party = keys_folder.parent.name
+            if (keys_folder / f"{party}.key").exists():
+                parties.append(party)
+
+        return sorted(parties)
 
     @property
     def own(self) -> list[Service]:
@@ -73,19 +78,32 @@ class Peers:
         if usual in self.parties:
             return usual
 
-        kinds = {name: _KINDS.get(name) for name in self.parties}
-        kinds |= {name: "witness" for name in self.parties if name.endswith("witness")}
-        kinds |= {service.name: service.kind for service in self.services}
-        if usual == "owner":  # any party may sign a trust root, for example
-            candidates = [name for name in self.parties if kinds[name] != "witness"]
+        if usual == "owner":  # Any party but a witness may sign a trust root, for example.
+            candidates = [name for name in self.parties if self._kind_of(name) != "witness"]
         else:
-            candidates = [name for name in self.parties if kinds[name] in {_KINDS.get(usual), None}]
+            fitting_kinds = {_KINDS.get(usual), None}
+            candidates = [name for name in self.parties if self._kind_of(name) in fitting_kinds]
+
         return candidates[0] if len(candidates) == 1 else usual
+
+    def _kind_of(self, party: str) -> str | None:
+        """Return the kind of service that a party runs: by the trust root, or else by the party's name."""
+        listed_kinds = {service.name: service.kind for service in self.services}
+        if party in listed_kinds:
+            return listed_kinds[party]
+
+        if party.endswith("witness"):
+            return "witness"
+        return _KINDS.get(party)
 
     def listed(self, service: str) -> Service | None:
         """Return what the trust root says about a service."""
-        name = service.removeprefix(_RELEASE)
-        return next((listed for listed in self.services if listed.name == name), None)
+        name = service.removeprefix(_RELEASE_PREFIX)
+        for listed in self.services:
+            if listed.name == name:
+                return listed
+
+        return None
 
     def address(self, service: str) -> str:
         """Return the address at which a service is reached."""
@@ -98,22 +116,27 @@ class Peers:
         listed = self.listed(service)
         if listed is None:
             return self.home.socket(service)
+
         interface = interface_for(listed.host)
-        return (
-            f"https://[{interface}]:{listed.port}"
-            if ":" in interface
-            else f"https://{interface}:{listed.port}"
-        )
+        if ":" in interface:  # A URL has an IPv6 address in brackets.
+            interface = f"[{interface}]"
+
+        return f"https://{interface}:{listed.port}"
 
     @property
     def releases(self) -> dict[str, str]:
         """The address of each approver's release service, by key name."""
         names = {service.name for service in self.services if service.kind == "release"}
-        if self.listed(LOG) is None:  # the first parties have no hosts, whoever has joined since
+        if self.listed(LOG) is None:  # The first parties have no hosts, whoever has joined since.
             names |= {"approver-a", "approver-b"}
-        others = [*self._configured, *(path.stem for path in self.home.runtime.glob(f"{_RELEASE}*.sock"))]
-        names |= {service.removeprefix(_RELEASE) for service in others if service.startswith(_RELEASE)}
-        return {name: self.address(_RELEASE + name) for name in sorted(names)}
+
+        # Others are in mythos.toml, or have a socket on this machine.
+        with_socket = [path.stem for path in self.home.runtime.glob(f"{_RELEASE_PREFIX}*.sock")]
+        for service in (*self._configured, *with_socket):
+            if service.startswith(_RELEASE_PREFIX):
+                names.add(service.removeprefix(_RELEASE_PREFIX))
+
+        return {name: self.address(_RELEASE_PREFIX + name) for name in sorted(names)}
 
     @property
     def witnesses(self) -> list[str]:
@@ -134,30 +157,43 @@ class Peers:
         """
         if not (self.home.path / "mythos.toml").exists() or (self.home.path / "life.json").exists():
             return {}
+
         from mythos.home.replicas import original_of  # an approver without this file loads neither module
         from mythos.home.settings import read_settings
 
         if original_of(self.home):
             return {}
+
         settings = read_settings(self.home)
-        releases = (item.partition("=") for item in settings.releases)
-        addresses = {_RELEASE + name: address for name, _, address in releases}
-        return addresses | ({LOG: settings.log} if settings.log else {})
+
+        addresses: dict[str, str] = {}
+        for release in settings.releases:
+            name, _, address = release.partition("=")
+            addresses[_RELEASE_PREFIX + name] = address
+
+        if settings.log:
+            addresses[LOG] = settings.log
+        return addresses
 
 
 def find_peers(home: Home) -> Peers:
     """Read a data directory's role and peers from its files. Nobody is asked over the network."""
-    return Peers(home, _known(home).services)
+    return Peers(home, _newest_addresses(home).services)
 
 
 def remember_peers(home: Home, trust: Trust | None) -> None:
     """Record the services of a verified trust root that is in force, unless newer ones are known."""
-    known = _known(home)
-    if trust is None or trust.version <= known.version or not (trust.hosts or known.services):
+    recorded = _newest_addresses(home)
+    if trust is None or trust.version <= recorded.version:
         return
-    lines = [_policy_line(_read(home.policy)), *Addresses.of(trust).lines(), ""]
-    with contextlib.suppress(OSError):  # a full or read-only disk must not stop a reader of the log
-        write_atomic(home.path / LEARNED, "\n".join(lines).encode())
+    if not trust.hosts and not recorded.services:
+        return
+
+    policy_line = _policy_line(_read_if_present(home.policy))
+    text = "\n".join([policy_line, *Addresses.of(trust).lines()]) + "\n"
+
+    with contextlib.suppress(OSError):  # A full or read-only disk must not stop a reader of the log.
+        write_atomic(home.path / LEARNED, text.encode())
 
 
 def interface_for(host: str) -> str:
@@ -166,23 +202,29 @@ def interface_for(host: str) -> str:
         address = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host)
     except ValueError:
         return "0.0.0.0"  # noqa: S104 (the other parties connect from their own machines)
+
     if address.is_loopback:
         return str(address)
     return "::" if address.version == 6 else "0.0.0.0"  # noqa: S104
 
 
-def _known(home: Home) -> Addresses:
+def _newest_addresses(home: Home) -> Addresses:
     """Return the newest services. Those that were learned under another policy do not count."""
-    policy = _read(home.policy)
-    learned = _read(home.path / LEARNED)
-    return Addresses.parse(learned if learned.startswith(_policy_line(policy)) else policy)
+    policy = _read_if_present(home.policy)
+    learned = _read_if_present(home.path / LEARNED)
+
+    if learned.startswith(_policy_line(policy)):
+        return Addresses.parse(learned)
+    return Addresses.parse(policy)
 
 
 def _policy_line(policy: str) -> str:
+    """Return the first line of peers.txt, which names the policy under which the rest was learned."""
     return f"# policy {Digest.of(policy.encode())}"
 
 
-def _read(path: Path) -> str:
+def _read_if_present(path: Path) -> str:
+    """Return a file's text, which is empty if there is no such file."""
     try:
         return path.read_text(encoding="utf-8", errors="replace")
     except (FileNotFoundError, NotADirectoryError):

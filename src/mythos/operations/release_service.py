@@ -29,7 +29,10 @@ _RETRY_SECONDS: Final = 1.0
 
 def approver(party: Party, mirrors: Sequence[str] = ()) -> Approver:
     """Build the `Approver`, which stores a party's key shares and releases them to granted hubs."""
-    home, name, client = party.home, party.name, party.client()
+    home = party.home
+    name = party.name
+    client = party.client()
+
     return Approver(
         folder=home.party(name),
         key=party.key,
@@ -59,9 +62,10 @@ def _gauges(approver: Approver) -> Iterator[Gauge]:
     yield Gauge("mythos_release_checkpoint_age_seconds", "Age of the newest checkpoint that it trusts.", age)
 
     grants = grants_in_force(record, now)
-    if (left := renewal_seconds_left(grants, record, now)) is not None:
+    seconds_left = renewal_seconds_left(grants, record, now)
+    if seconds_left is not None:
         description = "Time for which it renews leases without a newer checkpoint."
-        yield Gauge("mythos_release_renewing_left_seconds", description, round(left))
+        yield Gauge("mythos_release_renewing_left_seconds", description, round(seconds_left))
 
     lacking = without_share(grants, approver.folder)
     for granted in grants:

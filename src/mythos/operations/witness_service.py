@@ -24,15 +24,19 @@ from mythos.units import Instant
 _LOG: Final = logging.getLogger(__name__)
 
 
-class _Logs(Mapping[str, list[VerifyKey]]):
+class _LogKeys(Mapping[str, list[VerifyKey]]):
     """The log keys in a policy file, by origin. The file is reread, so a key rotation needs no restart."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def _read(self) -> dict[str, list[VerifyKey]]:
-        logs = read_policy(self._path).logs
-        return {log.name: [key for key in logs if key.name == log.name] for log in logs}
+        # A log key's name is the log's origin.
+        keys_by_origin: dict[str, list[VerifyKey]] = {}
+        for key in read_policy(self._path).logs:
+            keys_by_origin.setdefault(key.name, []).append(key)
+
+        return keys_by_origin
 
     def __getitem__(self, origin: str) -> list[VerifyKey]:
         return self._read()[origin]
@@ -46,25 +50,32 @@ class _Logs(Mapping[str, list[VerifyKey]]):
 
 def witness(home: Home, party: str, name: str | None = None, policy: Path | None = None) -> Starlette:
     """Assemble a witness of the logs that a policy lists. Default: the home's policy."""
-    logs = _Logs(policy or home.policy)
-    origins, key = ", ".join(logs), own_keys(home, party, name)[0]
-    made = Witness(home.party(party) / f"{name or party}.db", key, logs)
-    _LOG.info("witness %s for %s", key.name, origins)
-    if last := made.latest:
-        since = time.time() - last
-        _LOG.info(
-            "cosigned last at %s, %s %s",
-            Instant(last * 1_000_000),
-            span(since),
-            "ago" if since >= 0 else "from now",
-        )
+    log_keys = _LogKeys(policy or home.policy)
+    origins = ", ".join(log_keys)
+    current_key = own_keys(home, party, name)[0]
 
-    app = witness_app(made, SteadyClock(last))
-    app.router.routes.append(metrics_route(lambda: _gauges(made), lambda: home_gauges(home)))
+    database = home.party(party) / f"{name or party}.db"
+    cosigner = Witness(database, current_key, log_keys)
+    _LOG.info("witness %s for %s", current_key.name, origins)
+
+    last_cosigned = cosigner.latest
+    if last_cosigned:
+        _report_last_cosignature(last_cosigned)
+
+    app = witness_app(cosigner, SteadyClock(last_cosigned))
+    app.router.routes.append(metrics_route(lambda: _gauges(cosigner), lambda: home_gauges(home)))
     return app
 
 
+def _report_last_cosignature(seconds: int) -> None:
+    """Say when the witness cosigned last, so that its operator notices a clock that is wrong."""
+    age = time.time() - seconds
+    direction = "ago" if age >= 0 else "from now"
+    _LOG.info("cosigned last at %s, %s %s", Instant(seconds * 1_000_000), span(age), direction)
+
+
 def _gauges(witness: Witness) -> Iterator[Gauge]:
+    """Measure how long ago the witness cosigned, if it ever has."""
     if witness.latest:
         age = round(time.time() - witness.latest)
         yield Gauge("mythos_witness_cosigned_age_seconds", "Time since this witness last cosigned.", age)

@@ -26,7 +26,9 @@ _T = TypeVar("_T")
 async def while_serving(request: Request, work: Coroutine[Any, Any, _T], otherwise: _T) -> _T:
     """Await `work`, but return `otherwise` on shutdown so that long polls do not delay it."""
     shutting_down: asyncio.Event = getattr(request.app.state, "leaving", None) or asyncio.Event()
-    working, stopping = asyncio.ensure_future(work), asyncio.ensure_future(shutting_down.wait())
+    working = asyncio.ensure_future(work)
+    stopping = asyncio.ensure_future(shutting_down.wait())
+
     try:
         await asyncio.wait({working, stopping}, return_when=asyncio.FIRST_COMPLETED)
         return working.result() if working.done() else otherwise
@@ -50,8 +52,10 @@ def serve(app: Starlette, address: str) -> None:
 
     parts = urlsplit(address)
     socket = address.removeprefix("unix:") if address.startswith("unix:") else None
-    if socket is None and not (parts.scheme in {"http", "https"} and parts.hostname and parts.port):
+    is_tcp = parts.scheme in {"http", "https"} and parts.hostname and parts.port
+    if socket is None and not is_tcp:
         raise InputError("invalid listen address", expected="unix:PATH or http[s]://HOST:PORT", found=address)
+
     server = HttpServer(
         app,
         tls.listening() if parts.scheme == "https" else None,
@@ -60,6 +64,7 @@ def serve(app: Starlette, address: str) -> None:
         port=parts.port or 0,
         lifespan="auto",
     )
-    app.state.leaving = server.stopping
+    app.state.leaving = server.stopping  # `while_serving` waits for this event.
+
     proxy.announce(logging.getLogger(__name__))
     server.run()

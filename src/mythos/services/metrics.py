@@ -15,8 +15,10 @@ def metrics_route(*sources: Callable[[], Iterable[Gauge]]) -> Route:
     """Make the route. The sources are asked at each request, in a thread, so they may read files."""
 
     def metrics(_request: Request) -> Response:
-        return Response(
-            exposition(gauge for source in sources for gauge in source()), media_type=CONTENT_TYPE
-        )
+        gauges: list[Gauge] = []
+        for source in sources:
+            gauges.extend(source())
+
+        return Response(exposition(gauges), media_type=CONTENT_TYPE)
 
     return Route("/metrics", metrics)

@@ -21,7 +21,17 @@ def error_handler(statuses: Statuses) -> Callable[[Request, Exception], Awaitabl
         if not isinstance(error, MythosError):
             # Its message could quote the request, so only its type is sent.
             error = InputError("malformed request", found=type(error).__name__)
-        status = next((status for kind, status in statuses.items() if isinstance(error, kind)), 500)
-        return JSONResponse(refusal(error), status)
+
+        # Protocol 8: every error is a JSON object of six strings.
+        return JSONResponse(refusal(error), _status_of(error, statuses))
 
     return handle
+
+
+def _status_of(error: MythosError, statuses: Statuses) -> int:
+    """Return the status of the first class that an error belongs to, or else 500."""
+    for error_class, status in statuses.items():
+        if isinstance(error, error_class):
+            return status
+
+    return 500

@@ -23,37 +23,58 @@ def witness_app(witness: Witness, clock: Callable[[], float] = time.time) -> Sta
 
     `clock` returns the POSIX time for cosignatures. If it raises `ClockError`, nothing is cosigned.
     """
+    endpoints = _Endpoints(witness, clock)
 
-    def answer(body: bytes) -> Reply:
-        try:
-            return witness.add_checkpoint(body, seconds=int(clock()))
-        except MythosError as error:  # the clock is wrong, or the PKCS#11 token is missing
-            return Reply(503, "text/plain", f"{error}\n".encode())
+    return Starlette(
+        routes=[
+            Route("/add-checkpoint", endpoints.add_checkpoint, methods=["POST"]),
+            Route("/checkpoint", endpoints.checkpoint),
+            Route("/{log}/checkpoint", endpoints.checkpoint),
+            Route("/key", endpoints.key),
+        ]
+    )
 
-    async def add_checkpoint(request: Request) -> Response:
+
+class _Endpoints:
+    """A witness's routes, which the end of section 6.1 of the protocol lists."""
+
+    def __init__(self, witness: Witness, clock: Callable[[], float]) -> None:
+        self._witness = witness
+        self._clock = clock
+        self._origins_by_hash = {
+            hashlib.sha256(origin.encode()).hexdigest(): origin for origin in witness.origins
+        }
+
+    async def add_checkpoint(self, request: Request) -> Response:
+        """Answer the log's request to cosign a checkpoint."""
         try:
             body = await read_body(request, MAX_BODY)
         except QuotaError:
             return PlainTextResponse("the request is too large\n", 400)
-        reply = await run_in_threadpool(answer, body)
+
+        reply = await run_in_threadpool(self._cosign, body)
         return Response(reply.body, reply.status, {"content-type": reply.content_type})
 
-    origins_by_hash = {hashlib.sha256(origin.encode()).hexdigest(): origin for origin in witness.origins}
+    def _cosign(self, body: bytes) -> Reply:
+        """Have the witness decide now. A fault of its own gets the status 503."""
+        try:
+            return self._witness.add_checkpoint(body, seconds=int(self._clock()))
+        except MythosError as error:  # The clock is wrong, or the PKCS#11 token is missing.
+            return Reply(503, "text/plain", f"{error}\n".encode())
 
-    async def checkpoint(request: Request) -> Response:
-        log = request.path_params.get("log")
-        origin = origins_by_hash.get(log, "") if log else request.query_params.get("origin", "")
-        note = await run_in_threadpool(witness.seen, origin)
-        return PlainTextResponse("no such log\n", 404) if note is None else PlainTextResponse(str(note))
+    async def checkpoint(self, request: Request) -> Response:
+        """Answer with the last cosigned checkpoint of a log, named by its origin or by that origin's hash."""
+        if origin_hash := request.path_params.get("log"):
+            origin = self._origins_by_hash.get(origin_hash, "")
+        else:
+            origin = request.query_params.get("origin", "")
 
-    async def key(_request: Request) -> Response:
-        return PlainTextResponse(f"{witness.key.verify_key}\n")
+        note = await run_in_threadpool(self._witness.seen, origin)
+        if note is None:
+            return PlainTextResponse("no such log\n", 404)
 
-    return Starlette(
-        routes=[
-            Route("/add-checkpoint", add_checkpoint, methods=["POST"]),
-            Route("/checkpoint", checkpoint),
-            Route("/{log}/checkpoint", checkpoint),
-            Route("/key", key),
-        ]
-    )
+        return PlainTextResponse(str(note))
+
+    async def key(self, _request: Request) -> Response:
+        """Answer with the witness's verifier key."""
+        return PlainTextResponse(f"{self._witness.key.verify_key}\n")
