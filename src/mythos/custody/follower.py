@@ -1,4 +1,8 @@
-"""Follow the log: keep a party's verified view of it current, also while the log is unreachable."""
+"""Follow the log: keep a party's verified view of it current, also while the log is unreachable.
+
+`Follower.update` is the *refresh* of section 6.3 of docs/reference/protocol.md. It leaves the checks of the
+Merkle tree to `evidence.monitor`, and those of the entries and cosignatures to `Record.follow`.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,7 @@ from mythos.evidence.monitor import PAGE, Monitor, Reading
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.policy import Policy, Trust
 from mythos.evidence.predicates import Grant, Revocation
+from mythos.units import Digest
 
 
 class Follower:
@@ -46,15 +51,23 @@ class Follower:
         revocations: Path | None = None,
         reread: Callable[[], Policy] | None = None,
     ) -> None:
-        self._pending, self._reread = PendingRevocations(revocations), reread
         self.monitor = Monitor(log, policy, path)
         self._log = log
+        self._reread_policy = reread
+        self._pending = PendingRevocations(revocations)
         self._lock = threading.Lock()
+
+        # The view, and how far the log has been read.
         self._record = Record.empty(policy)
         self._checkpoint: str | None = None
-        self._acts_read = self._scanned = 0
-        self._attempts = self._last_success = self._failures = 0
-        self._failure: LogError | NetworkError | None = None
+        self._acts_read = 0
+        self._entries_scanned = 0
+
+        # The attempts to refresh are numbered from 1, so that callers who queue can share one.
+        self._attempts = 0
+        self._last_successful_attempt = 0
+        self._failures = 0
+        self._last_failure: LogError | NetworkError | None = None
 
     def update(self, *, at_least: int = 0) -> Record:
         """Read up to the newest witnessed checkpoint, waiting until it has `at_least` entries.
@@ -68,63 +81,92 @@ class Follower:
             LogError, NetworkError: the log does not answer, or is not witnessed that far.
         """
         if at_least:
-            with self._log.another() as waiting:
-                waiting.wait(at_least)
-        attempts, failures = self._attempts, self._failures
+            with self._log.another() as connection:
+                connection.wait(at_least)
+
+        attempts_before = self._attempts
+        failures_before = self._failures
+
         with self._lock:
-            if self._last_success > attempts:  # that attempt began after this call, so it missed nothing
-                return self._known()
-            if self._failure is not None and self._failures > failures:
-                raise self._failure
-            if not self._attempts:
+            # An attempt that began after this call has missed nothing.
+            if self._last_successful_attempt > attempts_before:
+                return self._with_pending()
+
+            # The log failed to answer while this call was waiting for the lock.
+            if self._last_failure is not None and self._failures > failures_before:
+                raise self._last_failure
+
+            if self._attempts == 0:
                 self._restore()
+
             self._attempts += 1
-            try:
-                self._follow(self._log.checkpoint("witnessed"))
-            except (LogError, NetworkError) as error:
-                self._failure, self._failures = error, self._failures + 1
-                raise
-            except (NotTrustedError, QuorumError):
-                if (
-                    self._record.trust is not None
-                ):  # renewals go on with the last record, so revocations must too
-                    self._scan_unwitnessed()
-                raise
-            self._scan_unwitnessed()
-            self._last_success = self._attempts
-            return self._known()
+            self._refresh()
+            self._last_successful_attempt = self._attempts
+
+            return self._with_pending()
+
+    def _refresh(self) -> None:
+        """Make one attempt to refresh the view. The caller holds the lock."""
+        try:
+            # Protocol 6.3, step 1: fetch the witnessed checkpoint.
+            checkpoint = self._log.checkpoint("witnessed")
+            self._follow(checkpoint)
+        except (LogError, NetworkError) as error:
+            self._last_failure = error
+            self._failures += 1
+            raise
+        except (NotTrustedError, QuorumError):
+            # Protocol 6.3, step 9: renewals go on with the last view, so the search for revocations does too.
+            if self._record.trust is not None:
+                self._scan_unwitnessed()
+            raise
+
+        # Protocol 6.3, step 9: look for pending revocations.
+        self._scan_unwitnessed()
 
     def _restore(self) -> None:
         """Begin with the stored view, so that a restart neither needs the log nor forgets what it said."""
-        with contextlib.suppress(EvidenceError):  # the log is then asked, and the same error is raised
+        # If the stored view fails a check, the log is asked next, and that raises the same error.
+        with contextlib.suppress(EvidenceError):
             if reading := self.monitor.remembered():
                 self._record = self._record.follow(reading)
                 self._acts_read = len(reading.acts)
 
     def _follow(self, checkpoint: str) -> None:
+        """Advance to a checkpoint. If its signers are not trusted and the policy has changed, try again."""
         try:
             self._advance(checkpoint)
         except (NotTrustedError, QuorumError):
-            if self._reread is None or (policy := self._reread()) == self._record.policy:
+            if self._reread_policy is None:
                 raise
+
+            policy = self._reread_policy()
+            if policy == self._record.policy:
+                raise
+
             self.monitor.trust(policy)
             self._record = replace(self._record, policy=policy)
             self._advance(checkpoint)
 
     def _advance(self, checkpoint: str) -> None:
-        if checkpoint == self._checkpoint:  # a release service asks every few seconds
+        """Verify a checkpoint and its new entries, and make it the view."""
+        if checkpoint == self._checkpoint:  # A release service asks every few seconds.
             return
+
         before = self._record
 
         def follow(reading: Reading) -> None:
             self._record = before.follow(reading)
 
+        # Protocol 6.3, steps 2 to 8: the monitor makes steps 2 to 5, and then calls `follow` for the others.
         reading = self.monitor.read(checkpoint, self._acts_read, accept=follow)
         self._acts_read += len(reading.acts)
         self._checkpoint = checkpoint
 
-        # Section 6.3: store the view before acting on it. On a full disk it still counts until the end.
-        if self._record.acts is not before.acts or len(self._record.trusts) != len(before.trusts):
+        # Protocol 6.3: store what you know before you act on it. If that fails, the view in memory counts.
+        has_new_acts = self._record.acts is not before.acts
+        has_new_root = len(self._record.trusts) != len(before.trusts)
+        if has_new_acts or has_new_root:
             with contextlib.suppress(MachineError):
                 self.store()
 
@@ -138,18 +180,23 @@ class Follower:
             for entry in (self._record.acts or {}).values():
                 if entry.act == Revocation.NAME:
                     self._pending.keep(entry.data)
+
             self.monitor.save()
         except OSError as error:
             raise MachineError("the view of the log cannot be stored", found=str(error)) from error
 
-    def _known(self) -> Record:
+    def _with_pending(self) -> Record:
+        """Return the view with the stored revocations, which another process may have added to."""
         return self._record.recall(self._pending.all())
 
     def remembered(self) -> Record:
         """Return what this party read last, in this process or an earlier one, without asking the log."""
-        if self._record.trust is None and (reading := self.monitor.remembered()):
-            return self._record.follow(reading).recall(self._pending.all())
-        return self._known()
+        if self._record.trust is None:
+            stored_reading = self.monitor.remembered()
+            if stored_reading:
+                return self._record.follow(stored_reading).recall(self._pending.all())
+
+        return self._with_pending()
 
     def keep(self, data: bytes) -> Record:
         """Store a signed revocation that did not come from the log. All of this party's services obey it.
@@ -158,13 +205,20 @@ class Follower:
             GrantError: it is not a revocation, or its signer may not revoke that grant.
         """
         record = self.remembered()
-        early = replace(record, early=()).hear([(record.size, data)]).early
-        grant = Revocation.of(early[0].statement).grant if early else None
-        # If the grant is not known here yet, the signer's right to revoke is checked once it is.
-        if grant is None or (record.act(grant, Grant) and not record.may_revoke(early[0].signers, grant)):
-            raise GrantError(
-                "not a revocation by somebody who may revoke", found=str(grant), code="other_role"
-            )
+
+        # Protocol 12, step 1: it is a revocation that would be admitted at the index just after the view.
+        without_pending = replace(record, early=())
+        admitted = without_pending.hear([(record.size, data)]).early
+        if not admitted:
+            raise _may_not_revoke(None)
+        [entry] = admitted
+
+        # Protocol 12, step 2: its signers may revoke the grant. An unknown grant is judged once it is known.
+        grant = Revocation.of(entry.statement).grant
+        if record.act(grant, Grant) and not record.may_revoke(entry.signers, grant):
+            raise _may_not_revoke(grant)
+
+        # Protocol 12, step 3: store it as a pending revocation.
         self._pending.keep(data)
         return self.remembered()
 
@@ -181,7 +235,7 @@ class Follower:
     @property
     def heard(self) -> int:
         """The number of log entries that were scanned, witnessed or not."""
-        return max(self._scanned, self._record.size)
+        return max(self._entries_scanned, self._record.size)
 
     def latest(self) -> Record:
         """Return the newest record, or the last one read, even before a restart, if the log is unreachable.
@@ -193,22 +247,47 @@ class Follower:
             EvidenceError: a fork, a rollback, or an invalid entry.
             LogError, NetworkError: the log does not answer, and nothing was read before.
         """
+        # Protocol 11, step 1: after these failures a renewal goes on with the last view, if there is one.
         try:
             return self.update()
         except (LogError, NetworkError, NotTrustedError, QuorumError):
             if self._record.trust is None:
                 raise
-            return self._known()
+            return self._with_pending()
 
     def _scan_unwitnessed(self) -> None:
         """Scan entries that are not witnessed yet for revocations, which apply immediately."""
+        # Protocol 6.3, step 9: a failure to fetch them is ignored.
         with contextlib.suppress(LogError, NetworkError):
-            end = Checkpoint.parse(Note.parse(self._log.checkpoint("acknowledged")).text).size
-            start = max(self._scanned if self._scanned <= end else 0, self._record.size)
-            while start < end and (page := self._log.entries(start, min(end, start + PAGE))):
-                self._record = self._record.hear(enumerate(page, start))
-                start += len(page)
-            self._scanned = start
-        with contextlib.suppress(OSError):  # on a full disk they still count until the process ends
+            self._hear_acknowledged_entries()
+
+        # Protocol 6.4: they are stored durably. On a full disk they still count until the process ends.
+        with contextlib.suppress(OSError):
             for entry in self._record.early:
                 self._pending.keep(entry.data)
+
+    def _hear_acknowledged_entries(self) -> None:
+        """Fetch the entries after the view that were not scanned yet, and take the revocations among them."""
+        # Protocol 6.4: neither this checkpoint nor the hashes are verified. Only the size is used.
+        acknowledged = Note.parse(self._log.checkpoint("acknowledged"))
+        end = Checkpoint.parse(acknowledged.text).size
+
+        # A log that has become shorter was restored from a backup, and may hold other entries now.
+        start = self._record.size
+        if self._entries_scanned <= end:
+            start = max(start, self._entries_scanned)
+
+        while start < end:
+            page = self._log.entries(start, min(end, start + PAGE))
+            if not page:
+                break
+
+            self._record = self._record.hear(enumerate(page, start))
+            start += len(page)
+
+        self._entries_scanned = start
+
+
+def _may_not_revoke(grant: Digest | None) -> GrantError:
+    """Return the one error for every failure of a revocation that was sent directly."""
+    return GrantError("not a revocation by somebody who may revoke", found=str(grant), code="other_role")

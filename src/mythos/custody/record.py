@@ -10,12 +10,11 @@ should have refused, are ignored. A statement that cannot be read can end only w
 
 from __future__ import annotations
 
-import contextlib
 import logging
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, Generic, Self, TypeVar
 
 from mythos.errors import EvidenceError, InconsistentError, MalformedError, NotTrustedError, QuorumError
 from mythos.evidence.grants import (
@@ -45,12 +44,45 @@ from mythos.evidence.statement import Json, canonical
 from mythos.evidence.trust import successor
 from mythos.units import Digest, Instant
 
-PARTIES: Final = 2
+_MIN_COSIGNERS: Final = 2
 """The number of cosigners that a grant needs before it is trusted."""
 
 _CUSTODY_ACTS: Final = KINDS | {"trust-root", "seal", "determination", "dataset-admitted", "incident"}
 _LOG: Final = logging.getLogger(__name__)
 _P = TypeVar("_P", bound=Predicate)
+
+
+@dataclass(frozen=True, slots=True)
+class _ActsOfKind(Generic[_P]):
+    """The acts of one kind, oldest first. `source` is the `Record.acts` from which they were taken."""
+
+    source: Mapping[Digest, Entry] | None
+    readable: list[tuple[Entry, _P]]
+    unreadable: list[Entry]
+
+
+@dataclass(frozen=True, slots=True)
+class _CachedHistory:
+    """A `GrantHistory`, and the parts of a record from which it was built."""
+
+    acts: Mapping[Digest, Entry] | None
+    early: tuple[Entry, ...]
+    root_count: int
+    history: GrantHistory
+
+
+@dataclass(slots=True)
+class _Cache:
+    """What has been parsed already. Every renewal looks at all grants, approvals and revocations.
+
+    A record shares this with the records that are derived from it, so each use checks that it still applies.
+    """
+
+    predicates: dict[bytes, Any] = field(default_factory=dict[bytes, Any])
+    kinds: dict[type[Predicate], _ActsOfKind[Any]] = field(
+        default_factory=dict[type[Predicate], _ActsOfKind[Any]]
+    )
+    history: _CachedHistory | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,9 +116,7 @@ class Record:
     _roots: tuple[tuple[TrustRoot, frozenset[str]], ...] = field(default=(), kw_only=True, repr=False)
     _repeats: Repeats = field(default_factory=Repeats, kw_only=True, repr=False, compare=False)
     _cosigned_by: Instant = field(default=Instant(0), kw_only=True, repr=False)
-    _parsed: dict[object, Any] = field(
-        default_factory=dict[object, Any], kw_only=True, repr=False, compare=False
-    )
+    _cache: _Cache = field(default_factory=_Cache, kw_only=True, repr=False, compare=False)
 
     @classmethod
     def empty(cls, policy: Policy) -> Self:
@@ -95,8 +125,10 @@ class Record:
 
     @property
     def size(self) -> int:
-        """Entries read."""
+        """The number of entries that were read."""
         return self.frontier.size
+
+    # Reading the log
 
     def advance(self, checkpoint: str, entries: Sequence[bytes]) -> Record:
         """Advance to a newer checkpoint without a monitor, given all its entries.
@@ -110,19 +142,26 @@ class Record:
             QuorumError: the policy's quorum, or two of the trust root's witnesses, did not cosign.
             EvidenceError: an entry or a signature does not verify.
         """
-        note, frontier = Note.parse(checkpoint), self.frontier.copy()
+        note = Note.parse(checkpoint)
         head = Checkpoint.parse(note.text)
-        if head.size != self.size + len(entries):
+
+        # Protocol 6.3, step 5: all new entries are there, and with the view's they hash to the root.
+        expected_size = self.size + len(entries)
+        if head.size != expected_size:
             raise InconsistentError(
                 "the log's checkpoint does not extend the one read before",
-                expected=f"{self.size + len(entries)} entries",
+                expected=f"{expected_size} entries",
                 found=f"{head.size}",
             )
+
+        frontier = self.frontier.copy()
         for data in entries:
             frontier.append(leaf_hash(data))
         if frontier.root() != head.root:
             raise InconsistentError("the log's entries do not match its checkpoint", expected=head.root.hex())
-        return self.follow(Reading(note, frontier, list(enumerate(entries, self.size))))
+
+        indexed_entries = list(enumerate(entries, self.size))
+        return self.follow(Reading(note, frontier, indexed_entries))
 
     def follow(self, reading: Reading) -> Record:
         """Verify and add the custody acts that a monitor read since this record.
@@ -132,12 +171,17 @@ class Record:
             EvidenceError: the checkpoint or the first trust root does not verify, or a later trust root is
                 too new for this release.
         """
-        record = self._with_acts(reading.acts)  # 6.3 step 6
+        # Protocol 6.3, step 6: admit each new entry in order.
+        record = self._with_acts(reading.acts)
 
+        # Protocol 6.3, step 7: the log holds a trust root, and that root's log signed the checkpoint.
         head = Checkpoint.parse(reading.note.text)
-        trust = _require_log(reading.note, head, self.policy, record.trust)  # 6.3 step 7
-        cosigners, cosigned = _require_quorum(reading.note, self.policy, trust)  # 6.3 step 8
+        trust = _require_log(reading.note, head, self.policy, record.trust)
 
+        # Protocol 6.3, step 8: the cosignatures are enough.
+        cosigners, cosigned = _require_quorum(reading.note, self.policy, trust)
+
+        # Protocol 6.3: the view's time never decreases.
         time = max(self.time, cosigned.earliest)
         return replace(
             record,
@@ -153,39 +197,49 @@ class Record:
         """Admit entries in order, and add those that count."""
         judged = [(index, data) for index, data in entries if act_of(data) in _CUSTODY_ACTS]
         if not judged:
-            return self  # which keeps the caches of `all` and `history` valid
+            return self  # This keeps the caches of `all` and `history` valid.
 
         record = self
         acts = dict(self.acts or {})
         repeats = self._repeats.copy()
         for index, data in judged:
+            # Protocol 6.3, Admitting an entry, steps 1 to 4. An entry that fails is ignored, unless it may be
+            # a trust root that is in force for other readers.
             try:
-                entry, trust = admit(self.policy, record.trust, index, data)  # admitting, 1 to 4
+                entry, trust = admit(self.policy, record.trust, index, data)
             except EvidenceError as error:
                 if is_newer_root(record.trust, data):
                     raise
                 _LOG.warning("the log should have refused its entry %d, which is ignored: %s", index, error)
                 continue
 
-            if not repeats.judge(entry).trusted:  # admitting, 5
+            # Protocol 6.3, Admitting an entry, step 5: the entry is no repeat.
+            if not repeats.judge(entry).trusted:
                 continue
+
             if entry.act == TrustRoot.NAME:
                 record = record._with_root(entry, trust)
             else:
                 acts[Digest(entry.leaf)] = entry
 
-        early = tuple(entry for entry in self.early if entry not in repeats)
-        return replace(record, acts=acts, early=early, _repeats=repeats)
+        # Protocol 6.4: a revocation stops being pending once the view holds it, or an entry that it repeats.
+        still_pending = tuple(entry for entry in self.early if entry not in repeats)
+        return replace(record, acts=acts, early=still_pending, _repeats=repeats)
 
     def _with_root(self, entry: Entry, trust: Trust) -> Record:
+        """Return the record with a new trust root in force."""
         root = TrustRoot.of(entry.statement)
-        agreeing = (self.trust or trust).agreeing(entry.signers)
+
+        # Organisations consent with their keys in the former root. The first root has no former one.
+        former_trust = self.trust or trust
+        consenting = former_trust.agreeing(entry.signers)
+
         return replace(
             self,
             trust=trust,
             root=root,
             trusts=(*self.trusts, (entry.index, trust)),
-            _roots=(*self._roots, (root, agreeing)),
+            _roots=(*self._roots, (root, consenting)),
         )
 
     def hear(self, entries: Iterable[tuple[int, bytes]]) -> Record:
@@ -194,37 +248,272 @@ class Record:
         Args:
             entries: by their index, starting at this record's size.
         """
-        revocations = {entry.leaf: entry for entry in self.early}
+        pending_by_leaf = {entry.leaf: entry for entry in self.early}
+
         for index, data in entries:
             trust = self.trust_at(index)
             if trust is None or act_of(data) != Revocation.NAME:
                 continue
-            with contextlib.suppress(EvidenceError):  # unwitnessed entries may be invalid
+
+            # Protocol 6.4: a revocation becomes pending if it would be admitted, and can be read.
+            try:
                 entry, _ = admit(self.policy, trust, index, data)
                 Revocation.of(entry.statement)
-                if entry.trusted:
-                    revocations.setdefault(entry.leaf, entry)  # a repeat keeps the first index
-        return replace(self, early=tuple(revocations.values()))
+            except EvidenceError:
+                continue
+
+            if entry.trusted:
+                pending_by_leaf.setdefault(entry.leaf, entry)  # The same entry again keeps its first index.
+
+        return replace(self, early=tuple(pending_by_leaf.values()))
 
     def recall(self, revocations: Iterable[bytes]) -> Record:
         """Add revocations that were accepted earlier, each under the newest trust root that has its key."""
-        record, ends = self, [self.size, *(index for index, _ in reversed(self.trusts[1:]))]
+        # Protocol 6.4: if the current root no longer admits one, it is judged under the last root that does.
+        # A root is last in force at the index of its successor, so these indices try all roots, newest first.
+        later_root_indices = [index for index, _ in self.trusts[1:]]
+        indices_to_try = [self.size, *reversed(later_root_indices)]
+
+        record = self
         for data in revocations:
             leaf = leaf_hash(data)
-            for end in ends if Digest(leaf) not in (self.acts or {}) else ():
+            if Digest(leaf) in self._entries:
+                continue
+
+            for index in indices_to_try:
                 if any(entry.leaf == leaf for entry in record.early):
                     break
-                record = record.hear([(end, data)])
+                record = record.hear([(index, data)])
+
         return record
+
+    # Finding statements
+
+    @property
+    def _entries(self) -> Mapping[Digest, Entry]:
+        """The same as `acts`, but empty in place of None."""
+        return self.acts or {}
+
+    def act(self, leaf: Digest, kind: type[_P]) -> tuple[Entry, _P] | None:
+        """Return the act of this kind with this leaf, and its predicate. None if there is no readable one."""
+        entry = self._entries.get(leaf)
+        if entry is None or entry.act != kind.NAME:
+            return None
+
+        # Protocol 6.3, Unreadable statements: the log does not hold a statement that does not fit its table.
+        try:
+            return entry, self._predicate(entry, kind)
+        except MalformedError:
+            return None
+
+    def all(self, kind: type[_P]) -> list[tuple[Entry, _P]]:
+        """Return every act of a kind that can be read, with its predicate, oldest first."""
+        return list(self._acts_of_kind(kind).readable)
+
+    def unreadable(self, kind: type[Predicate]) -> list[Entry]:
+        """Return every act of a kind whose predicate cannot be read, oldest first."""
+        return list(self._acts_of_kind(kind).unreadable)
+
+    def _acts_of_kind(self, kind: type[_P]) -> _ActsOfKind[_P]:
+        """Sort the acts of a kind into the readable and the unreadable ones, unless that is cached."""
+        cached = self._cache.kinds.get(kind)
+        if cached is not None and cached.source is self.acts:
+            return cached
+
+        entries = [entry for entry in self._entries.values() if entry.act == kind.NAME]
+        entries.sort(key=lambda entry: entry.index)
+
+        readable: list[tuple[Entry, _P]] = []
+        unreadable: list[Entry] = []
+        for entry in entries:
+            try:
+                readable.append((entry, self._predicate(entry, kind)))
+            except MalformedError:
+                unreadable.append(entry)
+
+        acts_of_kind = _ActsOfKind(self.acts, readable, unreadable)
+        self._cache.kinds[kind] = acts_of_kind
+        return acts_of_kind
+
+    def _predicate(self, entry: Entry, kind: type[_P]) -> _P:
+        """Return an entry's predicate, parsed only once. Raise `MalformedError` if it does not fit."""
+        predicates = self._cache.predicates
+        if entry.data not in predicates:
+            predicates[entry.data] = kind.of(entry.statement)
+        return predicates[entry.data]
+
+    def grant_of(self, request: GrantRequest) -> Entry | None:
+        """Return the first grant of a request, if there is one."""
+        for entry, grant in self.all(Grant):
+            if grant.request == request:
+                return entry
+
+        return None
+
+    def opens(self, grant: Digest, approver: str | None = None) -> set[Digest]:
+        """Return the requests for which an approver, or by default any, logged a release under a grant."""
+        requests: set[Digest] = set()
+        for entry, release in self.all(Release):
+            is_by_approver = approver is None or approver in entry.signers
+            if release.grant == grant and is_by_approver:
+                requests.add(release.release_request)
+
+        return requests
+
+    # What ends a grant. The rules of section 7.3 of the protocol are in `GrantHistory`.
+
+    @property
+    def history(self) -> GrantHistory:
+        """The grants and what ends them. It is cached, because every renewal asks for it."""
+        cached = self._cache.history
+        if (
+            cached is not None
+            and cached.acts is self.acts
+            and cached.early == self.early
+            and cached.root_count == len(self.trusts)
+        ):
+            return cached.history
+
+        history = GrantHistory(self._grant_acts(), self.trusts)
+        self._cache.history = _CachedHistory(self.acts, self.early, len(self.trusts), history)
+        return history
+
+    def _grant_acts(self) -> Iterator[GrantAct]:
+        """Yield the acts that a grant's status depends on: those in the log, and the pending revocations."""
+        unreadable_entries = self.unreadable(Approval) + self.unreadable(Grant)
+        unreadable_indices = {entry.index for entry in unreadable_entries}
+
+        for leaf, entry in self._entries.items():
+            if entry.act not in KINDS:
+                continue
+
+            # Protocol 6.3, Unreadable statements: of these only `request` remains, which can end a grant.
+            body = entry.statement.predicate
+            if entry.index in unreadable_indices:
+                body = {"request": body.get("request")}
+
+            yield GrantAct(entry.index, leaf, entry.act, body, entry.signers)
+
+        for entry in self.unlogged():
+            body = entry.statement.predicate
+            yield GrantAct(
+                entry.index, Digest(entry.leaf), Revocation.NAME, body, entry.signers, witnessed=False
+            )
+
+    def status(self, grant: Digest, told: Mapping[str, Instant] | None = None) -> GrantStatus | None:
+        """Return `GrantHistory.status` at this record's witnessed time, or None for an unknown grant."""
+        if self.act(grant, Grant) is None:
+            return None
+
+        witnessed_at = WitnessedTime(self.time, self._cosigned_by)
+        return self.history.status(grant, witnessed_at, told or {})
+
+    def replacement(self, grant: Digest) -> Entry | None:
+        """Return the grant that replaced this one. It need not be valid, as the owner may revoke anyway."""
+        status = self.status(grant)
+        if status is None or status.replacement is None:
+            return None
+
+        return self._entries[status.replacement.leaf]
+
+    def revocation(self, grant: Digest) -> tuple[Entry, Revocation] | None:
+        """Return the first revocation that ends a grant, witnessed or not."""
+        status = self.status(grant)
+        if status is None or status.revocation is None:
+            return None
+
+        return self._as_revocation(status.revocation)
+
+    def revocations(self, request: GrantRequest) -> list[tuple[Entry, Revocation]]:
+        """List the revocations, witnessed or not, of a request and of its weights at its hub."""
+        return [self._as_revocation(act) for act in self.history.revocations(_terms(request))]
+
+    def unanswered(
+        self, request: GrantRequest, approvals: Collection[Approval]
+    ) -> tuple[Entry, Revocation] | None:
+        """Return a revocation of this request, or a hub-wide one that some approver was not shown."""
+        shown_to_each: list[list[str]] = []
+        for approval in approvals:
+            shown_to_each.append([str(leaf) for leaf in approval.revocations or ()])
+
+        for act in self.history.ending_revocations(_terms(request), shown_to_each):
+            return self._as_revocation(act)
+        return None
+
+    def _as_revocation(self, act: GrantAct) -> tuple[Entry, Revocation]:
+        """Return the entry and the predicate of a revocation in `history`, logged or pending."""
+        entry = self._entries.get(act.leaf)
+        if entry is None:
+            entry = next(pending for pending in self.early if pending.leaf == act.leaf.value)
+
+        try:
+            return entry, self._predicate(entry, Revocation)
+        except MalformedError:
+            # Protocol 6.3, Unreadable statements: it still counts as a revocation of what it names.
+            target = Digest.parse(act.body["grant"])
+            return entry, Revocation(target, act.body["reason"], self.time, act.body["bindsHub"])
+
+    def unlogged(self) -> list[Entry]:
+        """List the pending revocations: those in `early` that the log does not hold.
+
+        Omit repeats, and one whose key was rotated if its organisation has logged the same again.
+        """
+        if not self.early:
+            return []
+
+        logged_effects = {self._effect_of(entry) for entry, _ in self.all(Revocation)}
+        repeats_among_pending = Repeats()
+
+        pending: list[Entry] = []
+        for entry in self.early:
+            # Protocol 6.4: a repeat of a revocation that the view holds, or that is pending, has no effect.
+            if entry in self._repeats or not repeats_among_pending.judge(entry).trusted:
+                continue
+
+            is_key_rotated = entry.signers[0] not in self.keys
+            if is_key_rotated and self._effect_of(entry) in logged_effects:
+                continue
+
+            pending.append(entry)
+
+        return pending
+
+    def _effect_of(self, entry: Entry) -> tuple[Digest, bool, str]:
+        """Return what a revocation ends, whether it binds the hub, and the organisation that signed it."""
+        revocation = self._predicate(entry, Revocation)
+        return revocation.grant, revocation.binds_hub, self.organisation_at(entry)
+
+    def may_revoke(self, signers: Collection[str], grant: Digest, index: int | None = None) -> bool:
+        """Tell whether these keys may revoke a grant that the log holds.
+
+        Args:
+            signers: key ids.
+            grant: the grant's leaf hash.
+            index: the revocation's position in the log. Default: the end.
+        """
+        logged = self.act(grant, Grant)
+        if logged is None:
+            return False
+
+        _, predicate = logged
+        return self.may_end(signers, predicate.request, index)
+
+    def may_end(self, signers: Collection[str], request: GrantRequest, index: int | None = None) -> bool:
+        """Tell whether these keys may revoke a request. Until it is granted, its approvers always may."""
+        if index is None:
+            index = self.size
+        return self.history.may_end(signers, _terms(request), index)
+
+    # Trust roots, keys and organisations
 
     @property
     def keys(self) -> Mapping[str, TrustedKey]:
-        """The trust root's keys by their id."""
+        """The current trust root's keys, by their IDs."""
         return self.root.keys if self.root else {}
 
     @property
     def verify_keys(self) -> list[VerifyKey]:
-        """The same keys as verifier keys."""
+        """The current trust root's keys, as verifier keys."""
         return list(self.trust.keys.values()) if self.trust else []
 
     @property
@@ -237,177 +526,46 @@ class Record:
         """The digest of the current trust root, which approvers pass to the engine."""
         return root_digest(self.root.to_dict() if self.root else {})
 
-    def act(self, leaf: Digest, kind: type[_P]) -> tuple[Entry, _P] | None:
-        """The act of this kind with this leaf, with its predicate; None if there is no readable one."""
-        entry = (self.acts or {}).get(leaf)
-        if entry is None or entry.act != kind.NAME:
-            return None
-
-        try:
-            return entry, self._read(entry, kind)
-        except MalformedError:
-            return None
-
-    def all(self, kind: type[_P]) -> list[tuple[Entry, _P]]:
-        """Every act of a kind that can be read, oldest first."""
-        return [*self._sorted(kind)[0]]
-
-    def unreadable(self, kind: type[Predicate]) -> list[Entry]:
-        """Every act of a kind whose predicate cannot be read, oldest first."""
-        return [*self._sorted(kind)[1]]
-
-    def _sorted(self, kind: type[_P]) -> tuple[list[tuple[Entry, _P]], list[Entry]]:
-        """Sort the acts of a kind into the readable and the unreadable ones."""
-        acts, cached = self._parsed.get(kind, (None, ([], [])))
-        if acts is self.acts:
-            return cached
-
-        readable: list[tuple[Entry, _P]] = []
-        unreadable: list[Entry] = []
-        entries = [entry for entry in (self.acts or {}).values() if entry.act == kind.NAME]
-        for entry in sorted(entries, key=lambda entry: entry.index):
-            try:
-                readable.append((entry, self._read(entry, kind)))
-            except MalformedError:
-                unreadable.append(entry)
-
-        self._parsed[kind] = self.acts, (readable, unreadable)
-        return readable, unreadable
-
-    def _read(self, entry: Entry, kind: type[_P]) -> _P:
-        """Parse an entry once: every renewal looks at all grants, approvals and revocations."""
-        if entry.data not in self._parsed:
-            self._parsed[entry.data] = kind.of(entry.statement)
-        return self._parsed[entry.data]
-
-    def grant_of(self, request: GrantRequest) -> Entry | None:
-        """Return the first grant of a request."""
-        return next((entry for entry, grant in self.all(Grant) if grant.request == request), None)
-
-    @property
-    def history(self) -> GrantHistory:
-        """The grants and what ends them. It is cached, because every renewal asks for it."""
-        acts, state, history = self._parsed.get(GrantHistory, (None, None, None))
-        if history is None or acts is not self.acts or state != (self.early, len(self.trusts)):
-            history = GrantHistory(self._grant_acts(), self.trusts)
-            self._parsed[GrantHistory] = self.acts, (self.early, len(self.trusts)), history
-        return history
-
-    def _grant_acts(self) -> Iterator[GrantAct]:
-        """Yield what a grant's status depends on, and of an unreadable act only what it ends (6.3)."""
-        unreadable = {entry.index for kind in (Approval, Grant) for entry in self.unreadable(kind)}
-        for leaf, entry in (self.acts or {}).items():
-            if entry.act not in KINDS:
-                continue
-            body = entry.statement.predicate
-            if entry.index in unreadable:
-                body = {"request": body.get("request")}
-            yield GrantAct(entry.index, leaf, entry.act, body, entry.signers)
-
-        for entry in self.unlogged():
-            body = entry.statement.predicate
-            yield GrantAct(entry.index, Digest(entry.leaf), Revocation.NAME, body, entry.signers, False)
-
-    def status(self, grant: Digest, told: Mapping[str, Instant] | None = None) -> GrantStatus | None:
-        """Return `GrantHistory.status` at this record's witnessed time, or None for an unknown grant."""
-        if self.act(grant, Grant) is None:
-            return None
-        return self.history.status(grant, WitnessedTime(self.time, self._cosigned_by), told or {})
-
-    def replacement(self, grant: Digest) -> Entry | None:
-        """Return the grant that replaced this one. It need not be valid, as the owner may revoke anyway."""
-        status = self.status(grant)
-        return (self.acts or {})[status.replacement.leaf] if status and status.replacement else None
-
-    def revocations(self, request: GrantRequest) -> list[tuple[Entry, Revocation]]:
-        """List the revocations, witnessed or not, of a request and of its weights at its hub."""
-        return [self._revocation(act) for act in self.history.revocations(_terms(request))]
-
-    def _revocation(self, act: GrantAct) -> tuple[Entry, Revocation]:
-        entry = (self.acts or {}).get(act.leaf) or next(e for e in self.early if e.leaf == act.leaf.value)
-        try:
-            return entry, self._read(entry, Revocation)
-        except MalformedError:
-            target = Digest.parse(act.body["grant"])
-            return entry, Revocation(target, act.body["reason"], self.time, act.body["bindsHub"])
-
-    def unlogged(self) -> list[Entry]:
-        """List the early revocations that the log does not hold (protocol 6.4).
-
-        Omit repeats, and one whose key was rotated if its organisation has logged the same again.
-        """
-        if not self.early:
-            return []
-
-        logged = {(act.grant, act.binds_hub, self.organisation_at(e)) for e, act in self.all(Revocation)}
-        repeats = Repeats()
-        unlogged: list[Entry] = []
-        for entry in self.early:
-            if entry in self._repeats or not repeats.judge(entry).trusted:
-                continue
-            act = self._read(entry, Revocation)
-            signed_again = (act.grant, act.binds_hub, self.organisation_at(entry)) in logged
-            if entry.signers[0] in self.keys or not signed_again:
-                unlogged.append(entry)
-        return unlogged
-
-    def unanswered(
-        self, request: GrantRequest, approvals: Collection[Approval]
-    ) -> tuple[Entry, Revocation] | None:
-        """Return a revocation of this request, or a hub-wide one that some approver was not shown."""
-        shown = [[str(leaf) for leaf in approval.revocations or ()] for approval in approvals]
-        return next(map(self._revocation, self.history.ending_revocations(_terms(request), shown)), None)
-
-    def revocation(self, grant: Digest) -> tuple[Entry, Revocation] | None:
-        """Return the first revocation that ends a grant, witnessed or not."""
-        status = self.status(grant)
-        return self._revocation(status.revocation) if status and status.revocation else None
-
-    def may_revoke(self, signers: Collection[str], grant: Digest, index: int | None = None) -> bool:
-        """Whether these keys may revoke a grant: keys that may grant, and its approvers if the grant allows.
-
-        Args:
-            signers: key ids.
-            grant: the grant's leaf hash.
-            index: the revocation's position in the log. Default: the end.
-        """
-        logged = self.act(grant, Grant)
-        return logged is not None and self.may_end(signers, logged[1].request, index)
-
-    def may_end(self, signers: Collection[str], request: GrantRequest, index: int | None = None) -> bool:
-        """Tell whether these keys may revoke a request. Until it is granted, its approvers always may."""
-        return self.history.may_end(signers, _terms(request), self.size if index is None else index)
-
     def trust_at(self, index: int) -> Trust | None:
-        """The trust root that was in force before the entry at an index."""
+        """Return the trust root that was in force before the entry at an index."""
         return trust_at(self.trusts, index)
 
     def approvers_of(self, organisation: str) -> tuple[str, ...]:
-        """The verifier keys of those who approve for an organisation now."""
-        if self.trust is None:
+        """Return the verifier keys of those who approve for an organisation now."""
+        trust = self.trust
+        if trust is None:
             return ()
-        roles = [role for role in self.trust.roles.values() if Approval.NAME in role.acts]
-        key_ids = sorted({key for role in roles for key in role.keys})
-        return tuple(
-            str(self.trust.keys[key]) for key in key_ids if self.trust.organisations[key] == organisation
-        )
 
-    def opens(self, grant: Digest, approver: str | None = None) -> set[Digest]:
-        """The release requests that this approver (default: any) answered under a grant."""
-        return {
-            release.release_request
-            for entry, release in self.all(Release)
-            if release.grant == grant and approver in {None, *entry.signers}
-        }
+        # Protocol 5.2: they are its keys in the roles that may sign an approval, sorted by key ID.
+        approver_ids: set[str] = set()
+        for role in trust.roles.values():
+            if Approval.NAME in role.acts:
+                approver_ids.update(role.keys)
+
+        own_ids = sorted(key_id for key_id in approver_ids if trust.organisations[key_id] == organisation)
+        return tuple(str(trust.keys[key_id]) for key_id in own_ids)
 
     def successor(self, key: VerifyKey) -> VerifyKey | None:
         """Return the current version of a key: itself, its replacement, or None."""
+        # Protocol 5.2: the successor is the key itself if the current root lists it.
         if self.key(key.id) == key:
             return key
-        keyid = key.id if any(trust.keys.get(key.id) == key for _, trust in self.trusts) else None
+
+        # Protocol 5.2: a key that no root ever listed has none. Whole keys are compared, not only their IDs.
+        if not any(trust.keys.get(key.id) == key for _, trust in self.trusts):
+            return None
+
+        # Protocol 5.2: otherwise follow the key's replacements through the roots, in their order.
+        key_id = key.id
         for (_, before), (_, after) in pairwise(self.trusts):
-            keyid = keyid and successor(before, after, keyid)
-        return self.key(keyid) if keyid and keyid != key.id else None
+            key_id = successor(before, after, key_id)
+            if not key_id:
+                return None
+
+        # The same ID, with a key that differs, is no replacement.
+        if key_id == key.id:
+            return None
+        return self.key(key_id)
 
     def organisation_at(self, entry: Entry) -> str:
         """Return the organisation to which an entry's first signer belonged at the time of signing."""
@@ -419,7 +577,7 @@ class Record:
         return self.trust.organisations.get(signer, "") if self.trust else ""
 
     def key(self, signer: str) -> VerifyKey | None:
-        """The verifier key of a key id."""
+        """Return the verifier key with this ID in the current trust root, if there is one."""
         return self.trust.keys.get(signer) if self.trust else None
 
 
@@ -429,6 +587,7 @@ def hub_name(request: GrantRequest) -> str:
 
 
 def _terms(request: GrantRequest) -> RequestTerms:
+    """Return the parts of a request that `GrantHistory` looks at."""
     return RequestTerms.parse(request.to_dict())
 
 
@@ -443,29 +602,34 @@ def _require_log(note: Note, head: Checkpoint, policy: Policy, trust: Trust | No
         raise NotTrustedError(
             "the checkpoint is not signed by the trusted log", found=head.origin, advice=REPLACED
         )
+
     if head.origin != trust.origin:
         raise NotTrustedError(
             "the checkpoint belongs to another log", expected=trust.origin, found=head.origin
         )
+
     return trust
 
 
 def _require_quorum(note: Note, policy: Policy, trust: Trust) -> tuple[tuple[str, ...], WitnessedTime]:
     """Return the cosigners' names, and the time that a quorum of them attests."""
 
-    def is_quorum(witnesses: Collection[VerifyKey]) -> bool:
-        return len(witnesses) >= PARTIES and policy.met(witnesses) and trust.cosigned(witnesses)
+    # Protocol 6.3, Enough cosignatures: at least two, the policy's quorum, and the trust root's.
+    def is_enough(witnesses: Collection[VerifyKey]) -> bool:
+        return len(witnesses) >= _MIN_COSIGNERS and policy.met(witnesses) and trust.cosigned(witnesses)
 
-    known = {key.id: key for key in trust.witnesses}
-    seconds = {known[line.id]: line.time for line in note.verified(trust.witnesses)}
-    names = tuple(sorted(key.name for key in seconds))
+    # Only the valid cosignatures of the current root's witnesses are considered.
+    witnesses_by_id = {key.id: key for key in trust.witnesses}
+    cosigned_seconds = {witnesses_by_id[line.id]: line.time for line in note.verified(trust.witnesses)}
+    names = tuple(sorted(witness.name for witness in cosigned_seconds))
 
-    cosigned = WitnessedTime.of(seconds, is_quorum)
-    if cosigned is None:
+    witnessed_at = WitnessedTime.of(cosigned_seconds, is_enough)
+    if witnessed_at is None:
         raise QuorumError(
             "too few parties cosigned the log's checkpoint",
             expected="the quorums of the policy and of the trust root, which `mythos trust show` describes",
             found=", ".join(names) or "none",
             advice=REPLACED,
         )
-    return names, cosigned
+
+    return names, witnessed_at

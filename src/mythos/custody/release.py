@@ -17,7 +17,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from mythos.custody.approval import Refused, head_seconds, hub_places, request_digest
+from mythos.custody.approval import MIN_NONCE_CHARACTERS, Refused, head_seconds, hub_places, request_digest
 from mythos.custody.grant import Granted, check, platforms_of
 from mythos.custody.hardware import Examiner
 from mythos.custody.keys import HpkePublicKey
@@ -44,8 +44,8 @@ from mythos.units import Digest, Instant
 if TYPE_CHECKING:
     from mythos.custody.hardware import Proven
 
-FRESH: Final = 300.0
-"""Seconds by which a request's own time may differ from the approver's clock."""
+MAX_CLOCK_SKEW_SECONDS: Final = 300.0
+"""How much a request's own time may differ from the approver's clock."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,30 +98,54 @@ def decide_release(
     request = ReleaseRequest.of(Envelope.parse(data).statement())
     digest = Digest.of(data)
 
-    granted = check(request.grant, record, now)  # step 2
+    # Protocol 10, step 2: check the grant.
+    granted = check(request.grant, record, now)
     if isinstance(granted, Refused):
         return granted
-    if refused := require_from_hub(data, granted, request.requested_at, now):  # step 3
+
+    # Protocol 10, step 3: the message comes from the hub.
+    if refused := require_from_hub(data, granted, request.requested_at, now):
         return refused
-    if request.hub != granted.request.hub.name:  # step 4
+
+    # Protocol 10, step 4: it names the hub as the grant does.
+    if request.hub != granted.request.hub.name:
         return Refused("other_hub", f"the grant is for {granted.request.hub.name}", str(request.grant))
-    if refused := _check_evidence(granted, request.evidence, evidence):  # step 5
+
+    # Protocol 10, step 5: the evidence fits the grant.
+    if refused := _check_evidence_fits(granted, request.evidence, evidence):
         return refused
-    if request.nonce in nonces or digest in opens:  # step 6
+
+    # Protocol 10, step 6: this service has not answered this request, nor released for its nonce.
+    if request.nonce in nonces or digest in opens:
         return Refused("replayed", "this release request was already answered", str(digest))
-    if len(request.nonce) < 32:  # step 7
+
+    # Protocol 10, step 7: the nonce is long enough.
+    if len(request.nonce) < MIN_NONCE_CHARACTERS:
         return Refused("nonce", "the nonce must have at least 16 bytes, in hex", request.nonce)
 
-    earlier = (opened_by_others(granted, record, own_keys) | set(opens)) - {digest}
-    if refused := require_opening_left(granted, len(earlier)):  # step 8
+    # Protocol 10, step 8: apart from this request, the grant has had fewer than `maxOpens` openings.
+    openings = opened_by_others(granted, record, own_keys) | set(opens)
+    earlier_openings = openings - {digest}
+    if refused := require_opening_left(granted, len(earlier_openings)):
         return refused
 
-    HpkePublicKey.parse(request.engine_key).wrap(b"", b"")  # step 9
-    about = release_about(request.grant, request.engine_key, request.nonce)
-    proven = _verify_evidence(granted, evidence, about, record, now, examiner)  # step 10
+    # Protocol 10, step 9: the engine's key is well formed, and encrypting to it succeeds. Both calls raise.
+    engine_key = HpkePublicKey.parse(request.engine_key)
+    engine_key.wrap(b"", info=b"")
 
-    until = min(now.plus(granted.lease_seconds), granted.not_after)
-    return ReleaseDecision(granted, request, digest, len(earlier) + 1, until, now, proven)
+    # Protocol 10, step 10: if the grant names hardware, the evidence proves an allowed machine.
+    about = release_about(request.grant, request.engine_key, request.nonce)
+    proven = _verify_evidence(granted, evidence, about, record, now, examiner)
+
+    return ReleaseDecision(
+        granted=granted,
+        request=request,
+        digest=digest,
+        open=len(earlier_openings) + 1,
+        lease_until=_lease_end(granted, now),
+        decided_at=now,
+        proven=proven,
+    )
 
 
 def require_opening_left(granted: Granted, openings: int) -> Refused | None:
@@ -157,72 +181,112 @@ def decide_renewal(
     """
     now = max(now, record.time)
     request = RenewalRequest.of(Envelope.parse(data).statement())
+
+    # Protocol 11, step 2: check the grant.
     granted = check(request.grant, record, now)
     if isinstance(granted, Refused):
         return granted
-    refused = require_from_hub(data, granted, request.requested_at, now)
-    if refused:
+
+    # Protocol 11, step 3: the message comes from the hub.
+    if refused := require_from_hub(data, granted, request.requested_at, now):
         return refused
-    age, limit = now.since(record.fresh), head_seconds(granted.request)
-    if age > limit:
-        return Refused(
-            "stale_head",
-            f"the log's checkpoint was witnessed {age:.0f} s ago, and {limit} s are allowed: a "
-            "revocation could be missing",
-            str(request.grant),
+
+    # Protocol 11, step 4: now is at most `headSeconds` after the view's time.
+    view_age = now.since(record.fresh)
+    allowed_age = head_seconds(granted.request)
+    if view_age > allowed_age:
+        reason = (
+            f"the log's checkpoint was witnessed {view_age:.0f} s ago, and {allowed_age} s are allowed: a "
+            "revocation could be missing"
         )
+        return Refused("stale_head", reason, str(request.grant))
+
+    # Protocol 11, step 5: this service answered the release request, or the log holds a release for it.
     if request.release_request not in answered:
         return Refused("not_released", "no share was released to this engine", str(request.release_request))
-    if refused := _check_evidence(granted, request.evidence, evidence):
+
+    # Protocol 11, step 6: the evidence fits the grant.
+    if refused := _check_evidence_fits(granted, request.evidence, evidence):
         return refused
+
+    # Protocol 11, step 7: if the grant names hardware, the evidence proves an allowed machine.
     about = renewal_about(request.grant, request.release_request, request.renewal)
     _verify_evidence(granted, evidence, about, record, now, examiner)
-    return request, min(now.plus(granted.lease_seconds), granted.not_after)
+
+    return request, _lease_end(granted, now)
 
 
-def _check_evidence(granted: Granted, named: str | None, evidence: bytes) -> Refused | None:
-    """Refuse evidence that the grant does not ask for, that is missing, or that the hub did not sign for."""
-    if not granted.request.hardware:
-        if named is not None or evidence:
-            return Refused(
-                "evidence_unchecked",
-                "this grant is for a host without attestation, so no evidence is accepted",
-                "evidence",
-            )
-        return None
-    if named is None or not evidence:
-        return Refused(
-            "evidence_missing",
-            "this grant requires hardware attestation",
-            f"request.hardware {', '.join(granted.request.hardware)}",
+def _lease_end(granted: Granted, now: Instant) -> Instant:
+    """Return the end of a lease that is given now: after the lease length, or at the grant's end."""
+    return min(now.plus(granted.lease_seconds), granted.not_after)
+
+
+def require_from_hub(data: bytes, granted: Granted, requested_at: Instant, now: Instant) -> Refused | None:
+    """Refuse a message that the grant's hub did not sign, or whose time is too far from now."""
+    envelope = Envelope.parse(data)
+    hub_key = granted.hub_key
+    other_hub = Refused("other_hub", "not signed by the hub that the grant names", str(granted.leaf))
+
+    # Protocol 10, Comes from the hub, step a: there is exactly one signature, with the ID of the hub's key.
+    if envelope.signers != (hub_key.id,):
+        return other_hub
+
+    # Protocol 10, Comes from the hub, step b: that signature verifies. `verify` raises if it is wrong.
+    if envelope.verify([hub_key]) != (hub_key.id,):
+        return other_hub
+
+    # Protocol 10, Comes from the hub, step c: the message's own time is within 300 seconds of now.
+    skew = now.since(requested_at)
+    if abs(skew) > MAX_CLOCK_SKEW_SECONDS:
+        reason = (
+            f"the hub's clock and the approver's are {span(skew)} apart: the hub says "
+            f"{requested_at}, the approver {now}"
         )
-    if named != str(Digest.of(evidence)):
-        return Refused("other_evidence", "the evidence is not the one that the hub signed for", named[:80])
+        return Refused("stale_request", reason, str(granted.leaf))
+
+    return None
+
+
+def _check_evidence_fits(granted: Granted, signed_digest: str | None, evidence: bytes) -> Refused | None:
+    """Refuse evidence that the grant does not ask for, that is missing, or that the hub did not sign for.
+
+    `signed_digest` is the field `evidence` of the hub's request.
+    """
+    platform_names = granted.request.hardware
+
+    # Protocol 10, Evidence fits the grant, step a: without hardware, no evidence is named or follows.
+    if not platform_names:
+        if signed_digest is not None or evidence:
+            reason = "this grant is for a host without attestation, so no evidence is accepted"
+            return Refused("evidence_unchecked", reason, "evidence")
+        return None
+
+    # Protocol 10, Evidence fits the grant, step b: with hardware, evidence is named and follows.
+    if signed_digest is None or not evidence:
+        cite = f"request.hardware {', '.join(platform_names)}"
+        return Refused("evidence_missing", "this grant requires hardware attestation", cite)
+
+    # Protocol 10, Evidence fits the grant, step c: the request names the digest of that evidence.
+    if signed_digest != str(Digest.of(evidence)):
+        reason = "the evidence is not the one that the hub signed for"
+        return Refused("other_evidence", reason, signed_digest[:80])
+
     return None
 
 
 def _verify_evidence(
     granted: Granted, evidence: bytes, about: Json, record: Record, now: Instant, examiner: Examiner | None
 ) -> Proven | None:
-    if not granted.request.hardware:
+    """Verify by section 13 that the evidence proves a machine of the grant. None if the grant names none."""
+    request = granted.request
+    if not request.hardware:
         return None
-    platforms, request = platforms_of(granted.leaf, record), granted.request
+
+    platforms = platforms_of(granted.leaf, record)
     countries = {request.hub.country} if request.hub.country else hub_places(request)
-    return (examiner or Examiner()).examine(evidence, about, platforms, now, countries=countries)
 
-
-def require_from_hub(data: bytes, granted: Granted, requested_at: Instant, now: Instant) -> Refused | None:
-    """Refuse a message that the grant's hub did not sign, or whose time is too far from now."""
-    envelope, hub = Envelope.parse(data), granted.hub_key
-    if envelope.signers != (hub.id,) or envelope.verify([hub]) != (hub.id,):
-        return Refused("other_hub", "not signed by the hub that the grant names", str(granted.leaf))
-    if abs(apart := now.since(requested_at)) > FRESH:
-        reason = (
-            f"the hub's clock and the approver's are {span(apart)} apart: the hub says "
-            f"{requested_at}, the approver {now}"
-        )
-        return Refused("stale_request", reason, str(granted.leaf))
-    return None
+    examiner = examiner or Examiner()
+    return examiner.examine(evidence, about, platforms, now, countries=countries)
 
 
 def share_binding(request: GrantRequest, epoch: int) -> Digest:
@@ -235,7 +299,7 @@ def share_binding(request: GrantRequest, epoch: int) -> Digest:
 
 
 def answer(
-    handover: ReleaseDecision,
+    decision: ReleaseDecision,
     mnemonic: str,
     keyring: bytes,
     approver: SigningKey,
@@ -245,7 +309,7 @@ def answer(
     """Wrap a share to the engine of a request and sign the answer.
 
     Args:
-        handover: the decision.
+        decision: the decision.
         mnemonic: the approver's share.
         keyring: the grant's keyring, as the owner deposited it.
         approver: the signing key. Its public key is wrapped with the share, so that the engine can verify
@@ -253,26 +317,33 @@ def answer(
         trust_root: the digest of the trust root in force.
         renewers: who may renew the engine's lease, and how many of them must.
     """
-    granted, vkey = handover.granted, str(approver.verify_key)
+    granted = decision.granted
+    verifier_key = str(approver.verify_key)
+    recipe = granted.request.recipe
+
     share = EngineShare(
-        approver=vkey,
+        approver=verifier_key,
         grant=granted.leaf,
         hub=granted.request.hub.name,
         purpose=granted.request.purpose,
         trust_root=trust_root,
-        lease_until=handover.lease_until,
+        lease_until=decision.lease_until,
         not_after=granted.not_after,
-        signed_at=handover.decided_at,
+        signed_at=decision.decided_at,
         mnemonic=mnemonic,
         renewers=renewers,
-        recipe=granted.request.recipe and recipe_digest(granted.request.recipe),
+        recipe=recipe_digest(recipe) if recipe else None,
     )
-    info = release_info(handover.digest, vkey, granted.not_after)
-    wrapped = HpkePublicKey.parse(handover.request.engine_key).wrap(canonical(share.to_dict()), info)
+
+    # Protocol 1, step 5: the share is encrypted to the engine, and `info` binds it to this one request.
+    engine_key = HpkePublicKey.parse(decision.request.engine_key)
+    info = release_info(decision.digest, verifier_key, granted.not_after)
+    wrapped = engine_key.wrap(canonical(share.to_dict()), info)
+
     message = ReleaseAnswer(
         grant=granted.leaf,
-        release_request=handover.digest,
-        approver=vkey,
+        release_request=decision.digest,
+        approver=verifier_key,
         not_after=granted.not_after,
         wrapped=encode64(wrapped),
         keyring=encode64(keyring),
