@@ -2,11 +2,13 @@
 
 A platform without `machines` dates from a release that did not list individual chips. It keeps that release's
 rules, which check only the image, the firmware and the number of GPUs.
+
+This is step 5 of section 13 of docs/reference/protocol.md. Comments name the rows of its table `Platform`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from mythos.custody.hardware import nvidia
@@ -18,6 +20,10 @@ from mythos.evidence.hardware_kinds import KINDS
 from mythos.evidence.predicates import InspectedMachine, Platform, TrustRoot
 
 UP_TO_DATE: Final = "UpToDate"
+
+_UNREPORTED: Final = -1
+"""The version of a firmware component that a report lacks. It is below every minimum."""
+
 WEAKNESSES: Final = {
     "anonymous-chip": "a cloud provider's key signs, not the chip's own, so nothing proves which machine it "
     "is or where it stands",
@@ -40,39 +46,71 @@ def match(
     Raises:
         AttestationError: no platform matches. The reason is for one that lists this chip, or else the last.
     """
+    allowed_kinds = sorted({platform.kind for platform in platforms.values()})
     problem = AttestationError(
         "no platform of this kind may open these weights",
-        expected=" or ".join(sorted({platform.kind for platform in platforms.values()}))
-        or "a platform in the trust root",
+        expected=" or ".join(allowed_kinds) or "a platform in the trust root",
         found=quote.kind,
         code="other_hardware",
     )
-    for name in sorted(platforms, key=lambda name: listed_machine(platforms[name], quote.chip) is not None):
+
+    # The last problem is the one that is raised, so the platforms that list this chip are tried last.
+    listing = [name for name in platforms if listed_machine(platforms[name], quote.chip)]
+    others = [name for name in platforms if name not in listing]
+
+    # Protocol 13, step 5: the machine matches one of the platforms.
+    for name in others + listing:
         platform = platforms[name]
+
+        # Protocol 13, Platform, `kind`: the processor is of this kind.
         if platform.kind != quote.kind:
             continue
+
         try:
-            _check_software(quote, name, platform)
-            if platform.machines is not None:
-                check_strength(quote, devices, name, platform)
-                _check_machine(quote, devices, name, platform, countries)
-            _check_gpus(devices, name, platform)
+            _check_platform(quote, devices, name, platform, countries)
         except AttestationError as error:
             problem = error
         else:
             return name
+
     raise problem
 
 
+def _check_platform(
+    quote: Quote, devices: Sequence[GpuReport], name: str, platform: Platform, countries: Collection[str]
+) -> None:
+    """Refuse a machine of the right kind that does not meet every other row of a platform."""
+    _check_image(quote, name, platform)
+    _check_firmware(quote, name, platform)
+
+    if platform.machines is not None:
+        check_strength(quote, devices, name, platform)
+        _check_machine(quote, devices, name, platform, countries)
+
+    _check_gpus(devices, platform)
+    _check_gpu_software(devices, name, platform)
+
+
 def listed_machine(platform: Platform, chip: str) -> InspectedMachine | None:
-    """Return the platform's entry for a chip."""
-    return next((machine for machine in platform.machines or () if machine.chip == chip), None)
+    """Return the platform's entry for a chip, if it has one."""
+    for machine in platform.machines or ():
+        if machine.chip == chip:
+            return machine
+
+    return None
 
 
 def with_pods(root: TrustRoot | None, hub: str) -> dict[str, Platform]:
     """Return the platforms that have a pod of this hub, by name."""
-    known = (root.platforms if root else None) or {}
-    return {name: platform for name, platform in known.items() if any(p.hub == hub for p in platform.pods)}
+    if root is None or not root.platforms:
+        return {}
+
+    selected: dict[str, Platform] = {}
+    for name, platform in root.platforms.items():
+        if any(pod.hub == hub for pod in platform.pods):
+            selected[name] = platform
+
+    return selected
 
 
 def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platform: Platform) -> None:
@@ -82,8 +120,8 @@ def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platfo
         AttestationError: `anonymous_chip`, `broken_generation`, `gpu_unevaluated`, `gpu_status_unknown`,
             `guest_policy_unchecked`, `protection_missing`.
     """
-
-    def refuse(weakness: str, code: str) -> None:
+    # Protocol 13, Platform, `allowed`: each weakness of the proof is named there.
+    for weakness, code in _weaknesses(quote, devices, platform):
         if weakness not in platform.allowed:
             raise AttestationError(
                 f"the platform {name!r} does not allow {weakness}: {WEAKNESSES[weakness]}",
@@ -91,18 +129,9 @@ def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platfo
                 advice=f"If the organisations accept that: mythos trust platform {name} --allow {weakness}",
             )
 
-    if quote.chip.startswith(ANONYMOUS):
-        refuse("anonymous-chip", "anonymous_chip")
-    if KINDS[quote.kind].is_broken:
-        refuse("broken-generation", "broken_generation")
-    if devices:
-        refuse("gpu-measurements-not-evaluated", "gpu_unevaluated")
-    if not all(device.vouched for device in devices):
-        refuse("gpu-revocation-not-asked", "gpu_status_unknown")
-    pod = pod_of(platform, quote.registers)
-    if pod and not pod.registers:
-        refuse("guest-policy-unchecked", "guest_policy_unchecked")
-    if missing := [feature for feature in platform.required if feature not in quote.features]:
+    # Protocol 13, Platform, `required`: these protections are in force.
+    missing = [feature for feature in platform.required if feature not in quote.features]
+    if missing:
         raise AttestationError(
             f"the machine lacks a protection that the trust root requires for {name!r}",
             expected=", ".join(missing),
@@ -110,6 +139,23 @@ def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platfo
             code="protection_missing",
             advice="Turn it on in the machine's firmware, or in the policy with which the guest is started.",
         )
+
+
+def _weaknesses(quote: Quote, devices: Sequence[GpuReport], platform: Platform) -> Iterator[tuple[str, str]]:
+    """Yield each weakness that these reports have, with the error code for a platform that forbids it."""
+    if quote.chip.startswith(ANONYMOUS):
+        yield "anonymous-chip", "anonymous_chip"
+    if KINDS[quote.kind].is_broken:
+        yield "broken-generation", "broken_generation"
+
+    if devices:
+        yield "gpu-measurements-not-evaluated", "gpu_unevaluated"
+    if not all(device.vouched for device in devices):
+        yield "gpu-revocation-not-asked", "gpu_status_unknown"
+
+    pod = pod_of(platform, quote.registers)
+    if pod and not pod.registers:
+        yield "guest-policy-unchecked", "guest_policy_unchecked"
 
 
 def require_measured_kernel(kind: str, image: Mapping[str, str]) -> None:
@@ -133,16 +179,24 @@ def require_measured_kernel(kind: str, image: Mapping[str, str]) -> None:
 def gpu_versions(devices: Sequence[GpuReport]) -> dict[str, str]:
     """Return the oldest `driver`, `bios` and `switchBios` among these devices."""
     gpus = [device for device in devices if not device.is_switch]
-    parts = {
-        "driver": [gpu.driver for gpu in gpus],
-        "bios": [gpu.bios for gpu in gpus],
-        "switchBios": [device.bios for device in devices if device.is_switch],
-    }
-    return {part: min(versions, key=gpu_version) for part, versions in parts.items() if versions}
+    switches = [device for device in devices if device.is_switch]
+
+    oldest: dict[str, str] = {}
+    if gpus:
+        oldest["driver"] = min((gpu.driver for gpu in gpus), key=gpu_version)
+        oldest["bios"] = min((gpu.bios for gpu in gpus), key=gpu_version)
+    if switches:
+        oldest["switchBios"] = min((switch.bios for switch in switches), key=gpu_version)
+
+    return oldest
 
 
-def _check_software(quote: Quote, name: str, platform: Platform) -> None:
-    image = image_of(pod_of(platform, quote.registers), quote.registers)
+def _check_image(quote: Quote, name: str, platform: Platform) -> None:
+    """Refuse a machine that runs other software than the platform allows."""
+    pod = pod_of(platform, quote.registers)
+    image = image_of(pod, quote.registers)
+
+    # Protocol 13, Platform, `images`: the report's registers equal one of these.
     if image not in platform.images:
         raise AttestationError(
             f"the measured image is not one that the trust root allows for {name!r}",
@@ -151,20 +205,30 @@ def _check_software(quote: Quote, name: str, platform: Platform) -> None:
             code="other_measurement",
             advice="Compare: mythos custody examine",
         )
-    versions = {part: quote.firmware.get(part, -1) for part in platform.least}
-    if outdated := [part for part, least in platform.least.items() if versions[part] < least]:
+
+
+def _check_firmware(quote: Quote, name: str, platform: Platform) -> None:
+    """Refuse a processor whose firmware is too old for the platform, or unsafe by its vendor's word."""
+    # Protocol 13, Platform, `least`: each of these components has at least this version.
+    versions = {component: quote.firmware.get(component, _UNREPORTED) for component in platform.least}
+    outdated = [component for component, least in platform.least.items() if versions[component] < least]
+    if outdated:
         raise AttestationError(
             f"the firmware is older than the trust root allows for {name!r}",
-            expected=", ".join(f"{part} {platform.least[part]}" for part in outdated),
-            found=", ".join(f"{part} {versions[part]}" for part in outdated),
+            expected=", ".join(f"{component} {platform.least[component]}" for component in outdated),
+            found=", ".join(f"{component} {versions[component]}" for component in outdated),
             code="old_firmware",
             advice="Update the machine's firmware, and restart the virtual machine.",
         )
-    if quote.verdict not in {"", UP_TO_DATE, *platform.tolerated}:
+
+    # Protocol 13, Platform, `tolerated`: Intel's status is `UpToDate` or one of these. AMD gives none.
+    accepted_verdicts = (UP_TO_DATE, *platform.tolerated)
+    if quote.verdict and quote.verdict not in accepted_verdicts:
+        advisories = ", ".join(quote.advisories) or "no advisory"
         raise AttestationError(
             "the vendor rates this firmware as unsafe",
-            expected=" or ".join((UP_TO_DATE, *platform.tolerated)),
-            found=f"{quote.verdict} ({', '.join(quote.advisories) or 'no advisory'})",
+            expected=" or ".join(accepted_verdicts),
+            found=f"{quote.verdict} ({advisories})",
             code="old_firmware",
         )
 
@@ -172,6 +236,8 @@ def _check_software(quote: Quote, name: str, platform: Platform) -> None:
 def _check_machine(
     quote: Quote, devices: Sequence[GpuReport], name: str, platform: Platform, countries: Collection[str]
 ) -> None:
+    """Refuse a machine that is not listed, that stands in the wrong country, or that has unlisted devices."""
+    # Protocol 13, Platform, `machines`: the processor is one of these.
     machine = listed_machine(platform, quote.chip)
     if machine is None:
         raise AttestationError(
@@ -180,6 +246,8 @@ def _check_machine(
             code="chip_unlisted",
             advice=f"Have it inspected, then: mythos trust platform {name} --machines FILE",
         )
+
+    # Protocol 13, Inspection, `country`: the grant allows the country in which it was inspected.
     if machine.inspection and machine.inspection.country not in countries:
         raise AttestationError(
             "this machine is listed in another country than the grant's",
@@ -187,30 +255,50 @@ def _check_machine(
             found=f"{machine.inspection.country}, {machine.inspection.site}",
             code="other_country",
         )
+
+    # Protocol 13, InspectedMachine, `gpus` and `switches`: every attested device has a listed serial number.
     for device in devices:
-        if device.serial not in (machine.switches if device.is_switch else machine.gpus):
+        listed_serials = machine.switches if device.is_switch else machine.gpus
+        if device.serial not in listed_serials:
+            device_kind = "switch" if device.is_switch else "GPU"
             raise AttestationError(
-                f"a {'switch' if device.is_switch else 'GPU'} is not among those listed for this machine",
+                f"a {device_kind} is not among those listed for this machine",
                 found=device.serial,
                 code="gpu_unlisted",
             )
 
 
-def _check_gpus(devices: Sequence[GpuReport], name: str, platform: Platform) -> None:
-    gpus = list({device.processor: device for device in devices if not device.is_switch}.values())
+def _check_gpus(devices: Sequence[GpuReport], platform: Platform) -> None:
+    """Refuse too few GPUs, and GPUs that exchange plain text with devices that are not attested."""
+    # A host could send the report of one GPU several times.
+    gpus_by_chip = {device.processor: device for device in devices if not device.is_switch}
+    gpus = list(gpus_by_chip.values())
+    switches = [device for device in devices if device.is_switch]
+
+    # Protocol 13, Platform, `gpus`: at least so many different GPUs are attested.
     if len(gpus) < platform.gpus:
         raise AttestationError(
             "too few GPUs are attested", expected=f"{platform.gpus}", found=f"{len(gpus)}", code="gpu_missing"
         )
-    several = platform.machines is not None and sum(gpu.hopper for gpu in gpus) > 1
-    if several or any(device.protected_pcie for device in devices):
-        nvidia.check_board(gpus, [device for device in devices if device.is_switch])
-    for part, version in gpu_versions(devices).items():
-        least = (platform.least_gpu or {}).get(part)
+
+    # Protocol 13: several Hoppers on a listed machine, or any device in Protected PCIe mode, need a board.
+    hoppers = [gpu for gpu in gpus if gpu.hopper]
+    has_several_hoppers = platform.machines is not None and len(hoppers) > 1
+    if has_several_hoppers or any(device.protected_pcie for device in devices):
+        nvidia.check_board(gpus, switches)
+
+
+def _check_gpu_software(devices: Sequence[GpuReport], name: str, platform: Platform) -> None:
+    """Refuse a driver or a BIOS that is older than the platform allows."""
+    minimums = platform.least_gpu or {}
+
+    # Protocol 13, Platform, `leastGpu`: each component has at least this version.
+    for component, version in gpu_versions(devices).items():
+        least = minimums.get(component)
         if least and gpu_version(version) < gpu_version(least):
             raise AttestationError(
                 f"a GPU's software is older than the trust root allows for {name!r}",
-                expected=f"{part} {least}",
-                found=f"{part} {version[:40]}",
+                expected=f"{component} {least}",
+                found=f"{component} {version[:40]}",
                 code="old_firmware",
             )
