@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from mythos._base import files, linux
 from mythos.errors import FormatError, HomeError
+from mythos.home.layout import Home
 
 
 def test_a_write_that_fails_leaves_the_old_file_and_nothing_else(
@@ -150,3 +151,22 @@ def test_a_lock_is_held_by_one(tmp_path):
     os.close(files.lock(tmp_path / "lock"))
     with pytest.raises(FileNotFoundError):
         files.lock(tmp_path / "other", make=False)
+
+
+def test_a_folder_for_sockets_that_another_user_made_first_is_refused(tmp_path, monkeypatch):
+    monkeypatch.delenv("XDG_RUNTIME_DIR", raising=False)
+    home = Home(tmp_path)
+    own_folder = home.runtime
+    own_folder.rmdir()
+
+    # The home's user is now somebody else than the owner of the folders that this process makes.
+    user = os.getuid()
+    planted = own_folder.with_name(own_folder.name.replace(f"-{user}-", f"-{user + 1}-"))
+    planted.mkdir(mode=0o700)
+    monkeypatch.setattr(os, "getuid", lambda: user + 1)
+
+    try:
+        with pytest.raises(HomeError, match="belongs to another user"):
+            home.socket("log")
+    finally:
+        planted.rmdir()

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from mythos._base.files import private_folder, write_atomic
-from mythos.errors import InputError
+from mythos.errors import HomeError, InputError
 
 FORMAT: Final = 1
 """The version of a home's file layout. A home without a `format` file is version 1."""
@@ -77,8 +77,15 @@ class Home:
         if base and len(base) < _MAX_RUNTIME_BASE_CHARACTERS and Path(base).is_dir():
             return private_folder(Path(base) / f"mythos-{home_tag}")
 
-        # Anybody can write to /tmp, but `private_folder` refuses a folder that is open to others.
-        return private_folder(Path(f"/tmp/mythos-{os.getuid()}-{home_tag}"))  # noqa: S108
+        # Anybody can make a folder of this name in /tmp first, and its mode would not keep root out.
+        folder = private_folder(Path(f"/tmp/mythos-{os.getuid()}-{home_tag}"))  # noqa: S108
+        if folder.lstat().st_uid != os.getuid():
+            raise HomeError(
+                f"{folder} belongs to another user, who could replace the sockets in it",
+                advice="Remove it, or set XDG_RUNTIME_DIR to a folder of your own.",
+            )
+
+        return folder
 
     def socket(self, service: str) -> str:
         """Return the address of a service for which the trust root names no host."""
