@@ -1,10 +1,12 @@
 """An action is logged exactly once, and nobody else can keep it out of the log."""
 
 import hashlib
+import secrets
 import shutil
 
 import pytest
 
+from mythos.custody import EngineRelease, ReleaseRequest, sign_message
 from mythos.errors import KeyReusedError
 from mythos.evidence.predicates import Revocation
 from mythos.evidence.statement import Envelope, Subject
@@ -33,6 +35,22 @@ def test_nobody_uses_up_an_actions_key_by_repeating_an_entry_under_its_name(made
     place = owner.act("an action", statement(estate, "first"))
     assert place.index == log.size - 1
     assert owner.act("an action", statement(estate, "second")).index == place.index
+
+
+def test_nobody_who_knows_a_release_request_keeps_its_release_out_of_the_log(made):
+    estate = made.estate()
+    grant = estate.grant(("approver-a", "approver-b"))
+    service = estate.services["approver-b"]
+    request = ReleaseRequest(grant, "host", EngineRelease().public, secrets.token_hex(16), None, estate.now)
+    message = sign_message(request, grant, estate.party("host").key)
+
+    log = estate.network.log
+    entries = log.entries(0, log.size)
+    approval = next(entry for entry in entries if Envelope.parse(entry).signers == (service.key.id,))
+    log.append([approval], f"release:{Digest.of(message).hex}:{service.key.id}")
+
+    service.release(message)
+    assert service.follower.update().opens(grant, service.key.id) == {Digest.of(message)}
 
 
 def test_a_party_that_lost_its_outbox_does_not_act_twice(made):

@@ -155,7 +155,7 @@ class Approver:
                 self._files.store_release(request.nonce, _sign_release(decision, signer))
 
             # Protocol 10, steps 14 and 15: the share does not leave before the release is witnessed.
-            record = self._log_release(decision, signer)
+            record = self._log_release(decision)
 
             # Protocol 10, step 15: check the grant again, and that the release's lease still runs.
             granted = _require_valid_grant(request.grant, record, self._now())
@@ -202,13 +202,13 @@ class Approver:
 
         return decision
 
-    def _log_release(self, decision: ReleaseDecision, signer: SigningKey) -> Record:
+    def _log_release(self, decision: ReleaseDecision) -> Record:
         """Append the stored release to the log, and return a witnessed view that holds it."""
         entry = self._files.read_release(decision.request.nonce)
-        idempotency_key = f"release:{decision.digest.hex}:{signer.verify_key.id}"
 
         # Protocol 10, step 14: append the release to the log, and wait until it is witnessed.
-        [appended] = self.log.append([entry], idempotency_key)
+        # A retry sends the same stored bytes, so it needs no idempotency key.
+        [appended] = self.log.append([entry])
         record = self.follower.update(at_least=appended.index + 1)
 
         # Protocol 10, step 15: the refreshed view holds the release. The log's answers above prove nothing.
