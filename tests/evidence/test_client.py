@@ -73,9 +73,35 @@ def test_an_error_arrives_as_the_exception_it_was():
         LogClient(f"http://127.0.0.1:{port}", timeout=EVER) as client,
         pytest.raises(NotTrustedError) as caught,
     ):
-        client.checkpoint()
+        client.append([b"entry"])
     assert str(caught.value) == str(error)
     assert caught.value.code == error.code
+
+
+def _raised_when_the_log_names(class_name, call):
+    document = refusal(LogError("broken", code="revoked")) | {"error": class_name}
+    port = _server(_http(500, json.dumps(document)))
+    with (
+        LogClient(f"http://127.0.0.1:{port}", timeout=EVER) as client,
+        pytest.raises(errors.MythosError, match="broken") as caught,
+    ):
+        call(client)
+    return type(caught.value)
+
+
+@pytest.mark.parametrize("name", errors.__all__)
+def test_a_log_can_raise_only_the_errors_of_a_log(name):
+    named = getattr(errors, name)
+    expected = named if issubclass(named, InputError | errors.EvidenceError | LogError) else LogError
+    assert _raised_when_the_log_names(name, lambda log: log.append([b"entry"])) is expected
+
+
+@pytest.mark.parametrize(
+    "call", [LogClient.checkpoint, lambda log: log.entries(0, 1), lambda log: log.wait(1)]
+)
+def test_a_log_that_refuses_a_read_counts_as_unreachable_whatever_error_it_names(call):
+    for name in errors.__all__:
+        assert issubclass(_raised_when_the_log_names(name, call), LogError), name
 
 
 @pytest.mark.parametrize("name", ["Exception", "os", "annotations", "NoSuchError", "a b", "ClassVar"])
@@ -142,8 +168,3 @@ def test_an_answer_without_end_is_not_read_to_its_end(monkeypatch):
         pytest.raises(NetworkError, match=r"response from .* is too large"),
     ):
         client.checkpoint()
-
-
-def test_every_error_of_the_tree_can_travel():
-    for name in ("QuotaError", "KeyReusedError", "LogFullError", "MalformedError", "ClockError"):
-        assert issubclass(getattr(errors, name), errors.MythosError)

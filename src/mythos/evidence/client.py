@@ -12,14 +12,14 @@ import ssl
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, Final, Literal, NoReturn, cast
+from typing import Any, Final, Literal, cast
 from urllib.parse import quote
 
 from mythos import errors
 from mythos._base import strict_json
 from mythos._base.http import Peer, Reply
 from mythos._base.tls import PARTIES
-from mythos.errors import InputError, LogError, MythosError
+from mythos.errors import EvidenceError, InputError, LogError, MythosError
 from mythos.evidence.merkle import leaf_hash, pack, unpack
 from mythos.evidence.note import SigningKey, decode64
 from mythos.evidence.statement import canonical, check_size
@@ -27,8 +27,19 @@ from mythos.evidence.statement import canonical, check_size
 State = Literal["acknowledged", "published", "witnessed"]
 
 MAX_BATCH: Final = 4_096
+"""The most entries that one request may append."""
+
 BUNDLE: Final = "application/octet-stream"
-_SHOWN: Final = 100  # characters of an action's name in its idempotency key, for error messages
+"""The content type of a bundle of entries."""
+
+_WAIT_MARGIN_SECONDS: Final = 5
+"""How much longer the client waits than it asked the log to, so that the log's own timeout comes first."""
+
+_SHOWN_ACTION_CHARACTERS: Final = 100
+"""How much of an action's name its idempotency key repeats, for error messages."""
+
+_ERRORS_OF_A_LOG: Final = (InputError, EvidenceError, LogError)
+"""A log refuses a wrong request or an invalid entry, or cannot answer now."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,11 +57,11 @@ def idempotency_key(signer: SigningKey, action: str) -> str:
     Anybody who could guess a key could use it up first, by repeating one of the signer's statements under it.
     """
     secret = signer.sign(b"mythos idempotency key\0" + action.encode())
-    return f"{action[:_SHOWN]}:{hashlib.sha256(secret).hexdigest()}"
+    return f"{action[:_SHOWN_ACTION_CHARACTERS]}:{hashlib.sha256(secret).hexdigest()}"
 
 
 class LogClient(Peer):
-    """A client for a log service. The service's errors are raised again with the same type."""
+    """A client for a log service. Its refusals are raised again with the same type."""
 
     def __init__(
         self,
@@ -77,30 +88,40 @@ class LogClient(Peer):
         """
         if not 0 < len(entries) <= MAX_BATCH:
             raise InputError("invalid batch", expected=f"1 to {MAX_BATCH} entries", found=f"{len(entries)}")
-        body = pack([check_size(entry) for entry in entries])
-        headers = {"Content-Type": BUNDLE} | ({"Idempotency-Key": quote(key)} if key else {})
-        reply = self._expect(self.request("POST", "/v1/append", body, headers=headers))
+
+        bundle = pack([check_size(entry) for entry in entries])
+        headers = {"Content-Type": BUNDLE}
+        if key:
+            headers["Idempotency-Key"] = quote(key)
+        reply = self._require_ok(self.request("POST", "/v1/append", bundle, headers=headers))
+
         with self._parsing_response():
             document = strict_json.loads(reply.body)
-            first, size = int(document["first"]), int(document["size"])
+            first_index = int(document["first"])
+            size = int(document["size"])
             leaves = [decode64(leaf) for leaf in document["leafHashes"]]
         if leaves != [leaf_hash(entry) for entry in entries]:
             raise LogError(f"{self.address} acknowledged different entries from those sent")
-        return [Appended(first + i, leaf, size) for i, leaf in enumerate(leaves)]
+
+        return [Appended(index, leaf, size) for index, leaf in enumerate(leaves, start=first_index)]
 
     def checkpoint(self, state: State = "published") -> str:
         """Return the newest acknowledged, published or witnessed checkpoint, as text."""
-        return self._text(f"/checkpoint?state={state}")
+        return self._read(f"/checkpoint?state={state}").decode(errors="replace")
 
     def entries(self, start: int, end: int) -> list[bytes]:
         """Return the exact bytes of entries `start` to `end` (exclusive), stopping at the log's end."""
         entries: list[bytes] = []
+
+        # Protocol 6.1: a bundle may stop early, so ask again for the rest. It is empty beyond the log's end.
         while start + len(entries) < end:
-            at = start + len(entries)
-            part = unpack(self._expect(self.request("GET", f"/v1/entries?start={at}&end={end}")).body)
-            if not part:
+            next_index = start + len(entries)
+            bundle = self._read(f"/v1/entries?start={next_index}&end={end}")
+            received = unpack(bundle)
+            if not received:
                 break
-            entries += part
+            entries += received
+
         return entries
 
     def wait(self, size: int, state: State = "witnessed", timeout: float = 30.0) -> str:
@@ -110,57 +131,73 @@ class LogClient(Peer):
             LogError: not reached within `timeout` seconds.
         """
         path = f"/wait?size={size}&state={state}&timeout={timeout:.3f}"
-        return self._text(path, timeout + 5)
+        checkpoint = self._read(path, timeout + _WAIT_MARGIN_SECONDS)
+        return checkpoint.decode(errors="replace")
 
     def inclusion(self, index: int, size: int) -> list[bytes]:
-        """The inclusion proof of entry `index` in the log of `size` entries."""
-        return self._hashes(f"/v1/inclusion?index={index}&size={size}")
+        """Fetch the inclusion proof of entry `index` in the log of `size` entries."""
+        return self._parse_proof(self._get_text(f"/v1/inclusion?index={index}&size={size}"))
 
     def joint(self, indices: Sequence[int], size: int) -> list[bytes]:
         """Fetch one inclusion proof for several entries in the log of `size` (`merkle.joint_root`)."""
         body = canonical({"indices": list(indices), "size": size})
-        return self._proof(self._expect(self.request("POST", "/v1/inclusion", body)).body)
+        reply = self._require_ok(self.request("POST", "/v1/inclusion", body))
+        return self._parse_proof(reply.body)
 
     def consistency(self, size1: int, size2: int) -> list[bytes]:
-        """The proof that the log of `size2` entries only appends to that of `size1`."""
-        return self._hashes(f"/v1/consistency?old={size1}&size={size2}")
+        """Fetch the proof that the log of `size2` entries only appends to that of `size1`."""
+        return self._parse_proof(self._get_text(f"/v1/consistency?old={size1}&size={size2}"))
 
     def proof(self, index: int) -> str:
-        """The offline proof of a witnessed entry (C2SP tlog-proof)."""
-        return self._text(f"/v1/proof?index={index}")
+        """Fetch the offline proof of a witnessed entry (C2SP tlog-proof)."""
+        return self._get_text(f"/v1/proof?index={index}")
 
     def status(self) -> dict[str, Any]:
-        """`{"origin", "acknowledged", "published", "witnessed", "witnesses": {NAME: {…}}, "problem"}`."""
-        text = self._text("/v1/status")
+        """Fetch the log's `origin`, its size in each state, what its `witnesses` said, and its `problem`."""
+        text = self._get_text("/v1/status")
+
         with self._parsing_response():
             document = strict_json.loads(text)
-            sizes = {name: int(document[name]) for name in ("acknowledged", "published", "witnessed")}
+            sizes = {state: int(document[state]) for state in ("acknowledged", "published", "witnessed")}
             witnesses = {
                 name: {"size": int(witness["size"]), "problem": str(witness["problem"])}
                 for name, witness in document["witnesses"].items()
             }
-            details = {"witnesses": witnesses, "problem": str(document["problem"])}
-            return {"origin": str(document["origin"]), **sizes, **details}
+            problem = str(document["problem"])
+            origin = str(document["origin"])
+
+        return {"origin": origin, **sizes, "witnesses": witnesses, "problem": problem}
 
     def send(self, message: bytes) -> None:
         """Put a signed message into the log service's inbox, where other parties can fetch it."""
-        self._expect(self.request("POST", "/v1/inbox", message))
+        self._require_ok(self.request("POST", "/v1/inbox", message))
 
     def inbox(self) -> list[bytes]:
         """Fetch the inbox's messages, unverified. A log service of an older release has no inbox."""
         reply = self.request("GET", "/v1/inbox")
-        body = b"" if reply.status == 404 else self._expect(reply).body
-        return unpack(body) if body else []
+        if reply.status == 404:
+            return []
+        return unpack(self._require_ok(reply).body)
 
-    def _text(self, path: str, timeout: float | None = None) -> str:
-        return self._expect(self.request("GET", path, timeout=timeout)).body.decode(errors="replace")
+    def _read(self, path: str, timeout: float | None = None) -> bytes:
+        """Fetch a checkpoint or entries. After a `LogError`, a reader goes on with its last view."""
+        reply = self.request("GET", path, timeout=timeout)
 
-    def _hashes(self, path: str) -> list[bytes]:
-        return self._proof(self._text(path))
+        # Protocol 6.3: the log counts as unreachable if it answers with any status other than 200.
+        if reply.status != 200:
+            raise _error_in(reply, believed=(LogError,))
 
-    def _proof(self, body: str | bytes) -> list[bytes]:
+        return reply.body
+
+    def _get_text(self, path: str) -> str:
+        """Send a GET request, and return the answer as text."""
+        reply = self._require_ok(self.request("GET", path))
+        return reply.body.decode(errors="replace")
+
+    def _parse_proof(self, body: str | bytes) -> list[bytes]:
+        """Decode the hashes in the answer to a request for a proof."""
         with self._parsing_response():
-            return [decode64(h) for h in strict_json.loads(body)["hashes"]]
+            return [decode64(encoded) for encoded in strict_json.loads(body)["hashes"]]
 
     @contextmanager
     def _parsing_response(self) -> Generator[None]:
@@ -174,28 +211,37 @@ class LogClient(Peer):
                 advice="Check the address (--log).",
             ) from error
 
-    def _expect(self, reply: Reply) -> Reply:
+    def _require_ok(self, reply: Reply) -> Reply:
+        """Return a reply with the status 200. For any other, raise the error that it describes."""
         if reply.status != 200:
-            _raise_service_error(reply)
+            raise _error_in(reply, believed=_ERRORS_OF_A_LOG)
         return reply
 
 
-def _raise_service_error(reply: Reply) -> NoReturn:
-    """Raise the error that the service sent as JSON (see `refusal`)."""
+def _error_in(reply: Reply, *, believed: tuple[type[MythosError], ...]) -> MythosError:
+    """Return the error that the service sent as JSON (see `refusal`).
+
+    Nobody signed the reply, so a log must not be able to pose as, say, the check of a grant. The error has
+    the class that the reply names only if that derives from one of `believed`. Otherwise it is a `LogError`.
+    """
     try:
         document = cast("dict[str, str]", strict_json.loads(reply.body))
+        class_name = str(document["error"])
+        message = str(document["message"])
         details = {name: str(document[name]) for name in ("expected", "found", "advice")}
-        kind, message = str(document["error"]), str(document["message"])
-    except (ValueError, KeyError, TypeError) as error:
-        raise LogError(f"the service answered {reply.status}", found=repr(reply.body[:120])) from error
-    error_class = getattr(errors, kind, LogError) if kind.isidentifier() else LogError
-    if not (isinstance(error_class, type) and issubclass(error_class, MythosError)):
-        error_class = LogError
-    raise error_class(message, **details, code=str(document.get("code", "")))
+    except (ValueError, KeyError, TypeError):
+        return LogError(f"the service answered {reply.status}", found=repr(reply.body[:120]))
+
+    code = str(document.get("code", ""))
+    named_class = vars(errors).get(class_name)
+    if isinstance(named_class, type) and issubclass(named_class, believed):
+        return named_class(message, **details, code=code)
+
+    return LogError(message, **details, code=code)
 
 
 def refusal(error: MythosError) -> dict[str, str]:
-    """Serialise an error for a service's JSON response."""
+    """Return an error as the object of six strings that a service answers with (protocol 8)."""
     return {
         "error": type(error).__name__,
         "code": error.code,
