@@ -129,7 +129,7 @@ def test_from_a_flag_to_the_signed_month(tmp_path: Path) -> None:
 
 
 @pytest.mark.attack("host", "states a month before it is over, with a clock that is ahead", "clock")
-def test_a_month_has_to_be_over_by_the_witnesses_too(tmp_path: Path) -> None:
+def test_a_month_cannot_be_stated_before_it_has_ended_by_the_witnesses_clocks(tmp_path: Path) -> None:
     with settled() as log:
         assert log.home is not None
         place = SiteFiles(log.home, "host", write(tmp_path, f"acme,A,JP,,r,{CHECKED}"))

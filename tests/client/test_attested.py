@@ -78,7 +78,7 @@ def test_the_key_is_pinned_and_a_new_one_is_attested_before_the_next_prompt(fron
 
 @pytest.mark.attack("host", "ends a tenant's TLS outside the confidential machine", "report_data")
 @pytest.mark.slow
-def test_a_hub_that_proves_something_else_hears_no_prompt(front, proxied) -> None:
+def test_no_prompt_is_sent_to_a_hub_whose_attestation_fails(front, proxied) -> None:
     def refusal(**changes):
         with pytest.raises(MythosError) as caught, proxied(front.line(**changes)):
             pass

@@ -111,7 +111,9 @@ def test_a_stream_is_not_held_back_and_a_client_may_leave(hub, proxied) -> None:
     ],
 )  # fmt: skip
 @pytest.mark.attack("network", "changes a question on its way to the hub", "other_request")
-def test_a_lie_is_caught_and_nothing_is_relayed_after_it(hub, proxied, lie, demands, code, stream) -> None:
+def test_the_proxy_stops_relaying_after_an_answer_fails_verification(
+    hub, proxied, lie, demands, code, stream
+) -> None:
     hub.server.script = hello
     with relay(hub, **lie) as between:
         with proxied(url := between.url, **demands) as proxy, client(proxy.url, hub) as gpt:
@@ -174,7 +176,9 @@ def post(proxy, hub, path="/v1/chat/completions", **more):
 @pytest.mark.parametrize(
     ("demands", "code"), [({"countries": ("DE",)}, "other_country"), ({"weights": (OTHER,)}, "other_model")]
 )
-def test_no_prompt_reaches_a_hub_that_states_something_else(hub, proxied, path, demands, code) -> None:
+def test_no_prompt_is_sent_to_a_hub_that_does_not_meet_the_tenants_demands(
+    hub, proxied, path, demands, code
+) -> None:
     with relay(hub) as between, proxied(between.url, **demands) as proxy:
         refused = post(proxy, hub, path)
     assert (refused.status_code, between.prompts, proxy.error) == (403, 0, None)

@@ -183,7 +183,7 @@ def changed_framings(body, chance):
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("stream", [False, True])
 @pytest.mark.parametrize("path", PATHS)
-def test_a_response_is_verified_only_if_the_official_client_returns_the_same(
+def test_a_changed_response_is_verified_only_if_the_official_client_reads_the_same_answer(
     recorded, verdict, path, stream, seed
 ):
     exchange, receipt = recorded[path, stream]
@@ -310,7 +310,7 @@ def test_an_earlier_answer_to_the_same_request_is_not_verified(recorded, verdict
 
 @pytest.mark.attack("network", "removes a part of a receipt, to get the weaker comparison", "not_included")
 @pytest.mark.parametrize("label", ["response", "hub", "engine", "lease", "clocks", "answer"])
-def test_a_receipt_without_one_of_its_parts_proves_nothing(recorded, verdict, label):
+def test_a_receipt_that_lacks_a_commitment_or_its_opening_is_not_verified(recorded, verdict, label):
     exchange, whole = recorded[MESSAGES, False]
     receipt = json.loads(whole)
 

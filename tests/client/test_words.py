@@ -90,7 +90,7 @@ def test_an_honest_stream_that_is_cut_anywhere_is_no_lie(recorded, verdict, path
 
 @pytest.mark.attack("network", "changes a tool call, and then ends the stream early", "other_answer")
 @pytest.mark.parametrize("path", REQUESTS)
-def test_no_way_of_ending_a_stream_excuses_a_change(recorded, verdict, path):
+def test_a_changed_tool_call_is_detected_however_the_stream_ends(recorded, verdict, path):
     for script in ("agent", "failing"):
         exchange, _, opened = recorded[path, True, script]
         for old, new in ((b"list", b"wipe"), (b"One", b"Two"), (b"Hm.", b"Oh."), (b"files", b"shell")):
@@ -153,7 +153,7 @@ NOT_FACTS = re.compile(r"^message\.usage\.|cache_write_tokens|max_output_tokens|
 @pytest.mark.attack("network", "changes the token counts of a response", "other_answer")
 @pytest.mark.parametrize("stream", [False, True])
 @pytest.mark.parametrize("path", REQUESTS)
-def test_every_fact_that_stands_in_response_and_receipt_is_compared(recorded, verdict, path, stream):
+def test_a_changed_id_model_or_token_count_in_a_response_fails_verification(recorded, verdict, path, stream):
     compared = set()
     for script in ("agent", "too long"):
         exchange, plain, _ = recorded[path, stream, script]
@@ -197,7 +197,7 @@ def event_of(document):
 
 @pytest.mark.attack("network", "moves words behind the event at which clients stop reading", "malformed")
 @pytest.mark.parametrize("path", REQUESTS)
-def test_words_behind_the_end_of_a_stream_do_not_count_as_delivered(recorded, verdict, path):
+def test_text_moved_behind_the_final_event_of_a_stream_fails_verification(recorded, verdict, path):
     exchange, _, opened = recorded[path, True, "too long"]
     events = events_of(exchange.response)
     words = next(place for place, event in enumerate(events) if b"moment" in event)
@@ -210,7 +210,7 @@ def test_words_behind_the_end_of_a_stream_do_not_count_as_delivered(recorded, ve
 
 
 @pytest.mark.attack("network", "adds a tool call in an event that looks like a status", "malformed")
-def test_an_event_is_read_by_its_type_as_clients_read_it(recorded, verdict):
+def test_a_tool_call_disguised_as_a_status_event_is_detected(recorded, verdict):
     exchange, _, opened = recorded["/v1/responses", True, "agent"]
     *events, last = events_of(exchange.response)
     completed = json.loads(last.partition(b"data: ")[2])

@@ -91,7 +91,7 @@ def test_shares_are_taken_only_as_the_grant_names_them(tmp_path: Path) -> None:
 @pytest.mark.attack(
     "thief", "searches the disks of approvers and hosts for weights and keys", "nothing found"
 )
-def test_nothing_readable_lies_on_any_disk(tmp_path: Path) -> None:
+def test_a_release_leaves_no_plaintext_weights_or_data_keys_on_disk(tmp_path: Path) -> None:
     built, engine = memory_deployment(tmp_path), EngineRelease()
     built.deposit()
     data = built.ask(engine)
@@ -179,7 +179,9 @@ def test_a_killed_service_continues_with_the_same_act(
 @pytest.mark.attack(
     "host", "asks again with an old request, also after the approver's disk was restored", "replayed"
 )
-def test_a_request_is_answered_once_even_by_a_restored_disk(tmp_path: Path) -> None:
+def test_a_replayed_release_request_is_refused_even_after_the_approvers_disk_is_restored(
+    tmp_path: Path,
+) -> None:
     built, engine = memory_deployment(tmp_path), EngineRelease()
     built.deposit()
     data = built.ask(engine)
@@ -195,7 +197,7 @@ def test_a_request_is_answered_once_even_by_a_restored_disk(tmp_path: Path) -> N
 
 @pytest.mark.attack("host", "opens more often than was granted", "opens_spent")
 @pytest.mark.parametrize("seed", range(4))
-def test_opens_run_out(tmp_path: Path, seed: int) -> None:
+def test_no_more_requests_get_a_quorum_of_shares_than_max_opens_allows(tmp_path: Path, seed: int) -> None:
     """The host sends its requests to two of three approvers in any order."""
     built = memory_deployment(tmp_path, ("approver-a", "approver-b", "approver-d"), max_opens=2)
     built.deposit()
@@ -218,7 +220,9 @@ def test_opens_run_out(tmp_path: Path, seed: int) -> None:
 
 @pytest.mark.attack("approver", "logs releases that never happened to use up a grant", "not counted")
 @pytest.mark.parametrize("signer", ["approver-b", "approver-d"])
-def test_one_approvers_statements_spend_no_opening_at_the_others(tmp_path: Path, signer: str) -> None:
+def test_false_release_statements_of_one_approver_do_not_use_up_a_grants_openings(
+    tmp_path: Path, signer: str
+) -> None:
     built = memory_deployment(tmp_path, max_opens=1)
     built.deposit()
     built.world.act(Release(built.grant, Digest.of(b"never asked"), "host", 1, NOW.plus(60), NOW), signer)
@@ -230,7 +234,9 @@ def test_one_approvers_statements_spend_no_opening_at_the_others(tmp_path: Path,
     "log", "stalls a release, and lets it go on after a revocation that it hides", "stale_request"
 )
 @pytest.mark.parametrize(("lease", "delay"), [(3600, 301), (60, 60)])
-def test_a_stalled_release_expires(tmp_path: Path, lease: int, delay: int) -> None:
+def test_a_release_request_that_the_log_stalled_cannot_be_completed_later(
+    tmp_path: Path, lease: int, delay: int
+) -> None:
     built = memory_deployment(tmp_path, lease_seconds=lease)
     built.deposit()
     service = built.approvers["approver-a"]
@@ -268,7 +274,9 @@ def renewal_request(built, request):
 
 @pytest.mark.attack("log", "shows a restarted service the log as it was before a revocation", "revoked")
 @pytest.mark.parametrize("cache", ["kept", "lost"])
-def test_a_restart_remembers_a_witnessed_revocation(tmp_path: Path, cache: str) -> None:
+def test_a_restarted_release_service_obeys_a_revocation_that_the_log_now_hides(
+    tmp_path: Path, cache: str
+) -> None:
     built = memory_deployment(tmp_path)
     built.deposit()
     service = with_storage(built, "approver-a")
@@ -288,7 +296,7 @@ def test_a_restart_remembers_a_witnessed_revocation(tmp_path: Path, cache: str) 
 @pytest.mark.attack(
     "log", "strands a service on a fork that only its own and the host's witness cosigned", "quorum"
 )
-def test_a_fork_without_a_quorum_never_becomes_the_view(tmp_path: Path) -> None:
+def test_a_release_service_does_not_follow_a_fork_that_lacks_a_witness_quorum(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path)
     built.deposit()
     world = built.world
@@ -364,7 +372,7 @@ def test_a_service_confirms_a_revocation_only_once_it_is_witnessed(tmp_path: Pat
 
 
 @pytest.mark.attack("host", "opens in the moment of the revocation", "revoked")
-def test_a_revocation_that_arrives_with_the_release_stops_the_share(tmp_path: Path) -> None:
+def test_no_share_is_released_if_a_revocation_is_logged_during_the_release(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path)
     built.deposit()
     a = built.approvers["approver-a"]
@@ -374,7 +382,9 @@ def test_a_revocation_that_arrives_with_the_release_stops_the_share(tmp_path: Pa
 
 
 @pytest.mark.attack("host", "opens before the release stands in the witnessed log", "log")
-def test_no_witnessed_log_no_share(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_share_is_released_until_the_release_is_witnessed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     built = memory_deployment(tmp_path)
     built.deposit()
     a = built.approvers["approver-a"]
@@ -416,7 +426,7 @@ HOUR = 3600
 
 @pytest.mark.parametrize("limit", [None, 2 * HOUR])
 @pytest.mark.attack("log", "answers nobody, so that no revocation can be read", "stale_head")
-def test_while_the_log_is_away_leases_go_on_for_as_long_as_the_grant_allows(
+def test_renewals_stop_when_the_log_has_been_unreachable_for_longer_than_the_grant_allows(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit: int | None
 ) -> None:
     built = memory_deployment(tmp_path, head_seconds=limit)
@@ -433,7 +443,9 @@ def test_while_the_log_is_away_leases_go_on_for_as_long_as_the_grant_allows(
 
 @pytest.mark.attack("witness", "cosigns no more, so that a revocation is never witnessed", "revoked")
 @pytest.mark.parametrize("revoker", ["owner", "approver-b"])
-def test_a_revocation_counts_as_soon_as_it_can_be_read(tmp_path: Path, revoker: str) -> None:
+def test_a_revocation_stops_releases_and_renewals_before_it_is_witnessed(
+    tmp_path: Path, revoker: str
+) -> None:
     built = memory_deployment(tmp_path, approvers_revoke=True)
     data, _ = opened(built)
     built.world.witnessed = len(built.world.held)
@@ -472,7 +484,7 @@ def test_an_approvers_new_key_keeps_its_grants_and_its_engines(tmp_path: Path) -
 
 
 @pytest.mark.attack("insider", "goes on approving after it left the trust root", "left")
-def test_an_organisation_that_left_approves_nothing_any_more(tmp_path: Path) -> None:
+def test_a_grant_is_not_renewed_after_an_approving_organisation_left_the_trust_root(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path)
     data, _ = opened(built)
     built.world.rotate("approver-b", None)
@@ -495,7 +507,7 @@ def test_one_that_was_away_at_the_release_renews_all_the_same(tmp_path: Path) ->
 
 
 @pytest.mark.attack("host", "starts a second hub from a copy of its disk", "second_host")
-def test_a_copy_of_a_hub_is_refused_while_the_first_is_there(tmp_path: Path) -> None:
+def test_a_second_copy_of_a_hub_gets_no_share_while_the_first_is_running(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path, max_opens=9)
     opened(built)
     a = built.approvers["approver-a"]
@@ -534,7 +546,7 @@ def test_hubs_with_different_names_share_a_grant_only_on_one_machine(tmp_path: P
 
 @pytest.mark.attack("host", "starts more replicas than were granted", "too_many_replicas")
 @pytest.mark.parametrize("replicas", [1, 3])
-def test_each_number_of_a_grants_replicas_is_held_once(tmp_path: Path, replicas: int) -> None:
+def test_no_more_replicas_get_a_share_than_the_grant_allows(tmp_path: Path, replicas: int) -> None:
     built = memory_deployment(tmp_path, max_opens=9, replicas=replicas)
     built.deposit()
     a = built.approvers["approver-a"]
@@ -704,7 +716,7 @@ def test_a_missing_keyring_is_refused_and_spends_no_open(tmp_path: Path) -> None
 
 
 @pytest.mark.attack("log", "is restored from a backup made just before a revocation", "revoked")
-def test_a_revocation_that_was_read_outlives_its_loss_from_the_log(tmp_path: Path) -> None:
+def test_a_revocation_is_still_obeyed_after_the_log_has_lost_it(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path)
     data, _ = opened(built)
     a, world = built.approvers["approver-a"], built.world

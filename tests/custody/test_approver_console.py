@@ -135,7 +135,7 @@ def test_an_approval_is_withdrawn(estate):
 
 
 @pytest.mark.attack("owner", "has a grant revoked while an approver reads the next request", "page_outdated")
-def test_nobody_approves_past_a_revocation_that_the_page_did_not_show(estate):
+def test_an_approval_is_refused_if_a_revocation_arrived_after_the_page_was_shown(estate):
     leaf, ministry = grant(estate, ask(estate)), Visitor(party(estate))
     approve = ministry.press(page := ask(estate), "approve")
     estate.type("officer", f"grant revoke {leaf} --as approver-a --reason misuse {LOG}")
@@ -144,7 +144,7 @@ def test_nobody_approves_past_a_revocation_that_the_page_did_not_show(estate):
 
 
 @pytest.mark.attack("thief", "has the approver's browser send a form from another page", "other_origin")
-def test_only_the_consoles_own_pages_act(estate):
+def test_the_console_refuses_requests_from_another_origin_or_without_its_session(estate):
     ministry, page = Visitor(party(estate)), ask(estate)
     decline, reason = page.replace("request", "decline"), {"reason": "no"}
     for headers in (

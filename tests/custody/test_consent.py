@@ -76,7 +76,7 @@ def signing(request, estate, monkeypatch):
 
 
 @pytest.mark.attack("owner", "has a trust root or a request signed before anybody has read it", "asked first")
-def test_a_terminal_is_shown_the_text_and_asked_first(signing):
+def test_a_signer_is_shown_what_it_signs_and_must_confirm_first(signing):
     run, digest = signing
     done, signed = run(answer="n\n")
     assert (done.exit_code, signed) == (1, False)

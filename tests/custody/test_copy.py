@@ -104,7 +104,7 @@ def test_a_damaged_segment_is_named_and_alone_replaced(tmp_path: Path) -> None:
 @pytest.mark.attack(
     "carrier", "sends another segment than was sealed to a copy that goes on", "segment_differs"
 )
-def test_nothing_wrong_is_kept(tmp_path: Path) -> None:
+def test_copying_a_sealed_folder_refuses_an_altered_segment_and_can_be_resumed(tmp_path: Path) -> None:
     """A flipped byte, a segment of an older release, an empty answer: each is refused, the rest is kept."""
     there, older, here = sealed(tmp_path), sealed(tmp_path, "older", 2), tmp_path / "copy"
     lies: list[Callable[[str, int, bytes], bytes]] = [

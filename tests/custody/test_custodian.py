@@ -63,7 +63,7 @@ def next_key(engine):
 
 @pytest.mark.attack("host", "switches an open engine to a lease from keys that it made up", "seal_key")
 @pytest.mark.parametrize("data_keys", [None, {}, {"another id": bytes(32)}])
-def test_a_switch_without_the_real_keys_leaves_the_lease(deployment, data_keys):
+def test_a_switch_of_grants_with_forged_keys_is_refused_and_does_not_extend_the_lease(deployment, data_keys):
     engine = open_engine(deployment)
 
     with refused("seal_key"):
@@ -120,7 +120,7 @@ def test_an_opening_without_the_real_keys_leaves_no_lease_and_nothing_to_switch(
 
 
 @pytest.mark.attack("host", "stalls the decryption to keep the keys beyond the lease", "the timer ends it")
-def test_the_timer_runs_before_a_sealed_file_is_touched(deployment, monkeypatch):
+def test_the_lease_timer_is_set_before_any_sealed_file_is_read(deployment, monkeypatch):
     events = []
     monkeypatch.setattr(module, "readers_of", lambda *_: events.append("read") or {})
     engine = ServingCustodian(arm=events.append)

@@ -46,7 +46,7 @@ def entries(record: Record, *leaves: Digest) -> list[Entry]:
 
 
 @pytest.mark.attack("owner", "asks for a longer lease than an approver allowed", "the shortest counts")
-def test_two_organisations_make_a_grant() -> None:
+def test_a_grant_gets_the_shortest_lease_and_window_that_any_approver_allowed() -> None:
     world = World()
     request = world.request()
     a = world.approve(request, "approver-a", max_lease_seconds=1800, not_after=NOW.plus(7200))
@@ -61,7 +61,7 @@ def test_two_organisations_make_a_grant() -> None:
 
 
 @pytest.mark.attack("owner", "grants with one approval", "approvals_too_few")
-def test_one_approval_is_too_few() -> None:
+def test_a_grant_with_fewer_than_two_approvals_is_refused() -> None:
     world = World()
     request = world.request()
     a = world.approve(request, "approver-a")
@@ -71,7 +71,7 @@ def test_one_approval_is_too_few() -> None:
 
 
 @pytest.mark.attack("insider", "approves with two keys of one organisation", "same_organisation")
-def test_two_of_one_organisation_are_one() -> None:
+def test_two_approvers_of_one_organisation_count_as_one_organisation() -> None:
     world = World()
     request = world.request()
     a, c = world.approve(request, "approver-a"), world.approve(request, "approver-c")
@@ -113,7 +113,7 @@ def test_an_approval_of_another_request_does_not_count(change: dict[str, object]
 
 
 @pytest.mark.attack("insider", "approves in the name of another organisation", "other_organisation")
-def test_an_approval_in_anothers_name_or_role_does_not_count() -> None:
+def test_an_approval_that_claims_another_organisation_or_role_is_refused() -> None:
     world = World()
     request = world.request()
     a = world.approve(request, "approver-a")
@@ -126,7 +126,7 @@ def test_an_approval_in_anothers_name_or_role_does_not_count() -> None:
 
 
 @pytest.mark.attack("host", "opens before or after the time that every approver allowed", "expired")
-def test_time_bounds_everything() -> None:
+def test_a_grant_is_valid_only_within_the_time_window_of_every_approval() -> None:
     world = World()
     request = world.request()
     a = world.approve(request, "approver-a", not_before=NOW.plus(100))
@@ -161,7 +161,7 @@ def test_a_revoked_grant_is_over() -> None:
 
 
 @pytest.mark.attack("owner", "grants where no witness can see it", "not_witnessed")
-def test_a_grant_must_stand_in_a_witnessed_head() -> None:
+def test_a_grant_is_refused_until_a_witnessed_checkpoint_covers_it() -> None:
     world = World()
     grant = world.granted()
     short = Record.empty(world.record().policy)
@@ -198,7 +198,7 @@ LAW = {"barred": {"barred": True}, "needs_fact": {"needs": ("ops",)}, "needs_rev
 
 @pytest.mark.parametrize("finding", LAW)
 @pytest.mark.attack("owner", "grants what the law bars, with nobody named who answers for it", "barred")
-def test_the_law_says_no_unless_somebody_answers_for_it(finding: str) -> None:
+def test_a_legal_objection_refuses_a_grant_unless_a_named_person_overrides_it(finding: str) -> None:
     world = World()
     law = world.determination(**LAW[finding])  # type: ignore[arg-type]
     request = world.request(determination=law)

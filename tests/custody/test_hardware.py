@@ -240,7 +240,9 @@ def signed_for_other_evidence(room: Room) -> str:
         attack("host", "calls one generation of processors another", "report_version", report_of(cpuid=(0x19, 0x01))),
     ],
 )  # fmt: skip
-def test_what_proves_something_else_gets_no_share(room_of: Any, act: Any, code: str) -> None:
+def test_an_sev_snp_host_whose_attestation_fails_any_check_gets_no_share(
+    room_of: Any, act: Any, code: str
+) -> None:
     room = room_of("genoa")
     before = room.built.released()
     assert act(room) == code
@@ -280,7 +282,9 @@ def pck_revoked(room: Room) -> str:
         attack("host", "makes a root of its own for an Intel processor", "unknown_root", unbelieved),
     ],
 )  # fmt: skip
-def test_a_quote_that_proves_something_else_gets_no_share(room_of: Any, act: Any, code: str) -> None:
+def test_a_tdx_host_whose_attestation_fails_any_check_gets_no_share(
+    room_of: Any, act: Any, code: str
+) -> None:
     room = room_of("tdx")
     before = room.built.released()
     assert act(room) == code
@@ -339,7 +343,9 @@ def of_another_machine(room: Room) -> str:
         attack("host", "shows the graphics processors of another machine", "report_data", of_another_machine),
     ],
 )  # fmt: skip
-def test_graphics_processors_prove_themselves_too(room_of: Any, act: Any, code: str) -> None:
+def test_a_host_whose_gpu_attestation_fails_any_check_gets_no_share(
+    room_of: Any, act: Any, code: str
+) -> None:
     room = room_of("genoa", 2)
     assert act(room) == code
     assert room.release() == "yes"
@@ -347,7 +353,7 @@ def test_graphics_processors_prove_themselves_too(room_of: Any, act: Any, code: 
 
 @pytest.mark.attack("host", "renews with the proof of the release, or of the renewal before", "report_data")
 @pytest.mark.attack("host", "renews without a proof", "evidence_missing")
-def test_every_renewal_needs_fresh_evidence(tmp_path: Path) -> None:
+def test_every_renewal_needs_a_fresh_attestation(tmp_path: Path) -> None:
     room = Room(tmp_path, Guest(made("genoa")))
     assert room.release() == "yes"
     assert room.renew(1, b"") == "evidence_missing"

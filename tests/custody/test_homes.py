@@ -44,7 +44,7 @@ def secrets(estate: Homes) -> dict[str, set[bytes]]:
 
 
 @pytest.mark.attack("thief", "searches a party's machine for the private keys of another", "nothing found")
-def test_no_machine_ever_holds_anothers_private_key(estate: Homes) -> None:
+def test_no_party_has_another_partys_private_key_on_its_machine(estate: Homes) -> None:
     found = secrets(estate)
     assert len(found) >= 5
     assert all(found.values())
@@ -68,7 +68,7 @@ def test_everybody_sees_the_same_trust_root(estate: Homes) -> None:
     "same_organisation",
 )
 @pytest.mark.slow
-def test_one_organisation_cannot_name_itself_the_regulator(estate: Homes) -> None:
+def test_one_organisation_cannot_add_or_remove_the_keys_of_another(estate: Homes) -> None:
     """Two keys of the developer add a key under the ministry's name, and then remove the real one."""
     force = show(estate)
     estate.type("developer", "keys new --as approver-x --hpke")
@@ -97,7 +97,7 @@ def test_a_key_is_rotated_by_its_organisation_and_another(estate: Homes) -> None
 @pytest.mark.attack(
     "thief", "signs a trust root with the key in an approver's release service", "root_key_offline"
 )
-def test_the_key_for_trust_roots_goes_offline(estate: Homes) -> None:
+def test_with_an_offline_root_key_the_approvers_machine_cannot_sign_a_trust_root(estate: Homes) -> None:
     """The page's commands for the officer, whose key the other tests of this estate do not need."""
     disk = estate.folder / "disk"
     changed = {
@@ -134,7 +134,7 @@ def test_somebody_joins(estate: Homes) -> None:
 )
 @pytest.mark.attack("insider", "does so before the stated delay is over", "notice")
 @pytest.mark.slow
-def test_the_others_remove_an_organisation_that_does_not_sign_after_everybody_saw_it(notice: int) -> None:
+def test_an_organisation_is_removed_without_its_consent_only_after_the_notice_period(notice: int) -> None:
     """Also the way out when an organisation has lost its keys."""
     with homes(notice) as estate:
         estate.found(releases=False)
@@ -174,7 +174,7 @@ def completed(estate: Homes, key: str, port: str = "8642") -> httpx.Response:
 
 @pytest.mark.slow
 @pytest.mark.attack("thief", "pulls the token out of an approver's machine", "token_absent")
-def test_with_every_key_in_a_token_a_model_answers_and_no_file_holds_a_key(
+def test_with_all_keys_in_pkcs11_tokens_a_hub_serves_and_no_file_holds_a_private_key(
     sent: dict[str, bytes], tmp_path: Path
 ) -> None:
     """The whole setup, with the ministry's key for trust roots offline, its approval by browser, and TLS."""
@@ -306,7 +306,7 @@ def start_hub(estate: Homes, country: str, port: str, facts: str) -> str:
 
 
 @pytest.mark.long
-def test_three_hubs_in_three_countries_lose_a_grant_an_approver_and_the_log(
+def test_three_hubs_go_through_a_revocation_and_the_outages_of_an_approver_and_the_log(
     sent: dict[str, bytes], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clock = tmp_path / "clock"

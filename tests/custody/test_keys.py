@@ -40,7 +40,7 @@ def test_hpke_opens_only_for_its_purpose_and_key() -> None:
 
 
 @pytest.mark.attack("network", "breaks one of the two key exchanges that wrap a share", "share_does_not_open")
-def test_both_halves_of_the_hybrid_count() -> None:
+def test_decrypting_a_share_needs_both_the_ml_kem_key_and_the_x25519_key() -> None:
     other = HpkePrivateKey.generate()
     wrapped = KEY.public.wrap(b"share", b"")
     for mixed in (KEY.raw[:64] + other.raw[64:], other.raw[:64] + KEY.raw[64:]):
@@ -86,7 +86,7 @@ def test_a_keyring_gives_back_its_keys_and_only_in_place() -> None:
 
 
 @pytest.mark.attack("insider", "opens the keyring with the key of an earlier epoch", "quorum_split")
-def test_a_new_epoch_leaves_the_data_keys_alone() -> None:
+def test_a_keyring_of_a_new_epoch_has_the_same_data_keys_and_refuses_the_old_key() -> None:
     deks = keyring().open(KEK)
     fresh = Keyring.wrap(deks, b"\x07" * 32, manifest=MANIFEST, hub="host", epoch=2)
     assert fresh.open(b"\x07" * 32) == deks
@@ -102,7 +102,7 @@ def test_other_bytes_are_no_keyring(data: bytes) -> None:
         Keyring.parse(data)
 
 
-def test_every_organisation_is_needed() -> None:
+def test_the_share_of_one_organisation_does_not_rebuild_the_key() -> None:
     shares = split(KEK, TWO, 2)
     assert combine(shares.values()) == KEK
     for alone in shares.values():
@@ -150,7 +150,7 @@ def test_the_key_alone_of_what_others_hold_is_hidden() -> None:
 
 
 @pytest.mark.attack("insider", "mixes in a share of an earlier split", "quorum_split")
-def test_shares_of_two_splits_do_not_mix() -> None:
+def test_shares_from_different_splits_of_a_key_cannot_be_combined() -> None:
     one, other = split(KEK, TWO, 2), split(KEK, TWO, 2)
     with pytest.raises(QuorumSplitError, match="do not belong together"):
         combine([one["a"], other["b"]])

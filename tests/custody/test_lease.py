@@ -86,7 +86,7 @@ def test_other_tokens_change_nothing(data: bytes, message: str) -> None:
 
 
 @pytest.mark.attack("network", "sends an old renewal again", "lease")
-def test_a_renewal_is_used_once_and_in_order() -> None:
+def test_a_replayed_or_older_renewal_is_refused() -> None:
     held = lease().renewed(token(A, renewal=2), 50.0)
     for old in (1, 2):
         with pytest.raises(LeaseError, match="not newer"):
@@ -103,7 +103,7 @@ def test_an_ended_lease_is_not_revived() -> None:
 
 
 @pytest.mark.attack("clock", "is set back to stretch a lease", "no time given back")
-def test_time_runs_by_the_boot_clock_and_jumps_only_ahead() -> None:
+def test_a_leases_time_follows_the_boot_clock_and_a_renewal_cannot_set_it_back() -> None:
     held = lease()
     assert held.now(50.0) == NOW
     assert held.now(80.0) == NOW.plus(30)

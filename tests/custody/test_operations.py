@@ -49,7 +49,7 @@ def typed(estate, *argv):
 
 
 @pytest.mark.attack("insider", "undoes a revocation with approvals that were given before it", "revoked")
-def test_a_revocation_ends_all_that_was_approved_before_it(estate):
+def test_a_revocation_voids_the_earlier_grants_and_approvals_for_the_same_weights_and_hub(estate):
     first, second, waiting = estate.grant(), estate.grant(), estate.request()
     for name in BOTH:
         estate.approve(name, waiting)
@@ -165,7 +165,7 @@ def test_a_revocation_needs_no_log(staged):
 
 
 @pytest.mark.attack("log operator", "keeps a revocation from the release services", "the printed time holds")
-def test_the_time_that_revoke_prints_holds_for_services_that_were_not_told(estate):
+def test_leases_end_by_the_time_that_revoke_prints_even_if_the_services_never_hear_of_it(estate):
     grant = estate.grant()
     engine = estate.open(grant)[1]
     assert estate.revoke("owner", grant).readable_until == estate.now.plus(HEAD_AGE + LEASE)
@@ -241,7 +241,7 @@ def test_an_owner_who_reaches_nobody_is_not_told_that_it_revoked(estate):
 
 
 @pytest.mark.attack("insider", "sends a release service a revocation that it may not sign", "other_role")
-def test_a_service_takes_a_revocation_only_from_who_may_revoke(staged):
+def test_a_release_service_refuses_a_revocation_from_an_unauthorised_signer(staged):
     estate = staged.estate(auditor=True)
     grant = estate.grant()
     statement = Revocation(grant, "spite", estate.now, binds_hub=True).statement(
@@ -301,7 +301,7 @@ def test_grants_are_replaced_listed_and_named(estate):
 
 
 @pytest.mark.attack("insider", "drafts a trust root that it could then change alone", "sole_control")
-def test_nobody_signs_a_trust_root_that_one_organisation_could_change(estate):
+def test_a_trust_root_that_one_organisation_could_change_alone_is_refused(estate):
     def lower(root):
         return trust_changes.Draft(
             replace(root, roles=root.roles | {"root": replace(root.roles["root"], threshold=1)})

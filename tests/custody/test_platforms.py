@@ -83,7 +83,7 @@ def test_only_a_listed_chip_in_the_grants_country_gets_a_share(tmp_path, maker) 
 
 
 @pytest.mark.attack("owner", "redefines an approved platform without one approver", "chip_unlisted")
-def test_a_platform_widens_only_for_those_who_sign_the_change(tmp_path) -> None:
+def test_an_approved_platform_admits_more_machines_only_if_the_approver_signs_the_change(tmp_path) -> None:
     guest = Guest(made("genoa"))
     wide = listing(guest)
     narrow = replace(wide, machines=(replace(wide.machines[0], chip="1" * 128),))
@@ -209,7 +209,7 @@ def test_a_required_bit_has_to_be_there(feature, lacks, has) -> None:
 
 
 @pytest.mark.attack("host", "borrows the reports of another machine's GPU", "gpu_unlisted")
-def test_gpus_are_listed_and_recent_enough() -> None:
+def test_a_gpu_that_is_not_listed_or_has_old_firmware_is_refused() -> None:
     amd, allowed = made("genoa"), (UNEVALUATED, UNASKED)
     guest = Guest(amd, [GPU(), GPU("GB100 2")])
     platform = listing(guest, allowed=allowed)
@@ -226,7 +226,7 @@ def test_gpus_are_listed_and_recent_enough() -> None:
 
 
 @pytest.mark.attack("host", "wires eight Hoppers to a switch that is not attested", "switch_missing")
-def test_eight_hoppers_pass_only_with_their_own_four_switches() -> None:
+def test_eight_hopper_gpus_are_accepted_only_with_the_four_switches_of_their_board() -> None:
     amd, whole, allowed = made("genoa"), board(), (UNEVALUATED, UNASKED)
     plain = [Nvidia(f"GH100 {n}") for n in range(8)]
     everything = listing(Guest(amd, [*whole, *board("b")[7:], *plain]), allowed=allowed, gpus=1)
@@ -248,7 +248,7 @@ def test_eight_hoppers_pass_only_with_their_own_four_switches() -> None:
 
 
 @pytest.mark.attack("host", "uses a GPU whose certificate NVIDIA has put on hold", "certificate_on_hold")
-def test_only_a_current_answer_of_nvidias_vouches_for_a_gpu() -> None:
+def test_a_gpu_needs_a_current_ocsp_response_that_its_certificate_is_good() -> None:
     gpu, key = GPU(), ec.generate_private_key(ec.SECP384R1())
     guest, signing = Guest(made("genoa"), [gpu]), {"2.5.29.37": der(48, oid("1.3.6.1.5.5.7.3.9"))}
     platform, old = listing(guest, allowed=(UNEVALUATED,)), NOW - timedelta(days=8)

@@ -48,7 +48,7 @@ def milan(vectors: Path) -> tuple[bytes, list[bytes]]:
 
 
 @pytest.mark.attack("host", "changes any byte of a real report of AMD's", "report_signature")
-def test_a_real_report_of_amds_and_every_change_of_it(
+def test_the_signature_of_a_real_amd_report_verifies_and_fails_after_any_change(
     vectors: Path, changed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The machine was started so that it can be debugged. There is no revocation list of AMD's here."""
@@ -65,7 +65,9 @@ def test_a_real_report_of_amds_and_every_change_of_it(
 
 @pytest.mark.filterwarnings(SERIAL)
 @pytest.mark.attack("host", "shows a report that a second verifier judges differently", "both agree")
-def test_a_second_opinion_agrees(vectors: Path, changed) -> None:
+def test_an_independent_verifier_agrees_on_a_real_amd_report_and_on_altered_copies(
+    vectors: Path, changed
+) -> None:
     import omne_attest
 
     report, certificates = milan(vectors)
@@ -101,7 +103,7 @@ HOPPER = (
 
 @pytest.mark.parametrize(("name", "certificates"), HOPPER)
 @pytest.mark.attack("host", "changes any byte of a real report of NVIDIA's", "gpu_signature")
-def test_real_reports_of_nvidias_and_every_change_of_them(
+def test_real_nvidia_reports_verify_and_fail_after_any_change(
     vectors: Path, changed, name: str, certificates: str
 ) -> None:
     data = vectors / FOLDER / "trustee" / "deps" / "verifier" / "test_data" / "nvidia"

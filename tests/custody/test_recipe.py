@@ -51,7 +51,7 @@ def test_an_unsound_recipe_cannot_be_approved(change):
 
 @pytest.mark.attack("host", "opens the weights for another engine than the grant's recipe", "other_recipe")
 @pytest.mark.parametrize("granted", [None, RECIPE])
-def test_shares_open_for_the_granted_recipe_alone(granted):
+def test_shares_rebuild_the_key_only_for_the_recipe_that_was_granted(granted):
     world, engine = World(), EngineRelease()
     request, answers = handed(engine, world, world.granted(recipe=granted))
 

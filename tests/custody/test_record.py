@@ -64,7 +64,7 @@ def test_one_witness_is_not_two_parties() -> None:
 
 
 @pytest.mark.attack("host", "lends its own witness to a head that one other party cosigned", "quorum")
-def test_no_quorum_rests_on_the_host() -> None:
+def test_the_hosts_witness_is_neither_needed_nor_counted_for_a_quorum() -> None:
     """It can neither hold a head back nor lend its name to one."""
     owner, regulator, host = WITNESSES
     World(cosigners=(owner, regulator)).record()
@@ -116,7 +116,7 @@ def test_a_head_of_another_log_or_unsigned_is_refused() -> None:
 
 
 @pytest.mark.attack("log", "takes in an act by somebody who may not say it", "approval_unknown")
-def test_an_entry_its_signer_may_not_say_is_ignored_and_reported(caplog) -> None:
+def test_a_log_entry_from_an_unauthorised_signer_is_ignored_and_reported(caplog) -> None:
     world = World()
     request = world.request()
     approval = Approval(

@@ -61,7 +61,7 @@ def test_the_granted_hub_gets_a_lease_within_the_grant() -> None:
 @pytest.mark.attack(
     "host", "shows a proof of its hardware under a grant for a software host", "evidence_unchecked"
 )
-def test_refusals_each_have_their_code() -> None:
+def test_each_kind_of_invalid_release_request_is_refused_with_its_error_code() -> None:
     world, engine = World(), EngineRelease()
     grant = world.granted()
     good = ask(grant, engine)
@@ -151,7 +151,7 @@ def test_the_engine_that_asked_opens_and_gets_a_lease() -> None:
 @pytest.mark.attack(
     "network", "hands a share to another engine than the one that asked", "share_does_not_open"
 )
-def test_no_answer_serves_another_engine_or_request() -> None:
+def test_a_released_share_cannot_be_decrypted_by_another_engine_or_for_another_request() -> None:
     world, engine = World(), EngineRelease()
     grant = world.granted()
     request, answers = handed(engine, world, grant)
@@ -243,7 +243,7 @@ def test_granted_is_what_check_says() -> None:
     ("granted", "engine_does"), [("adapt", "serve"), ("serve", "adapt"), ("serve", "export")]
 )
 @pytest.mark.attack("host", "trains on weights that it may only serve", "other_purpose")
-def test_an_engine_opens_for_what_was_granted_alone(granted: str, engine_does: str) -> None:
+def test_shares_rebuild_the_key_only_for_the_purpose_that_was_granted(granted: str, engine_does: str) -> None:
     world, engine = World(), EngineRelease()
     request, answers = handed(engine, world, world.granted(purpose=granted))
     with refused("other_purpose"):

@@ -45,7 +45,7 @@ def test_an_approver_reads_country_and_release() -> None:
 @pytest.mark.attack(
     "owner", "has a hub abroad granted under the determination for another country", "other_country"
 )
-def test_a_hub_elsewhere_is_refused_under_this_determination() -> None:
+def test_a_hub_outside_the_countries_of_the_legal_determination_is_refused() -> None:
     world = World()
     request = world.modern(hub=ABROAD)
     assert code(check_request(request, world.record())) == "other_country"

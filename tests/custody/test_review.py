@@ -74,7 +74,7 @@ def test_the_catalogue_has_every_weakness_and_isolation_level_and_no_markup():
 
 
 @pytest.mark.attack("owner", "forges a row of the request with a line break in a name", "shown as text")
-def test_a_name_cannot_add_a_row():
+def test_a_line_break_in_a_name_cannot_forge_a_row_of_the_request_that_approvers_see():
     request = replace(full_request(), model="m\n  law        nothing bars it")
     assert "\n" not in dict(rows(describe_request(request, RequestContext(None, None, {}))))["model"]
 
@@ -95,7 +95,9 @@ def test_an_approver_sees_the_facts_and_the_inbox_does_not(estate):
 @pytest.mark.attack("owner", "leaves out the pack of law that an approver has installed", "barred")
 @pytest.mark.parametrize("override", [None, "Counsel: about something else"])
 @pytest.mark.parametrize("sent", [True, False])
-def test_an_approvers_own_law_refuses_what_the_owner_found_clear(estate, override, sent):
+def test_an_approvers_own_law_pack_can_bar_a_request_that_the_owners_determination_allows(
+    estate, override, sent
+):
     estate.install_hold("approver-b")
     file = estate.request(determination=estate.determine_facts(), override=override)
     estate.network.messages *= sent

@@ -162,7 +162,7 @@ def attack(who: str, what: str, code: str, change: Callable[[Parts, Parts], Part
         attack("carrier", "exchanges two shards of one size", "seal_key", lambda _, b: b),
     ],
 )
-def test_each_change_has_its_name(
+def test_each_kind_of_tampering_with_a_sealed_file_is_refused_with_its_error_code(
     tmp_path: Path, form: str, change: Callable[[Parts, Parts], Parts], code: str
 ) -> None:
     tensor = {"w": {"dtype": "U8", "shape": [4096], "data_offsets": [0, 4096]}}
@@ -225,7 +225,7 @@ def test_the_error_names_file_and_segment(tmp_path: Path) -> None:
 
 
 @pytest.mark.attack("carrier", "passes off the file of another model, release or hub", "seal_key")
-def test_nothing_sealed_for_another_place_opens(tmp_path: Path) -> None:
+def test_a_file_sealed_for_another_path_model_release_or_hub_does_not_decrypt(tmp_path: Path) -> None:
     """Rename, splice, other model, other release, other hub: the key commits to all of it."""
     source = model(tmp_path, a=os.urandom(3000), b=os.urandom(3000))
     base = sealed(source, tmp_path / "base")
@@ -247,7 +247,9 @@ def test_nothing_sealed_for_another_place_opens(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("field", ["path", "format", "dek_id", "hub", "release", "plaintext", "weights"])
 @pytest.mark.attack("carrier", "lies about a file's name, format, length, release or hub", "seal_key")
-def test_every_bound_field_changes_the_key(tmp_path: Path, field: str) -> None:
+def test_a_sealed_file_does_not_decrypt_if_any_field_of_its_associated_data_is_changed(
+    tmp_path: Path, field: str
+) -> None:
     from dataclasses import replace
 
     from mythos.custody.sealed import binding
@@ -267,7 +269,7 @@ def test_every_bound_field_changes_the_key(tmp_path: Path, field: str) -> None:
 
 
 @pytest.mark.attack("owner", "seals bytes that two keys open, each to another model", "seal_key")
-def test_a_key_that_opens_but_is_not_committed_is_refused(tmp_path: Path) -> None:
+def test_a_data_key_that_does_not_match_the_key_commitment_is_refused(tmp_path: Path) -> None:
     from dataclasses import replace
 
     result = sealed(model(tmp_path, w=os.urandom(2000)), tmp_path / "out")

@@ -107,7 +107,7 @@ CHANGES: dict[str, Callable[[Any], Any]] = {
 
 @pytest.mark.parametrize("name", CHANGES)
 @pytest.mark.attack("carrier", "names sizes, segments or paths that cannot be", "seal")
-def test_a_manifest_that_does_not_add_up_is_refused(name: str) -> None:
+def test_a_seal_manifest_with_impossible_sizes_segments_or_paths_is_refused(name: str) -> None:
     document = json.loads((GOLDEN / "seal.json").read_bytes())
     with pytest.raises(SealError):
         SealManifest.parse(canonical(CHANGES[name](document)))
@@ -135,7 +135,7 @@ def test_no_changed_byte_is_read_as_the_same_manifest(data: st.DataObject) -> No
 @pytest.mark.attack("carrier", "adds a file that the seal does not list", "unlisted")
 @pytest.mark.attack("carrier", "puts a link in the place of a file", "symlink")
 @pytest.mark.attack("owner", "seals two files under one salt", "salt_reused")
-def test_check_finds_every_kind_of_damage(tmp_path: Path) -> None:
+def test_checking_a_sealed_folder_reports_altered_missing_unlisted_and_linked_files(tmp_path: Path) -> None:
     out, _ = sealed(tmp_path)
     weights, config = out / "sub" / "w.sealed", out / "config.json.sealed"
     good = weights.read_bytes()

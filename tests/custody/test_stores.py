@@ -80,7 +80,9 @@ def usable(party):
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
 @pytest.mark.attack("thief", "searches the backup of a home whose keys are in a store", "nothing found")
-def test_a_released_home_keeps_its_keys_and_its_backup_has_none(release, uri, tmp_path, request):
+def test_keys_moved_into_a_key_store_stay_usable_and_are_in_no_backup_as_plaintext(
+    release, uri, tmp_path, request
+):
     packed = Path(__file__).parents[1] / "golden" / "released" / release / "home.tar.xz"
     if not packed.exists():
         packed = request.getfixturevalue("shared") / "released" / "home-c85058f.tgz"

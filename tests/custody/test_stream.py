@@ -99,7 +99,7 @@ EDGES = [0, 1, FIRST - 1, FIRST, FIRST + 1, FIRST + FULL - 1, FIRST + FULL, FIRS
 
 @pytest.mark.parametrize("size", EDGES)
 @pytest.mark.attack("owner", "seals a file that stock Tink reads differently", "both agree")
-def test_tink_opens_ours_and_we_open_tinks(size: int) -> None:
+def test_mythos_and_tink_decrypt_each_others_streams(size: int) -> None:
     plain = os.urandom(size)
     assert tink_opens(seal(plain), SMALL) == plain
     sink = Sink()

@@ -189,7 +189,7 @@ STEPS = st.lists(
 @settings(max_examples=3 * settings.default.max_examples)
 @given(STEPS, st.integers(-100, 10_000))
 @pytest.mark.attack("host", "never says that it wiped the weights", "shown as readable")
-def test_never_not_readable_before_the_wipe_or_the_end(
+def test_weights_count_as_readable_until_they_are_wiped_or_the_grant_has_ended(
     steps: list[tuple[str, str, int]], seconds: int
 ) -> None:
     log = [grant_act(), *(act(i, *step) for i, step in enumerate(steps, 1))]

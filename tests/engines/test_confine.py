@@ -74,7 +74,7 @@ results["connect"] = tried(lambda: left.connect(folder + "/none"))
     "takes over the inference library and reaches for files, network and processes",
     "refused by the kernel",
 )
-def test_before_the_library_nothing_can_be_written_named_or_reached(tmp_path: Path) -> None:
+def test_the_first_seccomp_filter_denies_file_writes_network_and_other_processes(tmp_path: Path) -> None:
     results = confined(
         tmp_path,
         """

@@ -155,7 +155,9 @@ def test_a_request_that_is_left_frees_its_slot(runner: asyncio.Runner, engine: E
     "thief", "looks for keys in the arguments, environment and open files of the engine", "nothing found"
 )
 @pytest.mark.attack("thief", "looks for a core dump of the engine", "not dumpable")
-def test_it_can_reach_nothing_and_holds_nothing(runner: asyncio.Runner, engine: Engine) -> None:
+def test_the_engine_is_confined_and_has_no_secret_in_arguments_environment_or_files(
+    runner: asyncio.Runner, engine: Engine
+) -> None:
     audit = runner.run(engine.audit())
     assert audit["confinement"] == {"dumpable": 0, "noNewPrivileges": 1, "seccomp": 2, "coreLimit": 0}
     assert set(audit["environment"]) <= {
@@ -215,7 +217,7 @@ def test_the_lease_ends_inside_a_native_call(
 
 
 @pytest.mark.attack("host", "stops the hub's process, so that nobody ends the engine", "lease_ended")
-def test_the_lease_ends_with_the_front_stopped(
+def test_the_engine_exits_when_its_lease_ends_while_the_front_is_suspended(
     runner: asyncio.Runner, engine_starter: Callable[..., Any]
 ) -> None:
     async def scenario() -> str:
@@ -228,7 +230,7 @@ def test_the_lease_ends_with_the_front_stopped(
 
 
 @pytest.mark.attack("host", "stops the engine, so that the plain weights stay in memory", "killed")
-def test_the_lease_ends_with_the_engine_stopped(runner, engine_starter):
+def test_a_suspended_engine_is_killed_when_its_lease_ends(runner, engine_starter):
     async def scenario() -> str:
         async with engine_starter() as engine:
             await engine.renew({"seconds": 2})
@@ -308,7 +310,7 @@ def test_weights_that_are_no_model_are_an_error_with_advice(
 @pytest.mark.attack(
     "thief", "searches temporary files and shared memory while a model answers", "nothing found"
 )
-def test_no_plain_bytes_are_in_any_file_it_could_reach(
+def test_no_plaintext_weights_are_in_temporary_files_or_shared_memory(
     runner: asyncio.Runner, engine: Engine, smollm2: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     runner.run(ask(engine, QUESTION | {"max_tokens": 4}))

@@ -31,7 +31,7 @@ print("goes on", flush=True)
 @pytest.mark.parametrize(("left", "status"), [("60", 0), ("over", -signal.SIGALRM)])
 @pytest.mark.attack("host", "lets the machine sleep past the end of the lease", "ended at waking")
 @pytest.mark.slow
-def test_a_lease_that_ended_in_a_sleep_ends_the_engine(left: str, status: int) -> None:
+def test_the_engine_exits_if_its_lease_ended_while_the_machine_was_suspended(left: str, status: int) -> None:
     done = subprocess.run([sys.executable, "-c", ASLEEP, left], capture_output=True, text=True)
     assert done.returncode == status, done.stderr
     assert ("goes on" in done.stdout) == (status == 0)

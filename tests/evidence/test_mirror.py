@@ -74,7 +74,7 @@ def test_the_freshest_copy_stands_in_for_a_log_that_is_away(tmp_path: Path) -> N
 
 
 @pytest.mark.attack("log", "shows another history in a copy than in its service", "inconsistent")
-def test_a_copy_with_another_history_is_refused(tmp_path: Path) -> None:
+def test_a_mirror_with_a_forked_history_is_refused(tmp_path: Path) -> None:
     data = entries(30)
     publish(tmp_path / "m", data, 20)
     log = Mirrored(NOBODY, [Mirror(str(tmp_path / "m"))])

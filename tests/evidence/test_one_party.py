@@ -48,7 +48,7 @@ def test_the_log_refuses_every_kind_of_statement_with_a_field_that_readers_do_no
 
 
 @pytest.mark.attack("two organisations", "abolish the notice period without notice", "not_agreed")
-def test_the_log_takes_no_weakening_under_the_rules_1_and_restores_one_that_it_took_earlier(tmp_path):
+def test_the_log_refuses_a_new_trust_root_that_weakens_without_consent_but_restores_an_old_one(tmp_path):
     shortened = replace(custody.ROOT, version=2, notice_seconds=0).statement()
     data = Envelope.sign(shortened, custody.KEYS["root"], custody.KEYS["approver-a"]).to_bytes()
     with contextlib.closing(Log.open(tmp_path, LOG, policy=custody.POLICY)) as log:
@@ -143,7 +143,7 @@ def log_with(folder, witness):
     ],
     ids=["nothing", "signed by another key", "of another log"],
 )
-def test_a_witness_cannot_stop_the_log_by_its_word(folder, refusal, shown):
+def test_a_witness_refusal_without_proof_of_a_fork_does_not_stop_the_log(folder, refusal, shown):
     def refuse(_request):
         return PlainTextResponse("99\n", refusal[0], {"content-type": refusal[1]})
 

@@ -138,7 +138,7 @@ def test_an_unsound_trust_root_is_refused(predicate, why):
 
 
 @pytest.mark.attack("insider", "lists one key under two names to count twice", "malformed")
-def test_one_public_key_under_two_names_would_count_twice():
+def test_a_trust_root_with_one_public_key_under_two_names_is_malformed():
     twin = SigningKey("twin", samples.KEYS["root"].seed)
     keys = samples.TRUST.keys | {twin.id: acts.TrustedKey(str(twin.verify_key), "o", None)}
     with pytest.raises(MalformedError, match="two names"):
@@ -220,7 +220,7 @@ def test_the_first_entry_is_a_trust_root_signed_by_the_policys_root_keys():
 
 
 @pytest.mark.attack("insider", "replaces the trust root with the signatures of new keys alone", "not_trusted")
-def test_a_rotation_is_signed_by_the_thresholds_before_and_after():
+def test_a_new_trust_root_needs_the_threshold_of_both_the_old_root_and_the_new():
     new = samples.key("approver-c")
     keys = {k: v for k, v in samples.TRUST.keys.items() if k != samples.KEYS["approver-b"].id}
     keys[new.id] = acts.TrustedKey(str(new.verify_key), "Ministry", None)

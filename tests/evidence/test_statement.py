@@ -94,13 +94,13 @@ def test_nesting_has_a_limit_when_writing_and_when_reading():
     ],
 )  # fmt: skip
 @pytest.mark.attack("network", "spells signed JSON in another way", "malformed")
-def test_other_spellings_are_refused_when_reading(data, why):
+def test_json_that_is_not_canonical_is_refused(data, why):
     with pytest.raises(MalformedError, match=why):
         parse_canonical(data, 5001 if data[:1] == b"9" else 60)
 
 
 @pytest.mark.attack("network", "puts a field twice into signed JSON", "malformed")
-def test_duplicate_keys_say_where():
+def test_a_duplicate_json_key_is_refused_with_its_position():
     with pytest.raises(MalformedError, match=r"byte 6, near .*duplicate"):
         parse_canonical(b'{"a":1,"a":1}')
 
@@ -144,7 +144,7 @@ def test_a_known_key_over_other_bytes_is_refused():
 
 
 @pytest.mark.attack("network", "reuses a signature for another kind of payload", "bad_signature")
-def test_a_signature_for_another_payload_type_does_not_hold():
+def test_a_signature_does_not_verify_under_another_payload_type():
     good = Envelope.sign(STATEMENT, KEY)
     with pytest.raises(BadSignatureError):
         Envelope(good.payload, good.signatures, "application/json").verify([KEY.verify_key])

@@ -340,7 +340,7 @@ def test_one_organisation_has_one_spelling(twin):
         ((), False),
     ],
 )
-def test_no_quorum_rests_on_the_host(names, enough):
+def test_the_hosts_witness_is_neither_needed_nor_counted_for_a_quorum(names, enough):
     assert TRUST.cosigned([WITNESSES[name].verify_key for name in names]) is enough
 
 

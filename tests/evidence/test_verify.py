@@ -223,7 +223,7 @@ def test_a_log_that_is_not_whole_is_refused():
 
 
 @pytest.mark.attack("log", "shows the owner and the host two histories", "not_included")
-def test_a_forked_log_is_refused_whoever_signed_it():
+def test_a_dossier_from_a_fork_of_the_log_is_refused():
     forked = [*LIFE[:-1], samples.signed(samples.SAMPLES["revocation"])]
     data = samples.dossier(forked, checkpoint=str(samples.head(LIFE)))
     assert _codes(data) == {"not_included"}
@@ -232,7 +232,7 @@ def test_a_forked_log_is_refused_whoever_signed_it():
 
 
 @pytest.mark.attack("witness", "cosigns alone what the others have not seen", "quorum")
-def test_a_quorum_is_the_readers_and_not_the_logs():
+def test_the_readers_policy_decides_how_many_witnesses_must_cosign():
     one = samples.dossier(LIFE, checkpoint=str(samples.head(LIFE, witnesses=samples.WITNESSES[:1])))
     assert _codes(one) == {"quorum"}
     any_of = Policy.parse(samples.POLICY_TEXT.replace("group witnesses all", "group witnesses any"))

@@ -144,7 +144,7 @@ def test_the_specifications_request_is_read():
 
 
 @pytest.mark.attack("clock", "is set back at a witness to backdate a head", "no cosignature")
-def test_a_clock_that_went_backwards_cosigns_nothing(witness):
+def test_a_witness_refuses_to_cosign_after_its_clock_went_backwards(witness):
     assert _ask(witness, 0, 3, seconds=2_000).status == 200
     reply = _ask(witness, 3, 17, seconds=1_999)
     assert reply.status == 503

@@ -35,7 +35,7 @@ def found(authenticator, scope, *headers, method="GET"):
 
 
 @pytest.mark.attack("tenant", "operates the hub with a key that is only for using it", "wrong_scope")
-def test_a_key_opens_its_own_scope_and_an_operators_key_opens_all(hub):
+def test_an_api_key_is_limited_to_its_scope_and_an_operators_key_has_every_scope(hub):
     authenticator, keys = hub
     user, operator = (f"authorization: Bearer {keys[name]}" for name in ("user", "operator"))
     assert found(authenticator, "use", user) == "user"

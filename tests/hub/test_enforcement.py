@@ -217,7 +217,7 @@ def test_a_restarted_hub_holds_what_it_held_and_serves_nobody_until_it_is_told(t
 
 
 @pytest.mark.attack("host", "goes back to an older disk to forget an order", "rolled_back")
-def test_a_disk_that_went_back_gets_no_lease_until_the_owner_readmits_the_hub(tmp_path: Path) -> None:
+def test_a_hub_with_a_rolled_back_disk_gets_no_lease_until_the_owner_readmits_it(tmp_path: Path) -> None:
     async def scenario() -> None:
         given = world()
         async with site(given, tmp_path) as hub:

@@ -117,7 +117,9 @@ def test_renewals_are_verified_by_the_engine_and_stated(estate: ServedDeployment
 
 
 @pytest.mark.attack("host", "goes on answering after a revocation that it can read", "revoked")
-def test_a_revoked_hub_that_hears_the_log_ends_at_once(estate: ServedDeployment, tmp_path: Path) -> None:
+def test_a_hub_stops_serving_as_soon_as_it_reads_its_revocation_in_the_log(
+    estate: ServedDeployment, tmp_path: Path
+) -> None:
     """In the middle of an answer, with most of its lease left."""
     grant = estate.grant()
 
@@ -196,7 +198,7 @@ def test_a_hub_from_a_copy_of_the_disk_is_refused_and_a_restart_is_not(
 
 @pytest.mark.attack("host", "starts a copy of its disk under another hub name", "second_host")
 @pytest.mark.long
-def test_a_renamed_hub_is_refused_on_another_machine_only(
+def test_a_second_hub_under_another_instance_name_is_refused_unless_it_is_on_the_same_machine(
     estate: ServedDeployment, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     grant, second = estate.grant(), tmp_path / "b"
@@ -383,7 +385,7 @@ def test_a_flipped_sealed_file_opens_nothing(estate: ServedDeployment, tmp_path:
 
 
 @pytest.mark.slow
-def test_no_plain_byte_of_the_weights_is_anywhere(
+def test_a_serving_hub_writes_no_plaintext_weights_to_its_folders_or_shared_memory(
     estate: ServedDeployment, tmp_path: Path, smollm2: Path
 ) -> None:
     grant = estate.grant()

@@ -444,7 +444,7 @@ def test_a_lease_that_runs_out_ends_the_work(estate: Estate, base: Base, run: st
 
 @pytest.mark.attack("host", "goes on adapting a model after a revocation", "ended at once")
 @pytest.mark.long
-def test_a_revoked_grant_ends_the_work_at_once(estate: Estate, run: str) -> None:
+def test_a_revocation_stops_running_work_in_the_sandbox_at_once(estate: Estate, run: str) -> None:
     base = sealed_base(estate, "revoked", steps=39)  # a revocation ends every grant of its weights to the hub
     both = ["approver-a", "approver-b"]
     asking: dict[str, Any] = {"purpose": "adapt", "who": both, "lease": 86_400}

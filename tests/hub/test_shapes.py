@@ -33,7 +33,9 @@ GOOD = {"messages": [{"role": "user", "content": "Hi"}], "prompt": "Hi"}
 
 @given(st.dictionaries(st.sampled_from(KNOWN), anything), st.sampled_from(["chat", "text"]))
 @pytest.mark.attack("tenant", "sends what is no request", "a named problem")
-def test_whatever_a_client_sends_is_a_request_or_a_named_problem(fields: dict[str, Any], api: Any) -> None:
+def test_any_request_is_either_parsed_or_refused_with_the_name_of_the_bad_field(
+    fields: dict[str, Any], api: Any
+) -> None:
     found = read_request(api, json.dumps(GOOD | fields).encode())
     if isinstance(found, Problem):
         assert found.status == 400

@@ -158,7 +158,7 @@ def test_an_answer_that_does_not_fit_is_not_begun() -> None:
 
 
 @pytest.mark.attack("network", "uses up a grant's bytes without a key, to silence the hub", "egress_limit")
-def test_strangers_cannot_take_the_half_of_the_tenants(tmp_path: Path) -> None:
+def test_requests_without_a_key_can_spend_at_most_half_of_the_egress_limit(tmp_path: Path) -> None:
     store = Store(tmp_path / "hub.db")
     usage = record(store, Clock())
     statuses = [passed(usage, start(200), body(200), tenant="")[0]["status"] for _ in range(20)]
@@ -177,7 +177,9 @@ def test_a_stream_stops_before_the_limit() -> None:
 
 
 @pytest.mark.attack("host", "sends out more than its grant allows", "egress_limit")
-def test_a_stream_over_the_limit_ends_with_a_clear_error(start_hub: Callable[..., Any]) -> None:
+def test_a_stream_that_exceeds_the_grants_egress_limit_ends_with_an_error(
+    start_hub: Callable[..., Any],
+) -> None:
     async def scenario() -> None:
         async with start_hub() as hub:
             keeper, usage = hub.parts.keeper, hub.parts.metrics.usage

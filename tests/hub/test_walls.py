@@ -105,7 +105,7 @@ print(json.dumps(told))
     "refused by the kernel",
 )
 @pytest.mark.parametrize("version", [1, 2, 3, 4, 5, 6, 99])
-def test_nothing_but_the_data_and_ones_own_captures_is_reached(tmp_path: Path, version: int) -> None:
+def test_a_query_process_can_access_only_its_data_and_its_own_cache(tmp_path: Path, version: int) -> None:
     data, cache, secret = tmp_path / "data", tmp_path / "cache", tmp_path / "host.key"
     mine, other = cache / "mine", cache / "other"
     for folder in (data, mine, other):

@@ -62,7 +62,7 @@ def test_what_kata_emits_passes_but_not_twice(cmdline):
         TABLE.replace(f'{HASH}"', f'{HASH} 1 ignore_corruption"'),
     ],
 )
-def test_another_word_is_refused_by_name(word):
+def test_an_unknown_kernel_parameter_is_refused_and_named(word):
     with pytest.raises(InputError, match="not known to be safe") as caught:
         check_cmdline(f"{VERITY} {word}", has_initrd=False)
     assert caught.value.code == "open_guest"

@@ -165,7 +165,7 @@ def world(log, monkeypatch):  # noqa: F811
 
 
 @pytest.mark.attack("host", "starts a pod on an older copy of its disk", "state_rolled_back")
-def test_a_pods_life(world, proxied, monkeypatch):  # noqa: F811
+def test_a_pod_serves_restores_its_state_and_refuses_a_rolled_back_disk(world, proxied, monkeypatch):  # noqa: F811
     pod, estate, folder, operator = world.pod, world.estate, world.root / "first", world.operator
 
     # The trust root allows the pod before anything has run.

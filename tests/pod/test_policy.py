@@ -177,7 +177,7 @@ def index(place, step):
     "host", "starts a pod's container with another image, argument, mount or variable", "denied by the agent"
 )
 @pytest.mark.parametrize(("name", "path", "value"), CHANGES, ids=[path for _, path, _ in CHANGES])
-def test_any_other_container_is_denied(pod, name, path, value):
+def test_a_container_that_differs_from_the_measured_policy_is_denied(pod, name, path, value):
     asked = place = copy.deepcopy(pod.requests[name])
     *steps, last = path.split()
     for step in steps:

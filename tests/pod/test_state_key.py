@@ -22,7 +22,7 @@ from mythos.units import Digest
 
 
 @pytest.mark.attack("host", "asks for the key to a pod's state from another program", "other_measurement")
-def test_only_a_listed_pod_gets_secrets_and_they_open_in_pairs_of_organisations(tmp_path):
+def test_only_a_listed_pod_gets_state_secrets_and_two_organisations_are_needed(tmp_path):
     pod = Pod(Digest.of(b"init-data"), "tokyo", "JP", ("image",), Digest.of(b"recipe"))
     guest = Guest(made("genoa"), says={"host_data": pod.init_data.value})
     images = (IMAGE, IMAGE | {"hostData": pod.init_data.hex})

@@ -54,7 +54,9 @@ def _facts(ended: dict[str, Any], name: str, promises: int) -> dict[str, Any]:
 
 
 @long
-def test_a_witness_away_stops_belief_and_nothing_else(ended: dict[str, Any]) -> None:
+def test_with_a_witness_down_the_log_takes_entries_but_renewals_stop_after_six_hours(
+    ended: dict[str, Any],
+) -> None:
     facts = _facts(ended, "witness-down", 10)
     assert facts["witnessed"] + 5 <= facts["acknowledgedInOutage"] <= facts["caughtUp"]
     assert facts["late"] < TIMING_TOLERANCE
@@ -84,7 +86,9 @@ def test_a_restored_backup_is_a_fork_that_witnesses_refuse(ended: dict[str, Any]
 
 
 @long
-def test_withheld_time_and_a_wrong_clock_prolong_nothing(ended: dict[str, Any]) -> None:
+def test_a_host_cannot_extend_a_lease_by_blocking_renewals_or_changing_its_clock(
+    ended: dict[str, Any],
+) -> None:
     facts = _facts(ended, "time-withheld", 5)
     back, ahead = (int(clock[:4]) for clock in facts["wallClocks"])
     assert back < time.gmtime().tm_year < ahead

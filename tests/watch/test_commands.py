@@ -157,7 +157,7 @@ def test_an_answer_that_was_not_all_delivered_raises_no_alarm(tiny):
 
 @pytest.mark.slow
 @pytest.mark.attack("host", "serves a cheaper model under the licensed name", "an audit finds it")
-def test_a_requantised_model_is_an_incident(tiny, tmp_path):
+def test_an_audit_logs_an_incident_if_the_hub_serves_a_requantised_model(tiny, tmp_path):
     with audited(tiny, serves=write_model(tmp_path / "cheap.gguf", precision="q4_0")) as hub:
         hub.run("seed")
         hub.chat(n=16, max_tokens=100)
@@ -186,7 +186,7 @@ def test_a_requantised_model_is_an_incident(tiny, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.attack("host", "erases a transcript before the audit", "logged as an incident")
-def test_a_missing_transcript_is_an_incident(tiny):
+def test_an_audit_logs_an_incident_if_a_transcript_is_missing(tiny):
     with audited(tiny) as hub:
         hub.run("seed")
         hub.chat()

@@ -86,7 +86,9 @@ BAD_GGUF = {
 
 @pytest.mark.parametrize("name", BAD_GGUF)
 @pytest.mark.attack("carrier", "hides lengths, counts or offsets that run away in a GGUF header", "format")
-def test_refuses_hostile_gguf(name: str, tmp_path: Path) -> None:
+def test_a_gguf_header_with_impossible_lengths_counts_or_offsets_is_refused(
+    name: str, tmp_path: Path
+) -> None:
     with pytest.raises((FormatError, WeightsError)):
         read_gguf(write(tmp_path, BAD_GGUF[name]))
 
@@ -161,7 +163,9 @@ BAD_SAFETENSORS = {
 @pytest.mark.attack(
     "carrier", "hides lengths, shapes or offsets that run away in a safetensors header", "format"
 )
-def test_refuses_hostile_safetensors(name: str, tmp_path: Path) -> None:
+def test_a_safetensors_header_with_impossible_lengths_shapes_or_offsets_is_refused(
+    name: str, tmp_path: Path
+) -> None:
     with pytest.raises((FormatError, WeightsError)):
         read_safetensors(write(tmp_path, BAD_SAFETENSORS[name]))
 

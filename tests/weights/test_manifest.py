@@ -30,7 +30,7 @@ def folder(tmp_path: Path, files: dict[str, bytes]) -> Path:
 
 
 @pytest.mark.attack("owner", "names a folder differently from the OMS reference tool", "both agree")
-def test_agrees_with_the_reference_on_a_folder(tmp_path: Path) -> None:
+def test_a_folder_gets_the_same_digest_as_from_the_oms_reference_tool(tmp_path: Path) -> None:
     model = folder(
         tmp_path,
         {
@@ -185,7 +185,7 @@ def test_refuses_what_is_not_a_plain_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.attack("carrier", "names two files so that one system takes them for one", "format")
-def test_refuses_twins_on_disk(tmp_path: Path) -> None:
+def test_file_names_that_differ_only_in_case_are_refused(tmp_path: Path) -> None:
     with pytest.raises(FormatError, match="would collide"):
         identify(folder(tmp_path, {"Config.json": b"1", "config.json": b"2"}))
 

@@ -65,7 +65,7 @@ def refusal(path, signer):
     ],
 )
 @pytest.mark.attack("supplier", "changes, adds or removes a file of a signed model", "model_not_as_signed")
-def test_only_the_signed_files_of_the_named_signer_pass(model, pems, how, hashed):
+def test_a_signed_model_is_refused_if_a_file_changed_or_the_signer_is_another(model, pems, how, hashed):
     signer = sign(model, pems, how, hashed)
     assert identify_signed(model, signer) == identify(model)
     assert refusal(model, Signer(str(pems / f"other.{how}")))[0] == "model_signature"

@@ -185,7 +185,7 @@ def test_a_changed_segment_ends_the_cell_and_is_named(weights, recipe, room):
 
 
 @pytest.mark.attack("host", "has the custodian run another command than the grant's", "other_recipe")
-def test_the_shares_open_for_no_other_recipe_than_the_prepared_one(weights, recipe):
+def test_shares_granted_for_another_recipe_are_refused(weights, recipe):
     async def scenario():
         cell = await Cell.launch()
         keys = await cell.prepare(doing(recipe, "digests"))

@@ -45,7 +45,7 @@ def stranger_reads(pid):
 
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.slow
-def test_an_engine_reads_the_weights_and_reaches_nothing_else(machine, weights, recipe, room):
+def test_a_sandboxed_server_can_use_only_the_weights_and_its_scratch_folder(machine, weights, recipe, room):
     (traits, shown), bare = MACHINES[machine], machine.startswith("no namespaces")
     (room / "open").mkdir()
     (secret := room / "open" / "secret").write_text("key")
@@ -99,7 +99,7 @@ def test_the_kernel_ends_the_daemons_of_a_killed_custodian(machine, weights, rec
 
 @pytest.mark.slow
 @pytest.mark.attack("host", "stops the custodian, so that its engine outlives the lease", "it is killed")
-def test_a_stopped_cell_ends_with_its_lease(weights, recipe):
+def test_a_suspended_cell_is_killed_when_its_lease_ends(weights, recipe):
     async def scenario():
         async with serving(weights, doing(recipe, "daemons"), lease=15) as cell:
             left, members = (await cell.audit())["seconds"], family(cell.pid)
@@ -173,7 +173,7 @@ def test_the_level_names_what_is_lacking(monkeypatch):
 
 @pytest.mark.attack("host", "runs a cell behind weaker walls than were granted", "weaker_walls")
 @pytest.mark.parametrize("lack", ["bubblewrap", "can change"])
-def test_weaker_walls_than_granted_are_refused_before_any_release(lack, weights, recipe, room):
+def test_weaker_isolation_than_granted_is_refused_before_any_release(lack, weights, recipe, room):
     if lack == "can change":
         (room / "bin").chmod(0o777)
 
