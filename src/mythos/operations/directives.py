@@ -13,6 +13,7 @@ from urllib.parse import quote
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic, write_private
 from mythos._base.http import Peer
+from mythos._base.tls import PARTIES
 from mythos.access import ledger as ledgers
 from mythos.access import preview as previews
 from mythos.access.directive import Directive
@@ -25,6 +26,9 @@ from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.stores import read_key
 from mythos.home.layout import Home
 from mythos.home.party import Party, act_once
+from mythos.home.peers import find_peers
+from mythos.home.processes import is_locked
+from mythos.home.services import last_starts, lock_of
 from mythos.operations.access import fetch_ledger, load_entities
 from mythos.units import Instant
 
@@ -159,9 +163,19 @@ def pull(home: Home, log: str | None, out: Path) -> dict[str, Any]:
     return {"directives": len(held.law), "size": held.size, "path": str(out)}
 
 
+def _service_address(home: Home) -> str:
+    """Return the address of the home's directive service, with the host that its certificate names."""
+    start = last_starts(home).get("directives")
+    if start is None or not is_locked(lock_of(home, "directives")):
+        return home.address("directives")
+
+    host = next((service.host for service in find_peers(home).own), "127.0.0.1")
+    return start.address.replace("//0.0.0.0:", f"//{host}:")
+
+
 def _ask_service(home: Home, method: str, path: str) -> dict[str, Any] | None:
     """Query the home's directive service. Return None if it is not running or has no answer."""
-    with Peer(home.address("directives"), timeout=10) as peer:
+    with Peer(_service_address(home), timeout=10, tls=PARTIES) as peer:
         try:
             reply = peer.request(method, path)
         except NetworkError:

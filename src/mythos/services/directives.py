@@ -33,7 +33,7 @@ from starlette.routing import Route
 from mythos._base.http_body import read_body
 from mythos.access.hub_state import FOLLOWED
 from mythos.access.lease import MARGIN, Challenge, HubView
-from mythos.access.ledger import Documents, Ledger, status
+from mythos.access.ledger import Documents, Hub, Ledger, status
 from mythos.access.sync import News, read_question, tell
 from mythos.errors import (
     AccessError,
@@ -105,6 +105,7 @@ class Board:
         self._related: list[tuple[int, bytes]] = []
         self._now, self._readmit = now, readmit
         self._views: dict[str, HubView] = {}
+        self._grants_when_heard: dict[str, dict[Digest, Instant]] = {}
         self._acknowledgements: dict[str, list[DirectiveAcknowledgement]] = {}
         self._started = now()
         self._read_at = float("-inf")
@@ -205,6 +206,7 @@ class Board:
         view = self.view(hub)
         after, reply, reason = view.answer(challenge, self.ledger.held, self.key, self._now(), self.lease)
         self._views[hub] = after
+        self._grants_when_heard[hub] = dict(self.ledger.hubs[hub].grants)
         if reply is None:
             raise EvidenceError("no lease for this hub", found=reason, code=reason)
         return reply
@@ -235,7 +237,11 @@ class Board:
         self._views[act.hub] = replace(view, acknowledged=max(view.acknowledged, act.index + 1))
 
     def status(self, directive: str) -> dict[str, Any] | None:
-        """Report a directive's status at each hub. A silent hub is `stopped` once its last lease expires."""
+        """Report a directive's status at each hub.
+
+        A silent hub that depends on this service is `stopped` once its last lease has expired. Any other hub
+        may be serving without directives, so it stays `red`.
+        """
         hubs = {
             name: replace(hub, acknowledged=[*hub.acknowledged, *self._acknowledgements.get(name, [])])
             for name, hub in self.ledger.hubs.items()
@@ -245,14 +251,21 @@ class Board:
             return None
         size = document["index"] + 1
         for row in document["hubs"]:
-            silent = not any(act.index >= size - 1 for act in hubs[row["hub"]].acknowledged)
-            if (
-                row["state"] == "red"
-                and silent
-                and self.view(row["hub"]).colour(size, self._now()) == "stopped"
-            ):
+            name = row["hub"]
+            is_silent = not any(act.index >= size - 1 for act in hubs[name].acknowledged)
+            is_out_of_lease = self.view(name).colour(size, self._now()) == "stopped"
+            if is_silent and is_out_of_lease and self._needs_lease(name, hubs[name]):
                 row["state"] = "stopped"
+
         return document | {"complete": all(row["state"] != "red" for row in document["hubs"]), "live": True}
+
+    def _needs_lease(self, name: str, hub: Hub) -> bool:
+        """Whether a hub is known to serve nobody without a lease from this service.
+
+        A hub that has acknowledged a directive refuses to start without the service. Any other hub can be
+        restarted without it, and the log then shows a newer lease for its grant than at the last contact.
+        """
+        return bool(hub.acknowledged) or self._grants_when_heard.get(name) == hub.grants
 
     def close(self) -> None:
         """Close the connections to the log."""

@@ -24,7 +24,8 @@ from mythos.operations.access import kept_directive
 @log_option
 @click.option(
     "--address",
-    help="The address to listen on, unix:PATH or http://HOST:PORT. Default: a socket in the data directory.",
+    help="The address to listen on, unix:PATH or http[s]://HOST:PORT. Default: a socket in the data "
+    "directory.",
 )
 @click.option(
     "--lease",
