@@ -24,8 +24,10 @@ from tests.watch.models import write_model
 from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
 from mythos.errors import NetworkError
+from mythos.home import services
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers
+from mythos.operations import directives
 from mythos.operations.status import status
 
 pytestmark = pytest.mark.slow
@@ -227,14 +229,34 @@ def test_a_stopped_service_warns_those_who_must_act_and_nobody_else(deployment, 
     deployment.wait_until_well()
 
 
+def test_a_service_that_systemd_ran_is_started_through_its_unit(deployment, tmp_path, monkeypatch):
+    cgroups = tmp_path / "cgroup"
+    cgroups.write_text("0::/system.slice/system-mythos.slice/mythos@witness.service\n")
+    monkeypatch.setattr(services, "_CGROUPS", cgroups)
+    assert services.own_unit() is None  # a child of the unit's process
+
+    deployment.stop("witness")
+    monkeypatch.setattr(os, "getppid", lambda: 1)
+    home = Home(deployment.folder / "ministry")
+    with services.running_service(home, "witness", services.last_starts(home)["witness"]):
+        pass
+
+    warning = deployment.warnings("ministry")
+    deployment.start("witness")
+    assert warning.endswith("Start it: sudo systemctl start mythos@witness")
+    deployment.wait_until_well()
+
+
 def test_the_owner_finds_its_directive_service_and_is_warned_when_it_stops(deployment):
     with socket.create_server(("127.0.0.2", 0)) as probe:
         address = f"https://127.0.0.2:{probe.getsockname()[1]}"
+    home = Home(deployment.folder / "developer")
     line = f"directive serve --address {address}"
 
     with subprocess.Popen(deployment.command("developer", line), cwd=deployment.folder) as service:
         try:
             wait_until(lambda: "directives" in deployment.status("developer").running)
+            wait_until(lambda: directives._ask_service(home, "POST", "/v1/read") is not None)
         finally:
             service.terminate()
 
@@ -298,7 +320,13 @@ def test_a_restored_log_and_hub_keep_the_revocations_made_after_their_backups(de
 def test_a_renewal_needs_only_the_models_name_and_the_hub_takes_it(deployment):
     deployment.run("developer", "grant request --replaces my-model")
     deployment.run("developer", "grant approve my-model --yes")
+    assert deployment.warnings("developer") == ""
+    with pytest.raises(AssertionError, match="once the missing approvers have run: mythos grant approve"):
+        deployment.run("developer", "grant issue my-model")
+
     deployment.run("ministry", "grant approve my-model --yes")
+    assert "is approved. Issue it: mythos grant issue" in deployment.warnings("developer")
+    assert deployment.warnings("ministry") == ""
     renewal = json.loads(deployment.run("developer", "grant issue my-model --json"))["grant"]
 
     deployment.wait_until_well()

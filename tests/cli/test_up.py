@@ -15,7 +15,6 @@ from mythos.errors import WeightsError
 from mythos.home.layout import Home
 from mythos.home.processes import stop_home
 from mythos.home.settings import HomeSettings
-from mythos.operations.status.duties import RENEW
 from mythos.operations.status.report import Status
 from mythos.operations.up import checks, model, monitor, run
 from mythos.operations.up.journal import Journal
@@ -65,12 +64,12 @@ def test_the_exit_status_names_the_signal(tmp_path: Path) -> None:
 
 
 def test_a_warning_of_status_is_said_once(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
-    ending = f"the grant ends in 6 days. {RENEW} 1a2b3c"
+    ending = "the grant ends in 6 days. `mythos up` reports that it will not be renewed"
     looks = [[], ["the disk has 900 MB left"], ["the disk has 80 MB left", ending], [ending], []]
     reports = (Status("home", [], {}, warnings=warnings) for warnings in looks)
     monkeypatch.setattr(monitor, "status", lambda _: next(reports))
 
-    watching = monitor.Monitor(journal, None)
+    watching = monitor.Monitor(journal, None, _grant_notice="it will not be renewed")
     for _ in looks:
         watching._warnings()
 

@@ -28,7 +28,7 @@ from mythos.hub.backends.renewal import renewal_of
 from mythos.hub.backends.sealed import MOVED
 from mythos.hub.backends.versions import VERSION
 from mythos.hub.storage.store import open_store
-from mythos.operations.status import status
+from mythos.operations.status import duties, status
 from mythos.operations.status.report import Status
 from mythos.operations.up import grant as steps
 from mythos.operations.up import run
@@ -222,6 +222,32 @@ def test_a_grant_issued_by_hand_is_followed_and_never_widened(grants, monkeypatc
     found = status(grants.journal.home)
     assert (found.grant["digest"], found.grant["opensLeft"], found.hub["state"]) == (narrow, 5, "stopped")
     assert any(f"the grant ends at {found.grant['until']}, in 2 days" in line for line in found.warnings)
+
+
+def test_status_warns_of_a_grants_end_only_if_up_will_not_renew_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(duties, "GRANT_NOTICE", 40 * 86_400)
+    monkeypatch.setattr(steps, "GRANT_NOTICE", 40 * 86_400)
+
+    with running_home() as (journal, view):
+        obtain(sealed(journal, view, tmp_path / "left-over.gguf"))
+        grants = sealed(journal, view, tmp_path / "served.gguf")
+        record_start(journal.home.party("host"), grant=str(obtain(grants, chosen=True).leaf))
+
+        def ends():
+            Monitor(journal, grants)._grant()
+            return [warning for warning in status(journal.home).warnings if " ends at " in warning]
+
+        [stopped] = ends()
+        assert "until you start `mythos up` again" in stopped
+
+        with open(lock(journal.home.path / "up.lock")):
+            assert ends() == []
+
+            by_hand(grants, "--opens", "500", "--replaces", noted(grants)["grant"])
+            record_start(journal.home.party("host"), grant=str(grants._current_grant().leaf))
+            [not_renewed] = ends()
+            assert "will not be renewed, because it was issued by hand" in not_renewed
+            assert "--new-grant" in not_renewed
 
 
 def test_a_revocation_is_not_evaded_by_falling_back_to_another_model(grants):

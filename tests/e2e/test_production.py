@@ -158,6 +158,7 @@ def notice_an_outage(deployment):
     deployment.wait_until_well()
     _, at_ministry, at_hub, _ = deployment.follow("3.")
     assert re.search(r"warning +the release service of approver-b is not running", at_ministry)
+    assert "Start it: sudo systemctl start mythos@release" in at_ministry
     assert re.search(r"warning +the release service of approver-b does not answer", at_hub)
     deployment.wait_until_well()
 
@@ -216,7 +217,7 @@ def restore_every_disk(deployment):
         assert advice, warnings
         return advice[0]
 
-    deployment.follow("The ministry")
+    assert "systemctl start mythos@witness" in deployment.follow("The ministry")[1]
     deployment.type("developer", eventually(partial(remedy, "issue")))
     hub_serves_after_a_restart()
 
@@ -225,7 +226,7 @@ def restore_every_disk(deployment):
     deployment.renew()
     hub_serves_after_a_restart()
 
-    deployment.follow("The hub")
+    assert "systemctl start mythos@hub" in deployment.follow("The hub")[1]
     hub_serves_after_a_restart()
     assert deployment.ask("visitor.key") == 401
     assert [row["state"] for row in deployment.grants() if row["hub"] == "osaka"] == ["revoked"]

@@ -13,9 +13,10 @@ import contextlib
 import fcntl
 import json
 import os
+import re
 import shutil
 from collections.abc import Generator, Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Final
 
@@ -27,6 +28,7 @@ from mythos.units import Instant
 
 SERVICES: Final = "services"
 _STARTED: Final = "started.json"
+_CGROUPS: Final = Path("/proc/self/cgroup")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +41,7 @@ class ServiceStart:
         log: the address of the log that a release service or a directive service reads.
         replica: the folder of a log's replica.
         is_restored: whether the data directory was restored from a backup since.
+        unit: the systemd unit that ran it, such as `mythos@log`.
     """
 
     kind: str
@@ -46,6 +49,20 @@ class ServiceStart:
     log: str | None = None
     replica: str | None = None
     is_restored: bool = False
+    unit: str | None = None
+
+
+def own_unit() -> str | None:
+    """Return the unit of `mythos units` whose main process this is, or None if there is none."""
+    if os.getppid() != 1:  # a service that `mythos up` started is in its unit too
+        return None
+
+    with contextlib.suppress(OSError):
+        cgroups = _CGROUPS.read_text(encoding="utf-8")
+        if unit := re.search(r"/(mythos@[\w.-]+)\.service$", cgroups, re.MULTILINE):
+            return unit[1]
+
+    return None
 
 
 @contextlib.contextmanager
@@ -57,7 +74,7 @@ def running_service(home: Home, name: str, start: ServiceStart) -> Generator[Non
             descriptor = os.open(lock_of(home, name), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             stack.callback(os.close, descriptor)
             fcntl.flock(descriptor, fcntl.LOCK_SH)
-            record_service_start(home, name, start)
+            record_service_start(home, name, replace(start, unit=own_unit()))
 
         yield
 

@@ -492,6 +492,10 @@ def _quorum(wanted: GrantRequest, record: Record, now: Instant) -> Quorum:
         error = refusal(check_approvable(wanted, record) or quorum)
         if error.code != "revoked" and record.revocations(wanted):
             error.advice = "A grant was revoked. Earlier approvals no longer count, so ask for them again."
+        elif error.code in {"required_organisation", "approvals_too_few"}:
+            error.found = ""
+            request = names.short(request_digest(wanted))
+            error.advice = f"Issue it once the missing approvers have run: mythos grant approve {request}"
         raise error
     return quorum
 

@@ -32,7 +32,7 @@ from mythos.home.keys import signing_key
 from mythos.home.law import law_of
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.party import FollowingKey, Party, follower
-from mythos.home.services import home_gauges
+from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
 from mythos.hub.backends.sealed import Release
@@ -193,6 +193,7 @@ def _needs(settings: HomeSettings, model: backend.SealedModel | None) -> dict[st
     paths = {"certificate": settings.tls_cert, "sealed": settings.sealed, "replica": settings.replica}
     return {
         "log": settings.log,
+        "unit": own_unit(),
         "releases": dict(model.approvers) if model else {},
         **{name: str(path.absolute()) for name, path in paths.items() if path},
     }

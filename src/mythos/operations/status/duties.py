@@ -5,11 +5,12 @@ from __future__ import annotations
 import contextlib
 from typing import Final
 
-from mythos.custody import Granted, Record, request_digest
+from mythos.custody import Granted, Record, Refused, request_digest
+from mythos.custody.grant import approvals_of, check_approvals
 from mythos.custody.in_force import GRANT_NOTICE, opens_left, without_share
 from mythos.errors import MythosError
 from mythos.evidence.clock import span
-from mythos.evidence.predicates import Seal
+from mythos.evidence.predicates import Grant, GrantRequest, Seal
 from mythos.evidence.trust import ROOT_ROLE
 from mythos.home.names import short
 from mythos.home.party import Party
@@ -19,8 +20,8 @@ from mythos.operations.status.survey import Survey
 from mythos.operations.trust_review import weaknesses
 from mythos.units import Instant
 
-RENEW: Final = "The owner renews it: mythos grant request --replaces"
-"""The remedy for a grant that is near its end."""
+RENEWAL_PROBLEM: Final = "run/renewal-problem"
+"""The file of a home in which a running `mythos up` says why it will not renew its hub's grant."""
 
 _FEW_OPENS: Final = 0.1
 """A warning appears when only this fraction of a grant's engine starts is left."""
@@ -38,7 +39,7 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
             report.grants.append(_described(granted, record, survey.now))
 
     for granted in survey.issued:
-        if str(granted.leaf) != hub_grant:
+        if str(granted.leaf) != hub_grant and not _is_left_over(granted, survey):
             report.warnings += nearing_end(granted, record, survey.now, f"the grant {_title(granted)}")
         report.warnings += _lost_seal_keys(granted, survey, record)
 
@@ -54,18 +55,29 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
         report.warnings += weaknesses(record.trust)
 
 
-def nearing_end(granted: Granted, record: Record, now: Instant, title: str) -> list[str]:
-    """Warn of a grant that ends soon, or whose engine starts are nearly used up."""
-    remedy = f"{RENEW} {short(str(granted.leaf))}"
+def nearing_end(
+    granted: Granted, record: Record, now: Instant, title: str, *, under_up: str | None = None
+) -> list[str]:
+    """Warn of a grant that ends soon, or whose engine starts are nearly used up.
+
+    If `mythos up` renews the grant, `under_up` says what keeps it from that, and is empty if nothing does.
+    """
+    remedy = f"The owner renews it: mythos grant request --replaces {short(str(granted.leaf))}"
     seconds = granted.not_after.since(now)
     opens = opens_left(granted, record)
 
     warnings: list[str] = []
-    if seconds <= GRANT_NOTICE:
-        warnings.append(f"{title} ends at {granted.not_after}, in {span(seconds)}. {remedy}")
+    if seconds <= GRANT_NOTICE and under_up != "":
+        warnings.append(f"{title} ends at {granted.not_after}, in {span(seconds)}. {under_up or remedy}")
     if opens <= granted.request.max_opens * _FEW_OPENS:
         warnings.append(f"{title} allows {opens} more starts of the engine. {remedy}")
     return warnings
+
+
+def _is_left_over(granted: Granted, survey: Survey) -> bool:
+    """Whether a grant that the hub of `mythos up` does not use was for that hub's earlier model or engine."""
+    request = granted.request
+    return survey.is_home_of_up and (request.hub.name, request.purpose) == ("host", "serve")
 
 
 def missing_share(approver: str, granted: Granted, survey: Survey) -> str:
@@ -100,16 +112,21 @@ def _lost_seal_keys(granted: Granted, survey: Survey, record: Record) -> list[st
 
 
 def _waiting_requests(survey: Survey, record: Record) -> list[str]:
-    """Name the requests that this home's approvers have neither approved nor declined."""
+    """Name the requests that this home's approvers must still answer, or that its owner must issue."""
     approvers = {
         key_id.partition("+")[0]: key.organisation
         for key_id, key in record.keys.items()
         if survey.is_own(key_id) and record.trust and record.trust.may([key_id], "approval")
     }
-    if not approvers:
+    owners = [
+        key_id.partition("+")[0]
+        for key_id in record.keys
+        if survey.is_own(key_id) and record.trust and record.trust.may([key_id], Grant.NAME)
+    ]
+    if not approvers and not owners:
         return []
 
-    with Party(survey.home, next(iter(approvers)), survey.log) as reader:
+    with Party(survey.home, [*approvers, *owners][0], survey.log) as reader:
         waiting = inbox.read(reader, record)
 
     warnings: list[str] = []
@@ -121,7 +138,27 @@ def _waiting_requests(survey: Survey, record: Record) -> list[str]:
                     f"a request to grant {request.model} to {request.hub.name} waits for {organisation}. "
                     f"Read it: mythos grant approve {short(str(digest))} --as {name}"
                 )
+
+        if owners and _awaits_issue(request, survey, record):
+            warnings.append(
+                f"the request to grant {request.model} to {request.hub.name} is approved. "
+                f"Issue it: mythos grant issue {short(str(digest))}"
+            )
     return warnings
+
+
+def _awaits_issue(request: GrantRequest, survey: Survey, record: Record) -> bool:
+    """Whether a request has its approvals, and no later request for that model and hub was granted."""
+    for later in (granted.request for granted in survey.grants):
+        if (
+            later.model == request.model
+            and later.hub == request.hub
+            and later.not_before > request.not_before
+        ):
+            return False
+
+    now = max(survey.now, record.time)
+    return not isinstance(check_approvals(request, approvals_of(request, record, now), record, now), Refused)
 
 
 def _signs_trust_roots(survey: Survey, record: Record) -> bool:

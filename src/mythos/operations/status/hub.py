@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import ssl
 from pathlib import Path
 from typing import Any, Final
@@ -20,7 +21,7 @@ from mythos.home.hubs import last_crash, last_switch, version_in_use
 from mythos.home.settings import HomeSettings
 from mythos.hub.backends.renewal import renewal_of
 from mythos.operations.serve import obedience
-from mythos.operations.status.duties import nearing_end
+from mythos.operations.status.duties import RENEWAL_PROBLEM, nearing_end
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
 from mythos.units import Instant
@@ -110,7 +111,7 @@ def _read_grant(report: Status, survey: Survey, record: Record, named: str) -> N
         remedy = f". Switch to it: mythos grant take {names.short(successor.leaf.hex())}" if successor else ""
         report.warnings.append(f"the grant is not valid: {verdict.reason}{remedy}")
     else:
-        _warn_of_end(report, verdict, record, survey.now)
+        _warn_of_end(report, survey, verdict, record)
 
     logged = record.act(leaf, Grant)
     if logged is None:
@@ -136,8 +137,9 @@ def _read_grant(report: Status, survey: Survey, record: Record, named: str) -> N
     report.grant |= terms
 
 
-def _warn_of_end(report: Status, granted: Granted, record: Record, now: Instant) -> None:
-    report.warnings += nearing_end(granted, record, now, "the grant")
+def _warn_of_end(report: Status, survey: Survey, granted: Granted, record: Record) -> None:
+    now = survey.now
+    report.warnings += nearing_end(granted, record, now, "the grant", under_up=_renewal_by_up(report, survey))
 
     lease_end = Instant.parse(report.lease["until"]) if report.lease else granted.not_after
     left = lease_end.since(now)
@@ -145,6 +147,21 @@ def _warn_of_end(report: Status, granted: Granted, record: Record, now: Instant)
         report.warnings.append(
             f"the lease has not been renewed, so the hub stops in {span(left)}, at {lease_end}"
         )
+
+
+def _renewal_by_up(report: Status, survey: Survey) -> str | None:
+    """Say what keeps `mythos up` from renewing the hub's grant. Return None if it does not run this hub."""
+    if not survey.is_home_of_up or survey.hub_folder != survey.home.path / "host":
+        return None
+
+    if "up" not in report.running:
+        return None if "hub" in report.running else "Nothing renews it until you start `mythos up` again."
+
+    with contextlib.suppress(OSError):
+        if problem := (survey.home.path / RENEWAL_PROBLEM).read_text(encoding="utf-8"):
+            return f"`mythos up` reports that {problem}"
+
+    return ""
 
 
 def _read_directives(

@@ -74,7 +74,9 @@ def examine(report: Status, survey: Survey, log_status: dict[str, Any] | None) -
         report.warnings.append(_stopped(name, start, survey))
 
     if report.hub and report.hub["state"] == "stopped" and (report.grant or {}).get("state") == "granted":
-        report.warnings.append("the hub is not running, so no tenant gets an answer. Start it: mythos serve")
+        unit = survey.hub_start.get("unit")
+        command = _start_unit(unit) if unit else "mythos serve"
+        report.warnings.append(f"the hub is not running, so no tenant gets an answer. Start it: {command}")
 
     if log_status:
         _examine_log(report, survey, log_status)
@@ -129,12 +131,20 @@ def _stopped(name: str, start: ServiceStart, survey: Survey) -> str:
     if start.replica:
         command += f" --replica {start.replica}"
 
+    is_listed = survey.peers.listed(name)
+    if start.unit:
+        command = _start_unit(start.unit)
+    elif not is_listed:
+        command += ", with the options that it had"
+
     warning = f"{_TITLES[start.kind].format(party)} is not running. {consequence} Start it: {command}"
-    if not survey.peers.listed(name):
-        warning += (
-            f", with the options that it had. If it is retired, remove {survey.home.path / SERVICES / name}"
-        )
+    if not is_listed:
+        warning += f". If it is retired, remove {survey.home.path / SERVICES / name}"
     return warning
+
+
+def _start_unit(unit: str) -> str:
+    return f"sudo systemctl start {unit}"
 
 
 def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:

@@ -62,6 +62,11 @@ class Survey:
         """The grants in force of which a party of this home has a share."""
         return [granted for granted in self.grants if self.is_own(*(s.approver for s in granted.shares))]
 
+    @property
+    def is_home_of_up(self) -> bool:
+        """Whether `mythos up` made this data directory, which then has every party's keys."""
+        return (self.home.path / "life.json").exists()
+
     def without_checkpoints(self) -> str:
         """Say how long hubs go on if no further checkpoint is witnessed."""
         left = renewal_seconds_left(self.grants, self.record, self.now) if self.record else None

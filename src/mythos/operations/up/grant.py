@@ -36,6 +36,9 @@ SOON: Final = 3600.0
 CURRENT: Final = "current grant"
 """The journal key for the grant that `up` last chose, for any model, and the setting `egress` then."""
 
+WILL_RENEW: Final = "`mythos up` will renew it in its last hour"
+"""The end of the notice about a grant for which nobody has to act."""
+
 _TAKE_SECONDS: Final = 20  # short, because the wait blocks the monitor; its next check tries again
 _DEFAULTS: Final = {field.name: field.default for field in fields(grants.Terms)}
 
@@ -194,8 +197,7 @@ class GrantManager:
             journal.say(f"the hub serves on under the grant {short(held.leaf)}: {_summary(held)}")
         if held.until.since(Instant.now()) > GRANT_NOTICE:
             return ""
-        renewed = f"the grant ends at {held.until}; `mythos up` will renew it in its last hour"
-        return self._renewal_problem(held) or renewed
+        return self._renewal_problem(held) or f"the grant ends at {held.until}; {WILL_RENEW}"
 
     def _wants_successor(self, held: CurrentGrant) -> bool:
         return (held.is_due or self._egress_changed()) and not held.obstacle

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import time
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
+from mythos._base.files import private_folder, write_atomic
 from mythos.errors import MythosError
 from mythos.operations.status import status
-from mythos.operations.status.duties import RENEW
-from mythos.operations.up.grant import GrantManager
+from mythos.operations.status.duties import RENEWAL_PROBLEM
+from mythos.operations.up.grant import WILL_RENEW, GrantManager
 from mythos.operations.up.journal import Journal, Progress
 
 VERSION_SWITCH: Final = "handed over"
@@ -59,6 +61,15 @@ class Monitor:
             self.journal.say(notice)
         self._grant_notice = notice
 
+        self._record_problem("" if notice.endswith(WILL_RENEW) else notice)
+
+    def _record_problem(self, problem: str) -> None:
+        """Tell `mythos status` whether somebody has to see to the grant's renewal."""
+        path = self.journal.home.path / RENEWAL_PROBLEM
+        with contextlib.suppress(OSError):  # `status` warns of a full disk itself
+            private_folder(path.parent)
+            write_atomic(path, problem.encode(), mode=0o600, durable=False)
+
     def _warnings(self) -> None:
         """Print the new warnings. One whose times or counts alone have changed is not new."""
         try:
@@ -66,8 +77,10 @@ class Monitor:
         except (MythosError, OSError) as error:
             warnings = [f"the state of this home is unknown: {error}"]
 
-        # Nobody has to renew this home's grant by hand, and `_grant` says when it cannot be renewed.
-        current = {re.sub(r"\d+", "", warning): warning for warning in warnings if RENEW not in warning}
+        if self._grant_notice:  # `_grant` has printed it already
+            warnings = [warning for warning in warnings if self._grant_notice not in warning]
+
+        current = {re.sub(r"\d+", "", warning): warning for warning in warnings}
 
         for wording, warning in current.items():
             if wording not in self._shown_warnings:
