@@ -48,10 +48,12 @@ class _Moved(MetaPathFinder, Loader):
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
+        """Claim the import of an old name, and leave any other to the remaining finders."""
         del path, target
         return ModuleSpec(fullname, self) if fullname in MOVED else None
 
     def exec_module(self, module: ModuleType) -> None:
+        """Put the new module in the place of the empty one that Python made for the old name."""
         sys.modules[module.__name__] = import_module(MOVED[module.__name__])
 
 

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from mythos.cli import COMMANDS, cli
 from mythos.cli._output import plain
 from mythos.engines import machine
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.home.doctor import examine_law
 from mythos.regimes import shipped
 

@@ -18,8 +18,8 @@ from mythos.compute import Counts, Head, Ledger, Work, read, total
 from mythos.compute.ledger import SentLedger
 from mythos.compute.record import FORMAT, missing_ranks
 from mythos.errors import BadSignatureError, ComputeError, InputError, MythosError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import SigningKey
-from mythos.evidence.statement import canonical
 from mythos.units import Digest
 
 from . import crasher

@@ -5,8 +5,8 @@ import os
 from mythos.custody.keys import HpkePublicKey, Keyring
 from mythos.custody.messages import EngineShare, ReleaseAnswer, release_info, sign_message
 from mythos.custody.sharing import Organisation, split
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import SigningKey, encode64
-from mythos.evidence.statement import canonical
 from mythos.units import Digest
 
 DECADE = 3650 * 86_400

@@ -24,9 +24,9 @@ from cryptography.x509 import ocsp
 
 from mythos.custody.hardware import Makers
 from mythos.custody.hardware.evidence import Evidence, GpuEvidence, encoded, gpu_nonce, report_data
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import Platform
-from mythos.evidence.statement import Json
 from mythos.units import Digest, Instant
 
 NOW = datetime(2026, 6, 12, 12, tzinfo=UTC)

@@ -11,8 +11,8 @@ from mythos.custody import owner
 from mythos.engines import custodian as module
 from mythos.engines.custodian import ServingCustodian
 from mythos.errors import CustodyError, LeaseError, NotTrustedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import SigningKey
-from mythos.evidence.statement import canonical
 from mythos.units import Digest
 
 from .forger import forge_answers, release_frame

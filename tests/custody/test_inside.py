@@ -28,9 +28,10 @@ from mythos.custody.reader import open_into
 from mythos.custody.record import root_digest
 from mythos.custody.sharing import combine
 from mythos.errors import GrantError, NotTrustedError, QuorumSplitError, SealError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import Approved, DatasetAdmitted, Leg, Seal
-from mythos.evidence.statement import Envelope, canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest
 
 from .world import HPKE, KEYS, NOW, ROOT, SUBJECT, World, signed

@@ -15,8 +15,9 @@ from mythos.custody.reader import readers_of
 from mythos.custody.seal import MAX_FILES, check_limits, seal
 from mythos.custody.sealed import DATA_KEYS, LIMIT, read_manifest
 from mythos.errors import InputError, MachineError
+from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.note import encode64
-from mythos.evidence.statement import MAX_ENTRY, Envelope, Subject
+from mythos.evidence.statement import Envelope, Subject
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.operations import sealing

@@ -13,7 +13,7 @@ from mythos.custody.integrity import check
 from mythos.custody.seal import seal
 from mythos.custody.sealed import SealManifest, read_manifest
 from mythos.errors import SealError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.units import Instant
 from mythos.weights import identify
 

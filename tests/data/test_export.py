@@ -17,8 +17,8 @@ from mythos.data.shards import Run
 from mythos.data.store import Store
 from mythos.data.training import decide_training
 from mythos.errors import DataError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import DataExport
-from mythos.evidence.statement import canonical
 from mythos.units import Instant
 
 from .conftest import ON, OPEN, documents

@@ -13,7 +13,7 @@ from mythos.data import ledger, shards
 from mythos.data.admit import Dataset, Document, admit, read_documents, read_records
 from mythos.data.run import Pipeline, in_pool, process, table
 from mythos.errors import DataError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.train.documents import read_corpus
 from mythos.units import Digest
 

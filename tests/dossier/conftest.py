@@ -10,10 +10,11 @@ import pytest
 
 from mythos.dossier.build import Capture, Dossier, build
 from mythos.dossier.passport import Passport
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.note import COSIGNATURE, Checkpoint, SigningKey, cosign
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import Envelope, Statement, Subject, canonical, predicate_type
+from mythos.evidence.statement import Envelope, Statement, Subject, predicate_type
 from mythos.units import Digest, Instant
 
 ORIGIN = "mythos.example/log"

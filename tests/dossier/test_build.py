@@ -11,10 +11,11 @@ from tests.dossier.conftest import LATER, POLICY, START, WEIGHTS, Story, digest,
 
 from mythos.dossier.build import Capture, Dossier, build, find
 from mythos.errors import InputError, LogError, MalformedError, MythosError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import Checkpoint, Note, encode64
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import Envelope, Subject, canonical, commit
+from mythos.evidence.statement import Envelope, Subject, commit
 from mythos.evidence.verify import verify
 from mythos.units import Digest
 

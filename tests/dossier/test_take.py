@@ -16,12 +16,13 @@ from mythos.dossier.build import Capture, Dossier, build
 from mythos.dossier.passport import Passport
 from mythos.dossier.take import take, take_unproven
 from mythos.errors import LogError, MalformedError, QuorumError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.index import Head
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import Checkpoint, Note, encode64
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import Subject, canonical
+from mythos.evidence.statement import Subject
 from mythos.evidence.verify import Report, verify
 
 JUDGES = ("approver-a", "approver-b")

@@ -7,6 +7,7 @@ from hashlib import sha256
 from tests.estate import KEYS, LOG, WEIGHTS, WHEN, WITNESSES, grant_request, key, trust_root
 
 from mythos.evidence import predicates as acts
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.estate import in_format_2, policy_text
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, Note, SigningKey, cosign, encode64
@@ -14,7 +15,7 @@ from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
 from mythos.evidence.receipt import LABELS, Logged, Opening, assemble, batch, commit, leaf_bytes
 from mythos.evidence.roles import ROLES
-from mythos.evidence.statement import Envelope, Subject, canonical
+from mythos.evidence.statement import Envelope, Subject
 from mythos.units import Digest, Flop, Instant
 
 ORIGIN = LOG.name

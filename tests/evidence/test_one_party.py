@@ -15,6 +15,7 @@ from tests.estate import LOG, WEIGHTS, first_entry, key, running
 from tests.waiting import wait_until
 
 from mythos.errors import MalformedError, NotTrustedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient
 from mythos.evidence.estate import policy_text, with_newest_rules, with_witness
 from mythos.evidence.log import Log
@@ -22,7 +23,7 @@ from mythos.evidence.note import Checkpoint, Note, cosign, encode64
 from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import Share
 from mythos.evidence.publish import Publisher
-from mythos.evidence.statement import Envelope, canonical
+from mythos.evidence.statement import Envelope
 from mythos.evidence.tiles import Projection
 from mythos.evidence.verify import verify
 from mythos.evidence.witness import Witness

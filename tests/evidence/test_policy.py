@@ -15,10 +15,11 @@ from mythos.errors import (
     QuotaError,
 )
 from mythos.evidence import predicates as acts
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.estate import first_root
 from mythos.evidence.note import SigningKey
 from mythos.evidence.policy import Policy, Trust, admit
-from mythos.evidence.statement import Envelope, Statement, canonical
+from mythos.evidence.statement import Envelope, Statement
 from mythos.units import Instant
 
 from . import samples

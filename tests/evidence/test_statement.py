@@ -9,19 +9,9 @@ from hypothesis import strategies as st
 from securesystemslib.dsse import Envelope as Oracle
 
 from mythos.errors import BadSignatureError, InputError, MalformedError, QuotaError
+from mythos.evidence.canonical_json import MAX_ENTRY, canonical, parse_canonical
 from mythos.evidence.note import SigningKey, encode64
-from mythos.evidence.statement import (
-    MAX_ENTRY,
-    Envelope,
-    Statement,
-    Subject,
-    act_name,
-    canonical,
-    commit,
-    pae,
-    parse_canonical,
-    predicate_type,
-)
+from mythos.evidence.statement import Envelope, Statement, Subject, act_name, commit, pae, predicate_type
 from mythos.units import Digest
 
 from . import samples

@@ -14,6 +14,7 @@ from tests.custody import world
 
 from mythos.errors import InputError
 from mythos.evidence import predicates as acts
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash, tile_path
 from mythos.evidence.note import (
     COSIGNATURE_44,
@@ -26,7 +27,7 @@ from mythos.evidence.note import (
 )
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import Envelope, Statement, canonical, commit
+from mythos.evidence.statement import Envelope, Statement, commit
 from mythos.evidence.tiles import Projection
 from mythos.evidence.verify import check_path, main, verify
 from mythos.units import Digest

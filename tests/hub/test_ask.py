@@ -26,7 +26,7 @@ from tests.synthesis.asked import answer
 
 from mythos.engines import Frame
 from mythos.errors import InputError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.verify import verify
 from mythos.hub.asking.pool import Data, Desk, sweep
 from mythos.hub.policy.directives import Enforcement

@@ -15,11 +15,12 @@ from hypothesis import strategies as st
 
 from mythos._base.bucket import TokenBucket
 from mythos.errors import HubError, NetworkError
+from mythos.evidence.canonical_json import MAX_INTEGER, canonical
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import decode64
 from mythos.evidence.predicates import Wiped
 from mythos.evidence.receipt import leaf_bytes
-from mythos.evidence.statement import MAX_INTEGER, Envelope, Subject, canonical, commit
+from mythos.evidence.statement import Envelope, Subject, commit
 from mythos.evidence.verify import verify
 from mythos.hub.storage.receipts import EVERY, Commitment, Erased, Pending, Receipts, Vault, clocks
 from mythos.hub.storage.replica import Replica

@@ -37,8 +37,8 @@ from mythos.custody.sharing import combine
 from mythos.errors import DataError, DigestError, EngineError, MythosError, ProcessError
 from mythos.evidence.client import LogClient
 from mythos.evidence.statement import Envelope
+from mythos.home.key_pairs import hpke_key
 from mythos.home.layout import Home
-from mythos.home.party import hpke_key
 from mythos.home.supervisor import Supervisor
 from mythos.hub import adaptation as front
 from mythos.operations.deployment import (

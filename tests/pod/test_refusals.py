@@ -19,8 +19,9 @@ from mythos.custody.keys import HpkePrivateKey
 from mythos.custody.messages import with_evidence
 from mythos.custody.pod import attester, initdata, state_key
 from mythos.errors import MythosError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Pod
-from mythos.evidence.statement import Envelope, canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest
 
 DATA = b'algorithm = "sha256"\n'

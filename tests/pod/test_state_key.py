@@ -15,9 +15,10 @@ from mythos.custody.keys import HpkePrivateKey
 from mythos.custody.messages import with_evidence
 from mythos.custody.pod import state_key
 from mythos.custody.pod.state_key import StateRequest, pair_keys
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Pod
-from mythos.evidence.statement import Envelope, canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest
 
 

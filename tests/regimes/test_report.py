@@ -4,8 +4,8 @@ import json
 from datetime import date
 from pathlib import Path
 
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Determination
-from mythos.evidence.statement import canonical
 from mythos.regimes import Leg, determine, determine_route, shipped
 from mythos.regimes.report import act, document
 from mythos.units import Digest, Instant

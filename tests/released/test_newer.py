@@ -3,7 +3,7 @@
 import pytest
 
 from mythos.evidence import predicates
-from mythos.evidence.statement import fields
+from mythos.evidence.canonical_json import fields
 from mythos.proof_errors import MalformedError
 
 

@@ -15,7 +15,7 @@ from tests.watch.transcripts import EPOCH, answer, checker
 from mythos.engines import native
 from mythos.engines.llama import Delta, Failure
 from mythos.errors import EngineError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.seeds import FIRST_CONTRACT
 from mythos.watch.acceptance import Exact
 from mythos.watch.audit import judge

@@ -14,10 +14,11 @@ from mythos.custody.follower import Follower
 from mythos.engines.contract import Sampling
 from mythos.errors import EvidenceError, InconsistentError, InputError
 from mythos.evidence import receipt
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
 from mythos.evidence.predicates import Incident, ReceiptBatch, Usage
-from mythos.evidence.statement import Subject, canonical
+from mythos.evidence.statement import Subject
 from mythos.hub.backends.seeds import SeedKeys, epoch_of
 from mythos.hub.http.audit import OPENED, ReceiptOpening
 from mythos.units import Digest

@@ -11,7 +11,7 @@ from tests.estate import WEIGHTS
 
 from mythos.engines.cell.claims import ClaimDecoder, require_claims
 from mythos.errors import InputError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.units import Digest
 from mythos.watch.acceptance import Tolerance
 from mythos.watch.claims import ClaimChecker

@@ -10,9 +10,9 @@ from tests.watch.audited import audited
 from tests.watch.models import write_model
 
 from mythos.errors import FormatError, HubError, InputError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import Audit, Incident, Unopened
-from mythos.evidence.statement import canonical
 from mythos.hub.http.audit import DOMAIN, PATH, SIGNATURE, AuditRequest
 from mythos.hub.protocol.dialects import Dialect
 from mythos.units import Instant

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from tests.estate import WEIGHTS
 
 from mythos.engines.answers import Answers
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.seeds import SeededAnswer
 from mythos.hub.protocol.dialects import fitted_to
 from mythos.hub.serving.accumulator import Accumulator

@@ -57,6 +57,7 @@ class _UnixConnection(http.client.HTTPConnection):
         self._path = path
 
     def connect(self) -> None:
+        """Connect to the Unix socket instead of a host and port."""
         self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         self.sock.settimeout(self.timeout)
         self.sock.connect(self._path)
@@ -101,11 +102,13 @@ class _ProxiedConnection(http.client.HTTPConnection):
     def putrequest(
         self, method: str, url: str, skip_host: bool = False, skip_accept_encoding: bool = False
     ) -> None:
+        """Begin a request to the proxy, which needs the whole URL and its own credentials."""
         super().putrequest(method, self._origin + url, skip_host, skip_accept_encoding)
         for name, value in self._proxy.headers.items():
             self.putheader(name, value)
 
     def getresponse(self) -> http.client.HTTPResponse:
+        """Return the response, unless it is the proxy's demand for other credentials."""
         response = super().getresponse()
         if response.status == http.HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             response.close()
@@ -124,6 +127,7 @@ class _TunnelConnection(http.client.HTTPConnection):
         self._tls = tls
 
     def connect(self) -> None:
+        """Open a tunnel through the proxy, and speak TLS with the host inside it."""
         with self._proxy.tunnel(self.host, self.port, self.timeout) as tunnel:
             tls = self._tls or ssl.create_default_context()
             self.sock = tls.wrap_socket(tunnel, server_hostname=self.host)

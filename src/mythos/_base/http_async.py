@@ -140,12 +140,14 @@ class _Connection(asyncio.Protocol):
         self.transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
+        """Pass bytes to the response that is awaited. A server that sends unasked is disconnected."""
         if self.response is None:
             self.transport.abort()
         else:
             self.response.feed(data)
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002 (asyncio's signature)
+        """Tell the response that is awaited that no more bytes will come."""
         if self.response is not None:
             self.response.feed(b"")
 

@@ -157,6 +157,7 @@ class LimitedProtocol(HttpToolsProtocol):
         self._deadline = self.loop.call_later(_HEADER_SECONDS, self.transport.close)
 
     def _cancel_deadline(self) -> None:
+        """Stop the timer that would close this connection, if it runs."""
         if self._deadline is not None:
             self._deadline.cancel()
             self._deadline = None

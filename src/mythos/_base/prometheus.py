@@ -34,9 +34,11 @@ def exposition(gauges: Iterable[Gauge]) -> str:
 
 
 def _labels(labels: Mapping[str, str]) -> str:
+    """Format labels as `{name="value",…}`, or as nothing if there are none."""
     pairs = ",".join(f'{name}="{_escaped(value)}"' for name, value in labels.items())
     return f"{{{pairs}}}" if pairs else ""
 
 
 def _escaped(value: str) -> str:
+    """Escape the three characters that a label's value cannot hold: backslash, quote and newline."""
     return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")

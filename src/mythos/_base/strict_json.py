@@ -92,6 +92,7 @@ def _without_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _refuse_constant(constant: str) -> NoReturn:
+    """Stop the parser at `NaN` or `Infinity`, which Python accepts and JSON does not."""
     raise ValueError(f"{constant} is not a number")
 
 

@@ -56,12 +56,14 @@ class _StrictLoader(yaml.SafeLoader):
     refused = ("anchor", "tag")
 
     def fetch_flow_collection_start(self, TokenClass: Any) -> None:  # noqa: N803 (PyYAML's name)
+        """Scan an opening bracket, unless too many are open already."""
         # The scanner's time is quadratic in open brackets, so they are refused before `_Reader` sees them.
         if self.flow_level > DEPTH:
             raise RecursionError
         super().fetch_flow_collection_start(TokenClass)  # pyright: ignore[reportUnknownMemberType]
 
     def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:
+        """Build the next node, unless it uses a feature of YAML that this loader refuses."""
         event: Any = cast("Any", self.peek_event())  # pyright: ignore[reportUnknownMemberType]
         if any(getattr(event, name, None) for name in self.refused):
             raise ComposerError(None, None, "aliases, anchors and tags are not allowed", event.start_mark)

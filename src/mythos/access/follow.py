@@ -26,12 +26,13 @@ from mythos._base.files import write_atomic
 from mythos.access.directive import Directive
 from mythos.access.directives import Directives
 from mythos.errors import AccessError, EvidenceError, FormatError, InputError, MythosError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.policy import Trust
 from mythos.evidence.predicates import Directive as DirectivePredicate
 from mythos.evidence.predicates import DirectiveAcknowledgement
-from mythos.evidence.statement import Envelope, canonical, parse_canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest, Instant
 
 GENESIS: Final = Digest.of(b"mythos directive chain v1\n")

@@ -18,10 +18,11 @@ from mythos.access.follow import DirectiveSet, Link
 from mythos.access.lineage import Lineage
 from mythos.access.sync import News
 from mythos.errors import AccessError, EvidenceError, MythosError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import VerifyKey, decode64, encode64
 from mythos.evidence.policy import Policy, Trust, admit
 from mythos.evidence.predicates import Derivation, ModelIdentity
-from mythos.evidence.statement import Envelope, canonical, parse_canonical
+from mythos.evidence.statement import Envelope
 
 __all__ = ["FOLLOWED", "Followed"]
 

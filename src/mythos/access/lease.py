@@ -18,8 +18,9 @@ from typing import Any, Final, Literal, cast
 
 from mythos.access.follow import DirectiveSet
 from mythos.errors import EvidenceError, InputError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
-from mythos.evidence.statement import canonical, pae, parse_canonical
+from mythos.evidence.statement import pae
 from mythos.units import Digest, Instant
 
 REPLY_TYPE: Final = "application/vnd.mythos.directive-lease+json"

@@ -17,11 +17,11 @@ from mythos.access.decide import Decision
 from mythos.access.follow import DirectiveSet
 from mythos.access.people import NONE, Entities, Entity, Person, person
 from mythos.errors import AccessError, MalformedError, MythosError, NotIncludedError
+from mythos.evidence.canonical_json import canonical, fields, integer, items, parse_canonical, text
 from mythos.evidence.merkle import leaf_hash, root, verify_inclusion
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import DecisionRoot, MinuteRoot
 from mythos.evidence.prover import inclusion_proof
-from mythos.evidence.statement import canonical, fields, integer, items, parse_canonical, text
 from mythos.units import Digest, Instant
 
 MINUTE: Final = 60_000_000

@@ -25,8 +25,8 @@ from mythos._base import strict_yaml
 from mythos.access.owners import PRESUMED, Owner, Owners
 from mythos.access.site import Site
 from mythos.errors import RegimeError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import ServedCountry
-from mythos.evidence.statement import canonical
 from mythos.regimes import Pack, shipped
 from mythos.regimes.scalar import number
 from mythos.units import Digest

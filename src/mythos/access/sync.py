@@ -17,8 +17,9 @@ from typing import Any, Final
 
 from mythos._base.http_async import AsyncPeer as Line
 from mythos.errors import EvidenceError, MalformedError
+from mythos.evidence.canonical_json import canonical, fields, parse_canonical, text
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
-from mythos.evidence.statement import canonical, fields, pae, parse_canonical, text
+from mythos.evidence.statement import pae
 from mythos.units import Digest
 
 __all__ = ["Line", "News", "question", "read_question", "read_told", "tell"]

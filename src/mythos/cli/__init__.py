@@ -96,7 +96,7 @@ _EXTRA_OF: Final = {
 }
 """The extra that each command usually needs. It is suggested if several extras provide a missing module."""
 
-_REQUESTS: Final = logging.getLogger("mythos.peer")
+_PEER_REQUEST_LOG: Final = logging.getLogger("mythos.peer")
 
 
 class LazyGroup(click.Group):
@@ -108,10 +108,12 @@ class LazyGroup(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         """List the commands by role."""
-        width = max(map(len, COMMANDS))
+        width = max(len(name) for name in COMMANDS)
+
         for title, section in SECTIONS.items():
+            rows = [(name.ljust(width), summary) for name, summary in section.items()]
             with formatter.section(title):
-                formatter.write_dl([(name.ljust(width), summary) for name, summary in section.items()])
+                formatter.write_dl(rows)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
         """Load `mythos.cli.FILE:command`."""
@@ -129,7 +131,8 @@ class LazyGroup(click.Group):
         except ImportError as error:
             from mythos._base import extras
 
-            explained = extras.explain(error, prefer=_EXTRA_OF.get(ctx.invoked_subcommand or "", ""))
+            usual_extra = _EXTRA_OF.get(ctx.invoked_subcommand or "", "")
+            explained = extras.explain(error, prefer=usual_extra)
             if explained is None:
                 raise
             raise explained from error
@@ -139,11 +142,15 @@ class LazyGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Suggest a command for one that was mistyped."""
         name = args[0]
-        if name not in COMMANDS and not name.startswith("-"):
-            near = get_close_matches(name, COMMANDS)
-            meant = f" Did you mean {' or '.join(map(repr, near))}?" if near else ""
-            raise click.UsageError(f"No such command {name!r}.{meant}", ctx)
-        return super().resolve_command(ctx, args)
+        if name in COMMANDS or name.startswith("-"):
+            return super().resolve_command(ctx, args)
+
+        message = f"No such command {name!r}."
+        similar_names = [repr(similar) for similar in get_close_matches(name, COMMANDS)]
+        if similar_names:
+            message += f" Did you mean {' or '.join(similar_names)}?"
+
+        raise click.UsageError(message, ctx)
 
 
 @click.group(
@@ -170,8 +177,9 @@ def cli(context: click.Context, debug: bool = False) -> None:
     if debug:
         handler = logging.StreamHandler()
         handler.setFormatter(logging.Formatter("%(asctime)s %(message)s"))
-        _REQUESTS.addHandler(handler)
-        _REQUESTS.setLevel(logging.DEBUG)
+        _PEER_REQUEST_LOG.addHandler(handler)
+        _PEER_REQUEST_LOG.setLevel(logging.DEBUG)
+
     if context.invoked_subcommand is None:
         from mythos.operations.next_steps import next_steps
 
@@ -183,13 +191,9 @@ keep_examples(cli)
 
 def main() -> None:
     """Run the command line; turn every error into one clear line and its exit status."""
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="backslashreplace")  # escape what the terminal cannot encode
-    # Some HTTP clients read SSL_CERT_FILE and others REQUESTS_CA_BUNDLE, so set both.
-    if bundle := os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE"):
-        os.environ.setdefault("SSL_CERT_FILE", bundle)
-        os.environ.setdefault("REQUESTS_CA_BUNDLE", bundle)
+    _escape_what_the_terminal_cannot_encode()
+    _share_certificate_bundle()
+
     try:
         status: object = cli.main(standalone_mode=False)
         sys.exit(status if isinstance(status, int) else 0)
@@ -207,16 +211,36 @@ def main() -> None:
     except OSError as error:
         say(f"mythos: {error.strerror or error}: {error.filename or ''}")
         sys.exit(3)
-    except Exception as error:  # noqa: BLE001 (its message could contain a secret, so print only type and line)
-        where = error.__traceback__
-        while where and where.tb_next:
-            where = where.tb_next
-        place = f"{where.tb_frame.f_code.co_filename}:{where.tb_lineno}" if where else "?"
-        click.echo(
-            f"mythos: a defect of mythos: {type(error).__name__} at {place}. Please report it.", err=True
-        )
-        if sys.flags.dev_mode or _REQUESTS.isEnabledFor(logging.DEBUG):
-            import traceback
-
-            traceback.print_tb(error.__traceback__)
+    except Exception as error:  # noqa: BLE001 (a defect ends with one line too)
+        _report_defect(error)
         sys.exit(3)
+
+
+def _escape_what_the_terminal_cannot_encode() -> None:
+    """Have both output streams write such a character as an escape, instead of raising an error."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="backslashreplace")
+
+
+def _share_certificate_bundle() -> None:
+    """Set both variables that name a bundle of CA certificates, since HTTP clients read one or the other."""
+    bundle = os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE")
+    if bundle:
+        os.environ.setdefault("SSL_CERT_FILE", bundle)
+        os.environ.setdefault("REQUESTS_CA_BUNDLE", bundle)
+
+
+def _report_defect(error: Exception) -> None:
+    """Print the type of an unexpected error and where it was raised. Its message could contain a secret."""
+    innermost = error.__traceback__
+    while innermost and innermost.tb_next:
+        innermost = innermost.tb_next
+
+    place = f"{innermost.tb_frame.f_code.co_filename}:{innermost.tb_lineno}" if innermost else "?"
+    click.echo(f"mythos: a defect of mythos: {type(error).__name__} at {place}. Please report it.", err=True)
+
+    if sys.flags.dev_mode or _PEER_REQUEST_LOG.isEnabledFor(logging.DEBUG):
+        import traceback
+
+        traceback.print_tb(error.__traceback__)

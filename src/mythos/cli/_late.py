@@ -23,9 +23,11 @@ class LateGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Return a subcommand, importing it on first use."""
         if cmd_name in self._late and cmd_name not in self.commands:
-            command: click.Command = importlib.import_module(self._late[cmd_name]).command
+            module = importlib.import_module(self._late[cmd_name])
+            command: click.Command = module.command
             keep_examples(command)
             self.add_command(command, cmd_name)
+
         return super().get_command(ctx, cmd_name)
 
 

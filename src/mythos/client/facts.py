@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from mythos.client.answers import ParsedResponse
 from mythos.errors import EvidenceError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.protocol.dialects import fingerprint
 from mythos.hub.protocol.fields import Json
 from mythos.units import Digest, Instant

@@ -29,8 +29,8 @@ from mythos.client.exchange import Exchange, NotKnownYet, Unproven
 from mythos.client.receipts import json_object
 from mythos.client.verdicts import judge
 from mythos.errors import EvidenceError, FormatError
+from mythos.evidence.canonical_json import UPGRADE_ADVICE
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import UPGRADE_ADVICE
 from mythos.evidence.verify import Report, canonical_receipt, verify
 from mythos.hub.protocol.fields import Json
 from mythos.units import Digest

@@ -14,11 +14,12 @@ from mythos.client.answers import ParsedResponse
 from mythos.client.facts import ENDINGS, compare_facts
 from mythos.client.responses import Stream, read_stream
 from mythos.errors import EvidenceError, MalformedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import decode64
 from mythos.evidence.policy import Policy
 from mythos.evidence.predicates.hub import Erasure
 from mythos.evidence.receipt import RESPONSE
-from mythos.evidence.statement import Envelope, Subject, canonical, commit
+from mythos.evidence.statement import Envelope, Subject, commit
 from mythos.evidence.verify import Report, canonical_receipt, verify
 from mythos.hub.asking.requests import ASK
 from mythos.hub.protocol.dialects import DIALECTS, Dialect

@@ -11,8 +11,8 @@ from mythos._base import strict_yaml
 from mythos.compute.estimate import Architecture, estimate
 from mythos.compute.record import CONVENTION, History, missing_ranks
 from mythos.errors import InputError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Count, Reading, TrainingCompute
-from mythos.evidence.statement import canonical
 from mythos.regimes.scalar import day
 from mythos.units import Digest, Flop, Instant
 

@@ -28,8 +28,8 @@ from typing import Self, cast
 from mythos._base.files import append, lock, sync_folder
 from mythos.compute.record import CONVENTION, FORMAT, Counts, Head, History, Work
 from mythos.errors import BadSignatureError, ComputeError, InputError, MythosError
+from mythos.evidence.canonical_json import Json, canonical, parse_canonical
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
-from mythos.evidence.statement import Json, canonical, parse_canonical
 from mythos.units import Digest, Instant
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from typing import Any, Final, Literal, Self, cast, get_args
 
 from mythos.errors import ComputeError, InputError
-from mythos.evidence.statement import Json
+from mythos.evidence.canonical_json import Json
 from mythos.units import Digest, Flop, Instant
 
 FORMAT: Final = "mythos-compute-ledger/1"

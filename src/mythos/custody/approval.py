@@ -11,12 +11,12 @@ from typing import Final
 
 from mythos.custody.recipe import recipe_problem
 from mythos.custody.record import Record
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.grants import HEAD_SECONDS
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Determination, GrantRequest, Seal
 from mythos.evidence.predicates.custody import MAX_REPLICAS, WITHHELD
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest, Instant
 
 PURPOSES: Final = ("serve", "adapt")

@@ -23,8 +23,9 @@ from mythos.errors import (
     QuorumSplitError,
     SealError,
 )
+from mythos.evidence.canonical_json import parse_canonical
 from mythos.evidence.note import VerifyKey, decode64
-from mythos.evidence.statement import Envelope, parse_canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest
 
 

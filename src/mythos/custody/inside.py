@@ -30,11 +30,12 @@ from mythos.custody.sealed import MANIFEST, SUFFIX, SealedFile, SealManifest, bi
 from mythos.custody.sharing import Organisation, split
 from mythos.custody.stream import SEGMENT, Layout, SegmentCipher, commitment, new_header
 from mythos.errors import EvidenceError, GrantError, InputError, NotTrustedError, QuorumSplitError, SealError
+from mythos.evidence.canonical_json import Json, canonical, fields, integer, items, parse_canonical, text
 from mythos.evidence.merkle import root as merkle_root
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.policy import Trust
 from mythos.evidence.predicates import Approval, GrantRequest, TrustedKey, TrustRoot
-from mythos.evidence.statement import Envelope, Json, canonical, fields, integer, items, parse_canonical, text
+from mythos.evidence.statement import Envelope
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import Manifest, Resource
 

@@ -40,15 +40,8 @@ from mythos.errors import (
     MalformedError,
     QuorumSplitError,
 )
+from mythos.evidence.canonical_json import canonical, fields, integer, items, parse_canonical, text
 from mythos.evidence.note import SigningKey, decode64, encode64
-from mythos.evidence.statement import (
-    canonical,
-    fields,
-    integer,
-    items,
-    parse_canonical,
-    text,
-)
 from mythos.units import Digest
 
 HPKE_SUITE: Final = "MLKEM768_X25519-HKDF_SHA256-AES_256_GCM"

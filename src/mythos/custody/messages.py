@@ -9,9 +9,10 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Predicate, Record
-from mythos.evidence.statement import Envelope, Json, Subject, canonical
+from mythos.evidence.statement import Envelope, Subject
 from mythos.units import Digest, Instant
 
 

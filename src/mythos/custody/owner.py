@@ -24,9 +24,9 @@ from mythos.custody.messages import ShareDeposit, deposit_info, sign_message
 from mythos.custody.seal import Sealed
 from mythos.custody.sharing import Organisation, split
 from mythos.errors import FormatError, GrantError, InputError, MalformedError
+from mythos.evidence.canonical_json import Json, canonical, fields, parse_canonical
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import Grant, GrantRequest, Share, TrustedKey
-from mythos.evidence.statement import Json, canonical, fields, parse_canonical
 from mythos.evidence.stores import read_secret
 from mythos.evidence.stores.keystore import write_secret
 from mythos.units import Digest, Instant

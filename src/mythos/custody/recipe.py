@@ -6,8 +6,8 @@ import posixpath
 import re
 from typing import Final
 
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Recipe
-from mythos.evidence.statement import canonical
 from mythos.units import Digest
 
 FULL: Final = "full"

@@ -35,10 +35,11 @@ from mythos.custody.messages import (
 from mythos.custody.openings import opened_by_others
 from mythos.custody.recipe import recipe_digest
 from mythos.custody.record import Record
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.clock import span
 from mythos.evidence.note import SigningKey, encode64
 from mythos.evidence.predicates import GrantRequest
-from mythos.evidence.statement import Envelope, Json, canonical
+from mythos.evidence.statement import Envelope
 from mythos.units import Digest, Instant
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from typing import Any, Final, Self
 from mythos.custody.stream import SEGMENT, SUITE, Layout
 from mythos.errors import FormatError, InputError, MalformedError, SealError, WeightsError
 from mythos.evidence import predicates
-from mythos.evidence.statement import Json, canonical, fields, integer, items, parse_canonical, text
+from mythos.evidence.canonical_json import Json, canonical, fields, integer, items, parse_canonical, text
 from mythos.units import Bytes, Digest, Instant
 from mythos.weights import Manifest, check_names
 from mythos.weights.manifest import LOGGED_LIST_BYTES

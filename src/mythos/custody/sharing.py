@@ -71,11 +71,19 @@ def split(
     if not required:
         return mnemonics
 
-    mask_count = len(required_organisations)
-    return {
-        member: f"{mnemonic}\n{mask_count}\n{mask_lines.get(member, '')}"
-        for member, mnemonic in mnemonics.items()
-    }
+    shares: dict[str, str] = {}
+    for member, mnemonic in mnemonics.items():
+        lines = [
+            # Protocol 10, Lines of a share, step 1: the mnemonic of the masked key.
+            mnemonic,
+            # Protocol 10, Lines of a share, step 2: the number of required organisations.
+            str(len(required_organisations)),
+            # Protocol 10, Lines of a share, step 3: the member's share of a mask, if it has one.
+            mask_lines.get(member, ""),
+        ]
+        shares[member] = "\n".join(lines)
+
+    return shares
 
 
 def _check_organisations(

@@ -20,8 +20,8 @@ from mythos.data.pack import Pack
 from mythos.data.rights import Decision, Place, Purpose, Record, decide
 from mythos.data.store import Store
 from mythos.errors import DataError, FormatError, MythosError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.predicates import DatasetAdmitted
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest, Instant
 
 LINE: Final = 16 << 20

@@ -27,8 +27,8 @@ from mythos.data.rights import ANYWHERE, Decision, Place, Record, decide
 from mythos.data.shards import Run, commit_draft, draft_folder
 from mythos.data.store import Store, permit
 from mythos.errors import DataError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.predicates import DataExport
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest, Instant
 
 CONTEXT: Final = Path(__file__).with_name("croissant.yaml")

@@ -12,7 +12,7 @@ from typing import Any, Final, cast
 
 from mythos._base import files
 from mythos.errors import DataError, MalformedError
-from mythos.evidence.statement import canonical, parse_canonical
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.units import Digest
 
 FIRST: Final = str(Digest(bytes(32)))

@@ -25,7 +25,7 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic
 from mythos.data.arrow import Table, compute, pa, parquet
 from mythos.errors import DataError, MalformedError
-from mythos.evidence.statement import canonical, parse_canonical
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.units import Digest
 
 SHARD: Final = 16 << 20

@@ -18,7 +18,7 @@ from mythos.data.pack import Pack
 from mythos.data.rights import Decision, Place, decide
 from mythos.data.store import Store
 from mythos.errors import DataError, MalformedError
-from mythos.evidence.statement import canonical, parse_canonical
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.units import Digest
 
 TEXT = "documents.jsonl"

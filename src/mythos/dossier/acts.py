@@ -13,10 +13,11 @@ from typing import Any, Final, cast
 
 from mythos._base import strict_yaml
 from mythos.errors import EvidenceError
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.policy import Entry, Repeats
 from mythos.evidence.predicates import PREDICATES
-from mythos.evidence.statement import PREDICATE_BASE, Json, Subject
+from mythos.evidence.statement import PREDICATE_BASE, Subject
 from mythos.evidence.verify import Report
 from mythos.units import Digest
 

@@ -16,14 +16,7 @@ from typing import Any, Self
 from mythos.dossier.acts import read
 from mythos.dossier.passport import Passport, WitnessQuorum, fold
 from mythos.errors import EvidenceError, InputError, LogError, MalformedError
-from mythos.evidence.client import LogClient
-from mythos.evidence.completeness import IndexProof, keys_about
-from mythos.evidence.grants import WitnessedTime
-from mythos.evidence.index import is_counted
-from mythos.evidence.note import Checkpoint, Note, decode64, encode64
-from mythos.evidence.policy import Policy
-from mythos.evidence.statement import (
-    Envelope,
+from mythos.evidence.canonical_json import (
     Json,
     canonical,
     fields,
@@ -33,6 +26,13 @@ from mythos.evidence.statement import (
     parse_canonical,
     text,
 )
+from mythos.evidence.client import LogClient
+from mythos.evidence.completeness import IndexProof, keys_about
+from mythos.evidence.grants import WitnessedTime
+from mythos.evidence.index import is_counted
+from mythos.evidence.note import Checkpoint, Note, decode64, encode64
+from mythos.evidence.policy import Policy
+from mythos.evidence.statement import Envelope
 from mythos.evidence.verify import MAX_FILE, verify
 from mythos.evidence.verify_report import Problem
 from mythos.units import Digest, Instant

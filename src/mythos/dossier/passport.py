@@ -21,9 +21,9 @@ from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.reach import Reach, State, reaches, statuses
 from mythos.dossier.values import dig
 from mythos.errors import MythosError
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.grants import GrantStatus, WitnessedTime
 from mythos.evidence.lineage import MARK, with_descendants
-from mythos.evidence.statement import Json
 from mythos.units import Digest, Instant
 
 WANTED: Final = ("model-identity", "training-compute", "training-run", "evaluation", "determination", "seal")

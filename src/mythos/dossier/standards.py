@@ -29,8 +29,9 @@ from mythos.dossier.acts import Act, load
 from mythos.dossier.passport import Fact, Passport
 from mythos.dossier.values import show
 from mythos.errors import InputError
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.note import encode64
-from mythos.evidence.statement import PAYLOAD_TYPE, STATEMENT_TYPE, Json, canonical, pae
+from mythos.evidence.statement import PAYLOAD_TYPE, STATEMENT_TYPE, pae
 from mythos.evidence.stores import read_secret
 from mythos.evidence.stores.keystore import write_secret
 from mythos.units import Digest, exact

@@ -14,7 +14,7 @@ from mythos.dossier.build import Dossier
 from mythos.dossier.passport import Passport, when
 from mythos.dossier.values import show
 from mythos.dossier.verdicts import for_readers, verdicts
-from mythos.evidence.statement import Json
+from mythos.evidence.canonical_json import Json
 from mythos.texts import LANGUAGES, TEXTS, Phrase, clean, phrase
 from mythos.units import Digest, Instant
 

@@ -30,7 +30,8 @@ from mythos.evidence.merkle import leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.predicates import Grant, Revocation
 from mythos.evidence.statement import Envelope
-from mythos.home.party import Party, follower, hpke_key
+from mythos.home.key_pairs import hpke_key
+from mythos.home.party import Party, follower
 from mythos.operations.deployment import APPROVERS, WITNESSES
 from mythos.operations.grants import IssuedGrant
 from mythos.operations.grants import issue as issue_grant

@@ -107,6 +107,7 @@ class _Sender:
 
 
 def _delta_frame(request_id: str, delta: Delta) -> Frame:
+    """Return the frame that brings one piece of an answer to the front. Unused fields are left out."""
     frame: Frame = {"kind": "delta", "id": request_id, "text": delta.text}
     if delta.generated is not None:
         frame["generated"] = delta.generated
@@ -120,6 +121,7 @@ def _delta_frame(request_id: str, delta: Delta) -> Frame:
 
 
 def _last_frame(request_id: str, outcome: Finish | Failure) -> Frame:
+    """Return the frame that ends an answer: `done` with its counts of tokens, or `failed`."""
     if isinstance(outcome, Failure):
         return {"kind": "failed", "id": request_id, "code": outcome.code, "message": outcome.message}
 

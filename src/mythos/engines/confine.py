@@ -272,4 +272,5 @@ def _open_calls() -> list[tuple[str, int]]:
 
 
 def _load(rules: Rules) -> None:
+    """Install these rules as a further seccomp filter of this process. That cannot be undone."""
     seccomp.load_filter(seccomp.assemble(rules))

@@ -36,8 +36,8 @@ from mythos.engines.frames import Frame
 from mythos.engines.libraries import LLAMA_CPP, library_for
 from mythos.engines.opened import DecryptableFolder, Opened
 from mythos.errors import CustodyError, LeaseError, NotTrustedError, SealError, WeightsError
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.note import decode64
-from mythos.evidence.statement import Json, canonical
 from mythos.units import Digest, Instant
 from mythos.weights.adapter import ADAPTER, LINEAGE, Lineage
 
@@ -290,6 +290,7 @@ class SealedCustodian:
         return {"request": str(self._current_lease().release_request)}
 
     def _current_lease(self) -> Lease:
+        """Return the lease, which exists only once the weights were opened."""
         if self._lease is None:
             raise LeaseError("there is no lease", expected="open before renew")
         return self._lease
@@ -444,6 +445,7 @@ def _fingerprint(data_keys: Mapping[str, bytearray]) -> bytes:
 
 
 def _wipe_all(data_keys: Mapping[str, bytearray]) -> None:
+    """Overwrite every data key with zeroes."""
     for key in data_keys.values():
         wipe(key)
 

@@ -161,6 +161,7 @@ class DecodingState:
         )
 
     def _check(self, matcher: LLMatcher) -> None:
+        """Raise the request's error if the grammar's matcher has failed."""
         if matcher.is_error():
             raise unenforceable(self._body, matcher.get_error())
 

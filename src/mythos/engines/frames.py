@@ -319,6 +319,7 @@ class Decoder:
         return self._take_whole_frames()
 
     def _take_whole_frames(self) -> list[Frame]:
+        """Remove the complete frames from the buffer and return them. An incomplete one stays."""
         frames: list[Frame] = []
         while len(self._buffer) >= _LENGTH_BYTES:
             # Protocol 10, Messages to the engine: a length in four bytes, then at most 64 MiB of JSON.
@@ -340,6 +341,7 @@ class Decoder:
 
 
 def _parse(body: bytes) -> Frame:
+    """Parse the bytes of one frame, without its length."""
     try:
         value: Any = msgspec.json.decode(body)
     except (ValueError, RecursionError, msgspec.DecodeError) as error:

@@ -113,6 +113,7 @@ def _unenforceable_keywords(node: dict[str, Any]) -> list[str]:
 
 @functools.lru_cache(maxsize=1024)  # an agent sends the same tools with every request
 def _compiles(schema: str) -> bool:
+    """Tell whether a JSON schema can be enforced as a grammar."""
     return not compile_error(f"start: %json {schema}")
 
 

@@ -221,4 +221,5 @@ def _syscall(number: int, *arguments: int | bytes | None) -> int:
 
 
 def _refusal() -> MachineError:
+    """Return the error for a system call of Landlock that has just failed."""
     return MachineError("the kernel refused to restrict this process", found=os.strerror(ctypes.get_errno()))

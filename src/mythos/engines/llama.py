@@ -289,6 +289,7 @@ class _ChunkCollector:
             return True
 
     def _take(self, chunk: dict[str, Any]) -> bool:
+        """Pass on one chunk of llama.cpp's answer. Return True if generation should stop."""
         if "error" in chunk:
             self._failure = _failure(chunk["error"])
             return True
@@ -371,6 +372,7 @@ def _restrict_http_server(params: Any, listen: str) -> None:
 
 
 def _apply_options(params: Any, options: LoadOptions) -> None:
+    """Write the operator's options, and the settings that Mythos fixes, into llama.cpp's parameters."""
     from mythos.engines import native  # late, as in `Llama.start`
 
     params.cpuparams.n_threads = options.threads or len(os.sched_getaffinity(0))

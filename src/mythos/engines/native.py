@@ -122,6 +122,7 @@ _SIGNATURES: Final[dict[str, tuple[Any, ...]]] = {  # the result, then the argum
 
 
 def _unsupported(found: str) -> EngineError:
+    """Return the error for a build of llama.cpp that differs from the one this module was written for."""
     return EngineError(
         "this build of llama.cpp does not support re-checkable sampling",
         expected=f"xllamacpp {VERSION}",

@@ -118,6 +118,7 @@ class OpenAIClient:
         )
 
     def _request(self, api: str, body: Body) -> Json:
+        """Translate a checked request into the JSON that this vendor's server takes."""
         if self.mute_reasoning and api != "text":
             body = body | {"thinking": False}
         return request_body(api, body, self._model, self._vendor, self._salt_key)
@@ -174,6 +175,7 @@ class OpenAIClient:
         return msgspec.json.encode(request)
 
     def _failure(self, cause: str) -> FailedFrame:
+        """Return the frame that tells the front that the server failed."""
         return {"kind": "failed", "code": "engine_failure", "message": cause}
 
     async def _count(self, request: Json) -> DoneFrame | None:
@@ -211,6 +213,7 @@ class OpenAIClient:
         return None
 
     async def _vllm_prompt_size(self, request: Json) -> _PromptSize:
+        """Ask vLLM how many tokens a request's prompt has, and how many its context holds."""
         query = {name: request[name] for name in _PROMPT_FIELDS if name in request}
         is_tokenized = isinstance(request.get("prompt"), list)
         if is_tokenized:  # ask only for the size of the context

@@ -251,6 +251,7 @@ def _delay(retry_after: str | None) -> int:
 
 
 def _seconds_until(retry_after: str) -> float:
+    """Read the header `Retry-After`, which holds either seconds or a date."""
     try:
         return float(retry_after)
     except ValueError:
@@ -460,6 +461,7 @@ class StreamDecoder:
         return lines
 
     def _read_event(self, event: bytes, scores: list[Json]) -> None:
+        """Read the data of one server-sent event, and add its log probabilities to `scores`."""
         if not event or event == b"[DONE]":
             return
 
@@ -499,6 +501,7 @@ class StreamDecoder:
                 raise NetworkError("it aborted the answer")
 
     def _read_texts(self, delta: _Delta, choice: Choice) -> None:
+        """Queue a chunk's reasoning, text and refusal, in the fields that any vendor uses for them."""
         waiting = self._waiting
         length_before = len(waiting)
 
@@ -695,10 +698,12 @@ def _scores(logprobs: Any) -> Iterator[Json]:
 
 
 def _chat_score(entry: Any) -> Json:
+    """Read one token's log probability from a chat completion."""
     return _score(entry["token"], entry["logprob"], entry.get("bytes"))
 
 
 def _score(token: Any, logprob: Any, token_bytes: Any = None) -> Json:
+    """Return a token's log probability in the hub's form. JSON has no infinity, so a floor replaces it."""
     return {
         "token": _text(token),
         "logprob": logprob if math.isfinite(logprob) else _LOWEST_LOGPROB,

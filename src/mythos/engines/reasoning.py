@@ -130,6 +130,7 @@ class AnswerReader:
         return self._take_delta(generated)
 
     def _take_delta(self, generated: int) -> Delta | None:
+        """Return what was collected since the last piece, and start afresh. None if there is nothing."""
         scores = self._scores if self.state == "answer" else []
         if not (self._text or self._reasoning or scores):
             return None
@@ -171,6 +172,7 @@ class AnswerReader:
             self.state = "answer"
 
     def _enter(self, state: State, text_after_marker: str) -> None:
+        """Begin the next part of the output, such as the answer after the reasoning."""
         self.state = state
         self._pending = text_after_marker
         self._scores = []

@@ -158,6 +158,7 @@ def _load_argument(argument: int, word: int = 0) -> Instruction:
 
 
 def _fail_with(error: int) -> Instruction:
+    """Return the instruction that makes a system call fail with this `errno`."""
     return Instruction(_RETURN, _FAIL_WITH_ERRNO | error)
 
 

@@ -69,6 +69,7 @@ class Slots:
         }
 
     def _best_for_cache(self, prompt: str, reusable: dict[int, int]) -> int:
+        """Choose the slot that has cached most of a prompt, or the first free one if that is too little."""
         if reusable:
             best_slot = max(reusable, key=lambda slot: reusable[slot])
             if reusable[best_slot] * _PREFIX_DIVISOR > len(prompt):

@@ -28,10 +28,11 @@ from typing import TYPE_CHECKING
 from mythos._base.lazy import lazy_imports
 
 if TYPE_CHECKING:
+    from mythos.evidence.canonical_json import canonical, parse_canonical
     from mythos.evidence.client import Appended, LogClient
     from mythos.evidence.merkle import verify_consistency, verify_inclusion
     from mythos.evidence.note import Checkpoint, Note, SigningKey, VerifyKey
-    from mythos.evidence.statement import Envelope, Statement, Subject, canonical, parse_canonical
+    from mythos.evidence.statement import Envelope, Statement, Subject
 else:
     __getattr__, __dir__ = lazy_imports(__name__)
 

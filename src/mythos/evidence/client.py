@@ -20,9 +20,10 @@ from mythos._base import strict_json
 from mythos._base.http import Peer, Reply
 from mythos._base.tls import PARTIES
 from mythos.errors import EvidenceError, InputError, LogError, MythosError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash, pack, unpack
 from mythos.evidence.note import SigningKey, decode64
-from mythos.evidence.statement import canonical, check_size
+from mythos.evidence.statement import check_size
 
 State = Literal["acknowledged", "published", "witnessed"]
 

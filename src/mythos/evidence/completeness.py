@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, Final, Self, cast
 
+from mythos.evidence.canonical_json import Json, binary, fields, integer, items, text
 from mythos.evidence.index import (
     NOTHING,
     UNREAD,
@@ -21,15 +22,7 @@ from mythos.evidence.index import (
 )
 from mythos.evidence.merkle import joint_root, leaf_hash
 from mythos.evidence.note import Note, encode64
-from mythos.evidence.statement import (
-    Json,
-    Statement,
-    binary,
-    fields,
-    integer,
-    items,
-    text,
-)
+from mythos.evidence.statement import Statement
 from mythos.evidence.trust import Trust
 from mythos.proof_errors import MalformedError, NotIncludedError, QuorumError
 

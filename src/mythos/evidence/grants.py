@@ -19,8 +19,8 @@ from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Final, Literal, Self
 
+from mythos.evidence.canonical_json import Json, canonical, integer, text
 from mythos.evidence.note import VerifyKey
-from mythos.evidence.statement import Json, canonical, integer, text
 from mythos.evidence.trust import Trust
 from mythos.proof_errors import MythosError
 from mythos.units import Digest, Instant
@@ -268,7 +268,7 @@ class GrantHistory:
         """Record a grant, with those of its approvals that were logged before it."""
         body = act.body
 
-        # Protocol 6.3, unreadable statements: a grant replaces another even if the rest cannot be read.
+        # Protocol 6.3, Unreadable statements: a grant replaces another even if the rest cannot be read.
         self._replacements.setdefault(body["request"].get("replaces"), act)
 
         terms = RequestTerms.parse(body["request"])
@@ -285,7 +285,7 @@ class GrantHistory:
 
     def _add_revocation(self, act: GrantAct) -> None:
         """Record a revocation, with defaults in place of the fields that cannot be read."""
-        # Protocol 6.3, unreadable statements: only the grant that a revocation names must be readable.
+        # Protocol 6.3, Unreadable statements: only the grant that a revocation names must be readable.
         target = Digest.parse(act.body["grant"])
         reason = act.body.get("reason")
         readable_body = {

@@ -40,6 +40,7 @@ class HardwareKind:
 
 
 def _amd(*, more_parts: tuple[str, ...] = (), is_broken: bool = False) -> HardwareKind:
+    """Describe a generation of AMD's SEV-SNP. `more_parts` names the firmware that only it has."""
     return HardwareKind(
         technology=SEV_SNP,
         firmware_parts=(*more_parts, "bootloader", "tee", "snp", "microcode"),

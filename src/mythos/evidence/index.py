@@ -30,15 +30,10 @@ from functools import lru_cache
 from hashlib import sha256
 from typing import Any, Final, NamedTuple, Self, cast
 
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.note import Checkpoint, Note, SigningKey, decimal, decode64, encode64, sign_note
-from mythos.evidence.statement import (
-    PREDICATE_BASE,
-    Json,
-    Statement,
-    canonical,
-    predicate_type,
-)
+from mythos.evidence.statement import PREDICATE_BASE, Statement, predicate_type
 from mythos.proof_errors import MalformedError, MythosError
 
 TRAFFIC: Final = ("receipt-batch", "usage", "decision-root", "state-head")

@@ -31,12 +31,13 @@ from typing import Final
 from mythos._base import strict_json
 from mythos._base.files import write_private
 from mythos.errors import InconsistentError, InputError, LogError, MythosError, NotTrustedError, QuorumError
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.client import LogClient
 from mythos.evidence.index import Index, KeySummary, payload_of, traffic_of, type_of
 from mythos.evidence.merkle import Frontier, leaf_hash, verify_consistency
 from mythos.evidence.note import Checkpoint, Note, decode64, encode64
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import Json, act_name
+from mythos.evidence.statement import act_name
 
 PAGE: Final = 4_096
 """Entries that are held in memory at once."""

@@ -183,6 +183,7 @@ class Tree(ProofBuilder):
         return bytes(self._levels[level][start * SIZE : end * SIZE])
 
     def _node(self, level: int, index: int) -> bytes:
+        """Return the stored hash at this position. Level 0 holds the leaves."""
         return bytes(self._levels[level][index * SIZE : (index + 1) * SIZE])
 
 

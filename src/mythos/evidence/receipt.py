@@ -18,10 +18,11 @@ from dataclasses import dataclass
 from typing import Final
 
 from mythos.errors import InputError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import SALT, canonical, commit, parse_canonical
+from mythos.evidence.statement import SALT, commit
 from mythos.units import Digest
 
 LABELS: Final = ("request", "answer", "weights", "engine", "hub", "lease", "decision", "clocks")

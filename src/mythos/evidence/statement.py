@@ -1,8 +1,7 @@
 """Signed statements: an in-toto Statement v1 in a DSSE envelope, in canonical form.
 
-The exact bytes of the envelope are the leaf of the log, so both layers have exactly one encoding: JSON with
-sorted keys, no spaces, UTF-8, whole numbers below 2**53 and no floats. Numbers that can grow larger are
-decimal strings (`10**26 >= 1e26` is `False` in Python).
+Section 4 of docs/reference/protocol.md specifies both. The exact bytes of the envelope are the leaf of the
+log, so both layers have exactly one encoding (`canonical_json`).
 
     >>> key = SigningKey.generate("owner")
     >>> act = Statement((Subject("weights", Digest.of(b"...")),), predicate_type("seal"), {"release": 1})
@@ -14,38 +13,35 @@ Sources: in-toto Statement v1 (051624c), DSSE v1 protocol.md (eebf7b5).
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import Any, Final, NoReturn, Self, cast
+from typing import Any, Final, Self, cast
 
-from mythos.evidence.note import NOTE, SigningKey, VerifyKey, decode64, encode64
+from mythos.evidence.canonical_json import (
+    MAX_ENTRY,
+    Json,
+    binary,
+    canonical,
+    fields,
+    items,
+    parse_canonical,
+    text,
+)
+from mythos.evidence.note import NOTE, SigningKey, VerifyKey, encode64
 from mythos.proof_errors import BadSignatureError, InputError, MalformedError, QuotaError
 from mythos.units import Digest
 
-UPGRADE_ADVICE: Final = "A newer release of Mythos may have written it. Upgrade Mythos here and try again."
 PREDICATE_BASE: Final = "https://mythos.example/"
 STATEMENT_TYPE: Final = "https://in-toto.io/Statement/v1"
 PAYLOAD_TYPE: Final = "application/vnd.in-toto+json"
-MAX_ENTRY: Final = 65_535
-"""The size limit of a log entry, in bytes: tlog-tiles writes an entry's length in 16 bits."""
-
 SALT: Final = 32
 """The length of a commitment's salt, which is as hard to guess as the hash."""
 
-MAX_INTEGER: Final = (1 << 53) - 1
-MAX_DEPTH: Final = 32
-
-_MAX_INTEGER_CHARACTERS: Final = len(str(-MAX_INTEGER))
 _SIGNATURE_BYTES: Final = 64
 
 _NEWEST_VERSIONS: Final = {"decision-root": 2, "trust-root": 2}
 """The newest version of an act that this release knows, where it is not 1."""
-
-_CANONICAL_ENCODER: Final = json.JSONEncoder(sort_keys=True, ensure_ascii=False, separators=(",", ":"))
-
-Json = dict[str, Any]
 
 
 def predicate_type(name: str, version: int = 1) -> str:
@@ -64,164 +60,6 @@ def act_name(kind: str) -> str | None:
         if kind == predicate_type(name, version):
             return name
     return None
-
-
-# --- Canonical JSON (protocol 2)
-
-
-def canonical(value: Any) -> bytes:
-    """The canonical JSON of `value`: sorted keys, no spaces, UTF-8.
-
-    Raises:
-        InputError: a float, an integer beyond 2**53, a key that is not text, or nesting over 32 levels.
-    """
-    _check_encodable(value, depth=0)
-
-    try:
-        return _encode(value)
-    except UnicodeEncodeError as error:
-        raise InputError("the text contains a lone surrogate") from error
-
-
-def parse_canonical(data: bytes, limit: int = MAX_ENTRY) -> Any:
-    """Parse canonical JSON: `canonical(parse_canonical(data)) == data`.
-
-    Raises:
-        MalformedError: not JSON, over `limit` bytes, a float, or any byte that differs after re-encoding
-            (spaces, unsorted or duplicate keys, escapes that are not needed).
-    """
-    if len(data) > limit:
-        raise MalformedError("the JSON is too large", expected=f"at most {limit} bytes", found=f"{len(data)}")
-
-    try:
-        value: Any = json.loads(
-            data.decode(), parse_float=_refuse_number, parse_constant=_refuse_number, parse_int=_parse_integer
-        )
-        encoded_again = _encode(value)
-    except UnicodeError as error:
-        raise MalformedError("the JSON is not UTF-8") from error
-    except (ValueError, RecursionError) as error:
-        raise MalformedError("not JSON", found=str(error)[:120]) from error
-
-    # Protocol 2: a reader encodes what it parsed again, and refuses the input if any byte differs.
-    if encoded_again != data:
-        raise MalformedError("the JSON is not canonical", found=_describe_difference(encoded_again, data))
-    return value
-
-
-def _encode(value: Any) -> bytes:
-    return _CANONICAL_ENCODER.encode(value).encode()
-
-
-def _check_encodable(value: Any, depth: int) -> None:
-    """Raise `InputError` if a value, which is nested `depth` levels deep, has no canonical JSON."""
-    if depth > MAX_DEPTH:
-        raise InputError("nested too deeply", expected=f"at most {MAX_DEPTH} levels")
-    if value is None or isinstance(value, str | bool):
-        return
-
-    if isinstance(value, int):
-        if abs(value) > MAX_INTEGER:
-            raise InputError(
-                "an integer beyond 2**53", found=str(value), advice="Write it as a decimal string."
-            )
-    elif isinstance(value, dict):
-        for key, child in cast("dict[Any, Any]", value).items():
-            if not isinstance(key, str):
-                raise InputError("a key that is not text", found=repr(key))
-            _check_encodable(child, depth + 1)
-    elif isinstance(value, list | tuple):
-        for child in cast("list[Any]", value):
-            _check_encodable(child, depth + 1)
-    else:
-        raise InputError(
-            f"{type(value).__name__} has no canonical JSON",
-            expected="text, whole numbers, lists, objects",
-            found=repr(value)[:80],
-            advice="Write other numbers as decimal strings.",
-        )
-
-
-def _refuse_number(text: str) -> NoReturn:
-    """Stop the JSON parser at a fraction, an exponent, `NaN` or `Infinity`."""
-    raise ValueError(f"the number {text} is not a whole number")
-
-
-def _parse_integer(text: str) -> int:
-    """Convert an integer for the JSON parser. The length is checked first, since long ones convert slowly."""
-    if len(text) <= _MAX_INTEGER_CHARACTERS:
-        value = int(text)
-        if abs(value) <= MAX_INTEGER:
-            return value
-    raise ValueError(f"the number {text[:20]} is beyond 2**53")
-
-
-def _describe_difference(expected: bytes, actual: bytes) -> str:
-    """Say where JSON first differs from its canonical form, and quote the bytes around that place."""
-    offset = len(expected)
-    for position, (expected_byte, actual_byte) in enumerate(zip(expected, actual, strict=False)):
-        if expected_byte != actual_byte:
-            offset = position
-            break
-
-    excerpt = actual[max(0, offset - 12) : offset + 12].decode(errors="replace")
-    return f"byte {offset}, near {excerpt!r} (duplicate or unsorted keys, spaces, or a needless escape)"
-
-
-# --- Reading parsed JSON. In each function, `what` names the value in the error message.
-
-
-def fields(value: Any, *names: str, what: str) -> Json:
-    """Return `value`, which must be an object with exactly these keys.
-
-    Raises:
-        MalformedError: another type, a missing or an unknown key.
-    """
-    document = mapping(value, what=what)
-    if document.keys() != set(names):
-        raise MalformedError(
-            f"{what} has other fields",
-            expected=", ".join(sorted(names)),
-            found=", ".join(sorted(document)),
-            advice=UPGRADE_ADVICE if document.keys() - set(names) else "",
-        )
-    return document
-
-
-def text(value: Any, *, what: str) -> str:
-    """Return `value` if it is text, and otherwise raise `MalformedError`."""
-    if not isinstance(value, str):
-        raise MalformedError(f"{what} is not text", found=type(value).__name__)
-    return value
-
-
-def integer(value: Any, *, what: str) -> int:
-    """Return `value` if it is a whole number from 0, and otherwise raise `MalformedError`."""
-    if not isinstance(value, int) or isinstance(value, bool) or value < 0:
-        raise MalformedError(f"{what} is not a whole number from 0", found=repr(value)[:40])
-    return value
-
-
-def mapping(value: Any, *, what: str) -> Json:
-    """Return `value` if it is an object with any keys, and otherwise raise `MalformedError`."""
-    if not isinstance(value, dict):
-        raise MalformedError(f"{what} is not an object", found=type(value).__name__)
-    return cast("Json", value)
-
-
-def items(value: Any, *, what: str) -> list[Any]:
-    """Return `value` if it is a list, and otherwise raise `MalformedError`."""
-    if not isinstance(value, list):
-        raise MalformedError(f"{what} is not a list", found=type(value).__name__)
-    return cast("list[Any]", value)
-
-
-def binary(value: Any, *, what: str) -> bytes:
-    """Decode `value` if it is canonical base64, and otherwise raise `MalformedError`."""
-    return decode64(text(value, what=what), what=what)
-
-
-# --- Statements and envelopes (protocol 4)
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,16 +26,9 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from typing import Final, Self
 
+from mythos.evidence.canonical_json import Json, canonical, fields, integer, mapping, text
 from mythos.evidence.note import VerifyKey
-from mythos.evidence.statement import (
-    Json,
-    canonical,
-    fields,
-    integer,
-    mapping,
-    predicate_type,
-    text,
-)
+from mythos.evidence.statement import predicate_type
 from mythos.evidence.trust_fields import (
     Role,
     check_field_names,
@@ -261,7 +254,7 @@ class Trust:
         if not self._is_quorum(witnesses, rules):
             return False
 
-        # Protocol 6.3, enough cosignatures: for evidence of the rules 1, a verifier ignores the handover.
+        # Protocol 6.3, Enough cosignatures: for evidence of the rules 1, a verifier ignores the handover.
         if rules < RULES:
             return True
 

@@ -12,8 +12,8 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import Json, binary, fields, integer, items, mapping, text
 from mythos.evidence.note import VerifyKey, check_name
-from mythos.evidence.statement import Json, binary, fields, integer, items, mapping, text
 from mythos.proof_errors import InputError, MalformedError
 from mythos.units import Digest, Instant
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import Json, fields, integer, items, mapping, text
 from mythos.evidence.hardware_kinds import KINDS
 from mythos.evidence.note import check_name
-from mythos.evidence.statement import Json, fields, integer, items, mapping, text
 from mythos.evidence.trust_fields import require_pattern
 from mythos.proof_errors import MalformedError
 

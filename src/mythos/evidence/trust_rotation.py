@@ -9,20 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import Json, binary, canonical, fields, integer, items, text
 from mythos.evidence.merkle import leaf_hash, verify_inclusion
 from mythos.evidence.note import Checkpoint, Note, VerifyKey
-from mythos.evidence.statement import (
-    Envelope,
-    Json,
-    Statement,
-    Subject,
-    binary,
-    canonical,
-    fields,
-    integer,
-    items,
-    text,
-)
+from mythos.evidence.statement import Envelope, Statement, Subject
 from mythos.evidence.trust import ROOT_ROLE, RULES, TRUST_ROOT, TRUST_ROOT_2, Trust
 from mythos.proof_errors import MalformedError, NotTrustedError
 from mythos.units import Digest

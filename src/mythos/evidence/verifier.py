@@ -15,6 +15,7 @@ from importlib.resources import files
 from typing import Final
 
 MODULES: Final = (
+    "evidence/canonical_json.py",
     "evidence/completeness.py",
     "evidence/grants.py",
     "evidence/hardware_kinds.py",
@@ -22,6 +23,7 @@ MODULES: Final = (
     "evidence/merkle.py",
     "evidence/note.py",
     "evidence/policy.py",
+    "evidence/policy_file.py",
     "evidence/prover.py",
     "evidence/statement.py",
     "evidence/trust.py",

@@ -7,7 +7,7 @@ This module reads the evidence and hands it to the checks for its kind. A **doss
 log that concerns a model (`verify_dossier`). A **receipt** is one answer of a hub (`verify_receipt`). A **log
 directory** is a whole log (`verify_log`). docs/reference/evidence-formats.md specifies all three.
 
-JSON must be in canonical form (`statement.canonical`): any byte that differs after re-encoding is refused.
+JSON must be in canonical form (`canonical_json`): any byte that differs after re-encoding is refused.
 Only a receipt is canonicalised first, since programs often parse it and save it again.
 
 For all three, `policy.admit` verifies each entry under the trust root in force at its index. The policy must
@@ -30,8 +30,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from mythos.evidence.canonical_json import Json, canonical, integer, mapping, parse_canonical, text
 from mythos.evidence.policy import MAX_POLICY, Policy
-from mythos.evidence.statement import Json, canonical, integer, mapping, parse_canonical, text
 from mythos.evidence.verify_common import read_limited
 from mythos.evidence.verify_dossier import check_dossier
 from mythos.evidence.verify_log import verify_directory

@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos import proof_errors as errors
+from mythos.evidence.canonical_json import binary, items
 from mythos.evidence.grants import KINDS, GrantAct, GrantHistory, GrantStatus, WitnessedTime
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, Note, VerifyKey
 from mythos.evidence.policy import Policy, Repeats, Trust, admit
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import binary, items
 from mythos.evidence.verify_report import Report
 from mythos.units import Digest
 
@@ -95,7 +95,7 @@ def check_signatures(report: Report, note: Note, checkpoint: Checkpoint, policy:
     keys_by_id = {key.id: key for key in (*trust.witnesses, *policy.witnesses.values(), trust.log)}
     signatures = {keys_by_id[line.id]: line for line in note.verified(keys_by_id.values())}
 
-    # Protocol 6.3, step 2 and step 7: that key signed the checkpoint.
+    # Protocol 6.3, step 7: that key signed the checkpoint.
     if trust.log not in signatures:
         raise errors.BadSignatureError("the log did not sign the checkpoint", expected=trust.log.id)
 

@@ -19,12 +19,13 @@ from collections.abc import Collection
 from itertools import pairwise
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import Json, binary, fields, integer, items, mapping, text
 from mythos.evidence.completeness import IndexProof, judges, keys_about
 from mythos.evidence.index import NOTHING, Head, Index, KeySummary, is_counted, payload_of
 from mythos.evidence.merkle import joint_root, leaf_hash
 from mythos.evidence.note import Checkpoint, Note
 from mythos.evidence.policy import Entry, Policy
-from mythos.evidence.statement import Json, binary, commit, fields, integer, items, mapping, text
+from mythos.evidence.statement import commit
 from mythos.evidence.verify_common import (
     admit_entries,
     check_signatures,

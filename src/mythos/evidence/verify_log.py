@@ -11,11 +11,11 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Final
 
+from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.merkle import TILE, split_hashes, tile_path, unpack
 from mythos.evidence.note import MAX_NOTE
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import MAX_ENTRY
 from mythos.evidence.verify_common import (
     admit_entries,
     check_signatures,

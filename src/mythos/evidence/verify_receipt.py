@@ -17,10 +17,11 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import Json, binary, canonical, fields, integer, items, mapping, text
 from mythos.evidence.merkle import leaf_hash, verify_inclusion
 from mythos.evidence.note import Checkpoint
 from mythos.evidence.policy import Entry, Policy
-from mythos.evidence.statement import Json, binary, canonical, commit, fields, integer, items, mapping, text
+from mythos.evidence.statement import commit
 from mythos.evidence.verify_common import (
     admit_entries,
     check_signatures,

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from typing import Final
 
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.grants import GrantStatus, WitnessedTime
 from mythos.evidence.policy import Entry, Trust
-from mythos.evidence.statement import Json
 from mythos.proof_errors import MythosError
 
 MAX_PROBLEMS: Final = 20

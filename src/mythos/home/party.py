@@ -7,25 +7,21 @@ with Party(Home(Path(".mythos")), "owner") as owner:
 from __future__ import annotations
 
 import hashlib
-import os
-import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final, Self
+from typing import Final, Self
 
 from mythos._base.files import private_folder, write_private
 from mythos.custody.follower import Follower
-from mythos.custody.keys import HpkePrivateKey, KeyPair
 from mythos.custody.record import Record
-from mythos.errors import HomeError, InputError, MalformedError, NoTrustError
+from mythos.errors import MalformedError, NoTrustError
 from mythos.evidence.client import Appended, LogClient, idempotency_key
 from mythos.evidence.monitor import Monitor, Reading
 from mythos.evidence.note import SigningKey
 from mythos.evidence.policy import Policy, Trust
 from mythos.evidence.statement import Envelope, Statement
-from mythos.evidence.stores import read_key, read_secret
 from mythos.home.keys import own_keys, signing_key
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers, remember_peers
@@ -36,11 +32,11 @@ WITNESSED_LOG_CACHE: Final = "judged-log.json"
 REVOCATIONS: Final = "revocations"
 """The folder in a home for revocations that no witness has cosigned yet."""
 
-_LOOK_SECONDS: Final = 1.0
-
-READ_DECISIONS: Final = "read-decisions.json"
 LOG_CACHE: Final = "read-log.json"
 """The file in a home that caches its own log up to the last entry, whether witnessed or not."""
+
+READ_DECISIONS: Final = "read-decisions.json"
+"""The same cache for a reader that also keeps the Merkle roots of access decisions."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,18 +66,24 @@ class Party:
     def key_in(self, record: Record) -> SigningKey:
         """Return the key that the trust root lists: after a rotation the old one, until it lists the new."""
         keys = own_keys(self.home, self.name)
-        return next((key for key in keys if key.id in record.keys), keys[0])
+        for key in keys:
+            if key.id in record.keys:
+                return key
+
+        return keys[0]
 
     def client(self, timeout: float = 30.0) -> LogClient:
         """Connect to the log service."""
-        self.home.use_tls()  # the CLI does this too, but a Ray worker has no CLI
-        return self._connections.enter_context(
-            LogClient(self.log or self.home.address("log"), timeout=timeout)
-        )
+        self.home.use_tls()  # The CLI does this too, but a Ray worker has no CLI.
+
+        address = self.log or self.home.address("log")
+        client = LogClient(address, timeout=timeout)
+        return self._connections.enter_context(client)
 
     def follower(self, client: LogClient | None = None, *, own: bool = True) -> Follower:
         """Return a verifying log reader. Its cache is in the party's folder if `own`, else in the home."""
-        return follower(self.home, client or self.client(), self.name if own else None)
+        cache_owner = self.name if own else None
+        return follower(self.home, client or self.client(), cache_owner)
 
     def act(
         self, name: str, statement: Statement | Callable[[], Statement], *, key: SigningKey | None = None
@@ -95,69 +97,11 @@ class Party:
         """
         signer = key or self.key
 
-        def make() -> bytes:
+        def sign() -> bytes:
             unsigned = statement() if callable(statement) else statement
             return Envelope.sign(unsigned, signer).to_bytes()
 
-        return act_once(self.home, self.name, self.log, name, make, signer=signer)
-
-
-class FollowingKey(SigningKey):
-    """A signing key for a long-running process. After a rotation it switches to the newly listed key."""
-
-    def __init__(self, party: Party, view: Follower) -> None:
-        self.__dict__.update(party=party, view=view, key=party.key, next_look=0.0)
-
-    def __getattr__(self, name: str) -> Any:
-        # No field of this object is ever set, so every one of them is looked up here.
-        state = self.__dict__
-        trust = state["view"].trust
-        if trust is not None and state["key"].id not in trust.keys and time.monotonic() >= state["next_look"]:
-            # The new key's file may arrive after the trust root that lists it, so keep looking for it.
-            with suppress(InputError, HomeError):
-                state["key"] = state["party"].key_in(state["view"].remembered())
-            state["next_look"] = 0.0 if state["key"].id in trust.keys else time.monotonic() + _LOOK_SECONDS
-        return getattr(state["key"], name)
-
-
-def key_pairs(home: Home, party: str) -> list[KeyPair]:
-    """Load a party's current signing and HPKE key pair, followed by its rotated pairs."""
-    path = home.key(party)
-    paths = (path, *sorted(path.parent.glob(f"{path.stem}.former-*.key"), reverse=True))
-    return [
-        KeyPair(read_key(key_path), HpkePrivateKey.parse(read_secret(key_path.with_suffix(".hpke")).decode()))
-        for key_path in paths
-        if key_path.with_suffix(".hpke").exists()
-    ]
-
-
-@dataclass(slots=True)
-class KeyPairs:
-    """A cache of a party's `key_pairs`, for a service that needs them several times in each request."""
-
-    home: Home
-    party: str
-    _read: tuple[object, list[KeyPair]] = (None, [])
-
-    def __call__(self) -> list[KeyPair]:
-        """Return the pairs, reloaded if a key file changed. A PKCS#11 token must be present each time."""
-        with os.scandir(self.home.path / self.party / "keys") as files:
-            own = (file for file in files if file.name.startswith(f"{self.party}."))
-            version = {(file.name, file.inode(), file.stat().st_ctime_ns) for file in own}
-        if self._read[0] != version:
-            self._read = version, key_pairs(self.home, self.party)
-        pairs = self._read[1]
-        if pairs and (store := getattr(pairs[0].key, "store", None)):  # a `StoredKey`
-            store.unlock()
-        return pairs
-
-
-def hpke_key(home: Home, party: str) -> HpkePrivateKey:
-    """Load a party's HPKE key (mode 0600). If it is missing, the error says how to create it."""
-    path = home.key(party).with_suffix(".hpke")
-    if not path.exists():
-        raise InputError(f"no HPKE key {path}", advice=f"Make it: mythos keys new --as {party} --hpke")
-    return HpkePrivateKey.parse(read_secret(path).decode())
+        return act_once(self.home, self.name, self.log, name, sign, signer=signer)
 
 
 def release_services(home: Home) -> dict[str, str]:
@@ -166,21 +110,27 @@ def release_services(home: Home) -> dict[str, str]:
 
 
 class _HomeFollower(Follower):
-    """A log reader that tells its data directory the hosts of each new trust root."""
+    """A log reader that stores the hosts of each new trust root in its home, for connecting to them."""
 
     def __init__(self, home: Home, client: LogClient, cache: Path) -> None:
-        revocations = home.path / REVOCATIONS
         super().__init__(
-            client, policy_of(home), cache, revocations=revocations, reread=lambda: policy_of(home)
+            client,
+            policy_of(home),
+            cache,
+            revocations=home.path / REVOCATIONS,
+            reread=lambda: policy_of(home),
         )
         self._home = home
-        self._told: Trust | None = None
+        self._trust_of_stored_hosts: Trust | None = None
 
     def update(self, *, at_least: int = 0) -> Record:
+        """Refresh the view, and store the hosts if it has another trust root than before."""
         record = super().update(at_least=at_least)
-        if record.trust is not self._told:
+
+        if record.trust is not self._trust_of_stored_hosts:
             remember_peers(self._home, record.trust)
-            self._told = record.trust
+            self._trust_of_stored_hosts = record.trust
+
         return record
 
 
@@ -192,8 +142,9 @@ def follower(
         from mythos.evidence.mirror import Mirror, Mirrored  # a release service loads it only if needed
 
         client = Mirrored(client.address, [Mirror(address) for address in mirrors])
-    path = (home.party(party) if party else home.path) / WITNESSED_LOG_CACHE
-    return _HomeFollower(home, client, path)
+
+    cache_folder = home.party(party) if party else home.path
+    return _HomeFollower(home, client, cache_folder / WITNESSED_LOG_CACHE)
 
 
 def policy_of(home: Home) -> Policy:
@@ -206,20 +157,32 @@ def policy_of(home: Home) -> Policy:
 
 def acts_of(home: Home, log: str | None) -> list[Envelope]:
     """Return the log's statements ("acts"), except those about traffic. A home caches its own log."""
+    # Anybody can append an entry again, so each is taken only once, in the order of the log.
+    reading = read_log(home, log)
+    distinct_entries = dict.fromkeys(entry for _, entry in reading.acts)
+
     envelopes: list[Envelope] = []
-    for data in dict.fromkeys(data for _, data in read_log(home, log).acts):  # anybody can repeat an entry
-        with suppress(MalformedError):  # only a dishonest log holds such an entry
-            envelopes.append(Envelope.parse(data))
+    for entry in distinct_entries:
+        with suppress(MalformedError):  # Only a dishonest log holds such an entry.
+            envelopes.append(Envelope.parse(entry))
+
     return envelopes
 
 
 def read_log(home: Home, log: str | None, *, decisions: bool = False) -> Reading:
     """Read the log to its last entry; with `decisions`, keep the Merkle roots of access decisions too."""
-    is_own_log = log is None and home.policy.exists()
-    path = home.path / (READ_DECISIONS if decisions else LOG_CACHE) if is_own_log else None
-    keep = ("decision-root",) if decisions else ()
+    kept_traffic = ("decision-root",) if decisions else ()
+    cache_name = READ_DECISIONS if decisions else LOG_CACHE
+
     with LogClient(log or home.address("log")) as client:
-        monitor = Monitor(client, policy_of(home) if is_own_log else None, path, witnessed=False, keep=keep)
+        # The home's policy and cache are about its own log. Another log is read without either.
+        policy = None
+        cache = None
+        if log is None and home.policy.exists():
+            policy = policy_of(home)
+            cache = home.path / cache_name
+
+        monitor = Monitor(client, policy, cache, witnessed=False, keep=kept_traffic)
         return monitor.read(client.checkpoint("acknowledged"))
 
 
@@ -240,8 +203,11 @@ def act_once(
         signer: the key that `make` signs with.
     """
     outbox = private_folder(home.party(party) / "outbox")
-    envelope_path = outbox / f"{hashlib.sha256(name.encode()).hexdigest()}.dsse"
-    key_path = envelope_path.with_suffix(".idempotency")  # saved, because the signer may be replaced
+    file_name = hashlib.sha256(name.encode()).hexdigest()
+    envelope_path = outbox / f"{file_name}.dsse"
+    key_path = outbox / f"{file_name}.idempotency"
+
+    # The idempotency key is saved too, because it derives from the signer, which may be replaced.
     if not envelope_path.exists():
         envelope = make()
         write_private(key_path, idempotency_key(signer, name).encode())
@@ -249,5 +215,7 @@ def act_once(
 
     # An earlier release saved no key, and sent the statement under the action's name.
     key = key_path.read_text(encoding="utf-8") if key_path.exists() else f"{party}:{name}"
+
     with LogClient(log or home.address("log")) as client:
-        return client.append([envelope_path.read_bytes()], key)[0]
+        [appended] = client.append([envelope_path.read_bytes()], key)
+        return appended

@@ -10,8 +10,8 @@ from typing import Final
 
 from mythos._base.files import locked_folder, private_folder, read_private, write_private
 from mythos.errors import FormatError, InputError, MalformedError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.evidence.stores import read_secret
 from mythos.evidence.stores.keystore import write_secret
 from mythos.marks.code import SCHEME, Code

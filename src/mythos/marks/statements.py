@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.lineage import MARK, ORIGINAL, model_names
 from mythos.evidence.predicates import Derivation, ModelIdentity
 from mythos.evidence.predicates.weights import Parent
-from mythos.evidence.statement import Json, Statement, Subject
+from mythos.evidence.statement import Statement, Subject
 from mythos.marks.code import SCHEME
 from mythos.marks.registry import Copy
 from mythos.units import Instant

@@ -16,10 +16,11 @@ from mythos._base.files import read_private, write_atomic
 from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
 from mythos.errors import FormatError, InputError, MalformedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Incident
-from mythos.evidence.statement import canonical
+from mythos.home.key_pairs import hpke_key
 from mythos.home.law import law_of
-from mythos.home.party import Party, hpke_key
+from mythos.home.party import Party
 from mythos.home.peers import find_peers
 from mythos.regimes import Pack
 from mythos.units import Digest, Instant

@@ -14,9 +14,10 @@ from mythos.access.people import json_lines
 from mythos.access.screening.cases import check_disposition
 from mythos.access.screening.ownership import OwnershipResult, reach, rules, stake
 from mythos.errors import AccessError, InputError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import Appended
 from mythos.evidence.predicates import ScreeningDisposition
-from mythos.evidence.statement import Statement, Subject, canonical, commit
+from mythos.evidence.statement import Statement, Subject, commit
 from mythos.home.party import Party
 from mythos.units import Digest, Instant
 

@@ -216,6 +216,7 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
             wanted = wanted if _refuse(old, record) else old
     if refused := _refuse(wanted, record):
         raise refusal(refused)
+    # Protocol 1, step 1: with the seal and the determination in the log, the request goes to the approvers.
     write_atomic(out, request_bytes(wanted))
     if wanted.software_only:
         _LOG.warning("%s", say("software-only").text("en"))
@@ -407,6 +408,7 @@ def approve(
     # The idempotency key changes only with a new signing key, another revocation or a newer trust root.
     basis = " ".join(map(str, [key.id, *shown, *filter(None, [act.trust_root])]))
     idempotency_key = f"approval:{act.request}:{Digest.of(basis.encode()).hex[:16]}"
+    # Protocol 1, step 2: the approver logs an approval of the request's digest.
     place = party.act(idempotency_key, act.statement(_subject(wanted)), key=key)
     client.wait(place.index + 1)
     logged = Approval.of(Envelope.parse(client.entries(place.index, place.index + 1)[0]).statement())
@@ -444,6 +446,7 @@ def issue(
     if first and keys is None and not owner.shares_of(party.home.party(party.name), wanted).exists():
         raise refusal(Refused("request_spent", reason, str(Digest(first.leaf))))
     split = _split(party, wanted, quorum, record, keys)
+    # Protocol 1, step 3: the owner logs a grant, and then deposits a key share at each approver's service.
     if first is None:
         act = owner.grant_act(wanted, quorum, split, now).statement(_subject(wanted))
         place = party.act(f"grant:{request_digest(wanted)}", act, key=key)

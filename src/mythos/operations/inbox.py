@@ -22,11 +22,13 @@ from mythos.custody.grant import Granted, approvals_of, check
 from mythos.custody.keys import HpkePublicKey
 from mythos.custody.messages import sign_message
 from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import VerifyKey, decode64, encode64
 from mythos.evidence.predicates import Approval, Determination, Grant, GrantRequest, Predicate, TrustRoot
-from mythos.evidence.statement import Envelope, canonical
+from mythos.evidence.statement import Envelope
 from mythos.home import names
-from mythos.home.party import Party, key_pairs
+from mythos.home.key_pairs import key_pairs
+from mythos.home.party import Party
 from mythos.operations import trust
 from mythos.units import Digest, Instant
 

@@ -9,7 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from mythos._base.files import write_atomic
-from mythos.evidence.statement import Subject, canonical
+from mythos.evidence.canonical_json import canonical
+from mythos.evidence.statement import Subject
 from mythos.home.party import Party
 from mythos.operations.memo import Memo
 from mythos.operations.regimes import LoggedDetermination, append, warn_of_unknown

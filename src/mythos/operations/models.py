@@ -11,9 +11,9 @@ from mythos._base.files import private_folder, write_private
 from mythos.custody.sealed import SealManifest
 from mythos.errors import InputError
 from mythos.evidence import Subject
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.lineage import model_names
 from mythos.evidence.predicates import Count, ModelIdentity
-from mythos.evidence.statement import Json, canonical
 from mythos.home.layout import Home
 from mythos.home.party import Party, acts_of
 from mythos.units import Digest, Instant

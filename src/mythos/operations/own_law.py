@@ -13,8 +13,8 @@ from typing import Any, Final
 from mythos._base import strict_json
 from mythos.custody.approval import Refused, is_named_override, route_objection
 from mythos.custody.record import Record
+from mythos.evidence.canonical_json import mapping
 from mythos.evidence.predicates import Determination, GrantRequest
-from mythos.evidence.statement import mapping
 from mythos.home.party import Party
 from mythos.operations import inbox
 from mythos.operations.regimes import LegalCase

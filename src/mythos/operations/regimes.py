@@ -13,7 +13,8 @@ from typing import Any, Final
 from mythos._base.files import private_folder, write_atomic, write_private
 from mythos.errors import InputError
 from mythos.evidence import predicates
-from mythos.evidence.statement import Subject, canonical
+from mythos.evidence.canonical_json import canonical
+from mythos.evidence.statement import Subject
 from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.regimes import Determination, Leg, Pack

@@ -17,8 +17,9 @@ from mythos.custody.hardware import Examiner
 from mythos.custody.in_force import grants_in_force, opens_left, renewal_seconds_left, without_share
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
+from mythos.home.key_pairs import KeyPairs, hpke_key
 from mythos.home.layout import Home, hardware_folder
-from mythos.home.party import KeyPairs, Party, follower, hpke_key
+from mythos.home.party import Party, follower
 from mythos.home.services import home_gauges
 from mythos.services.metrics import metrics_route
 from mythos.services.release import release_app

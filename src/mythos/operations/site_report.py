@@ -22,11 +22,12 @@ from mythos.access.site import Site, read_site
 from mythos.custody.record import Record as Read
 from mythos.errors import ClockError, InputError, MythosError, NotTrustedError
 from mythos.evidence import Envelope
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import Appended
 from mythos.evidence.monitor import act_of
 from mythos.evidence.policy import admitted
 from mythos.evidence.predicates import ScreeningDisposition, Served, TrustRoot
-from mythos.evidence.statement import canonical, commit
+from mythos.evidence.statement import commit
 from mythos.evidence.stores import read_secret
 from mythos.home.keys import signing_key
 from mythos.home.law import law_of

@@ -31,6 +31,7 @@ class _LogKeys(Mapping[str, list[VerifyKey]]):
         self._path = path
 
     def _read(self) -> dict[str, list[VerifyKey]]:
+        """Read the policy's file, and return the keys of each log by its origin."""
         # A log key's name is the log's origin.
         keys_by_origin: dict[str, list[VerifyKey]] = {}
         for key in read_policy(self._path).logs:

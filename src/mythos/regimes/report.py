@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any, Final
 
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates.regimes import Coverage
 from mythos.evidence.predicates.regimes import Determination as Act
 from mythos.evidence.predicates.regimes import Finding as ActFinding
 from mythos.evidence.predicates.regimes import Leg as ActLeg
-from mythos.evidence.statement import canonical
 from mythos.regimes.determine import Determination, Finding, Leg, bars
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant

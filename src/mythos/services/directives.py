@@ -44,12 +44,13 @@ from mythos.errors import (
     NetworkError,
     QuotaError,
 )
+from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.client import LogClient
 from mythos.evidence.monitor import Monitor, Reading, act_of
 from mythos.evidence.note import SigningKey, VerifyKey
 from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import DirectiveAcknowledgement
-from mythos.evidence.statement import MAX_ENTRY, Envelope
+from mythos.evidence.statement import Envelope
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 from mythos.units import Digest, Instant

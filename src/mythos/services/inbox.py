@@ -21,9 +21,10 @@ from starlette.routing import Route
 from mythos._base.files import private_folder, write_atomic
 from mythos._base.http_body import read_body
 from mythos.errors import NotTrustedError
+from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.client import BUNDLE
 from mythos.evidence.merkle import pack
-from mythos.evidence.statement import MAX_ENTRY, Envelope
+from mythos.evidence.statement import Envelope
 from mythos.evidence.trust import Trust
 from mythos.units import Digest
 

@@ -36,13 +36,13 @@ from mythos.errors import (
     MythosError,
     QuotaError,
 )
+from mythos.evidence.canonical_json import MAX_ENTRY, fields, integer, items, parse_canonical
 from mythos.evidence.client import BUNDLE, MAX_BATCH, State
 from mythos.evidence.log import Log
 from mythos.evidence.merkle import pack, unpack
 from mythos.evidence.note import Checkpoint, decimal, encode64
 from mythos.evidence.proof import Proof
 from mythos.evidence.publish import Publisher
-from mythos.evidence.statement import MAX_ENTRY, fields, integer, items, parse_canonical
 from mythos.evidence.tiles import Projection
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler

@@ -44,8 +44,8 @@ from mythos.errors import (
     NetworkError,
     QuotaError,
 )
+from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.client import BUNDLE
-from mythos.evidence.statement import MAX_ENTRY
 from mythos.services import while_serving
 from mythos.services.refusals import Statuses, error_handler
 

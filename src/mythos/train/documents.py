@@ -23,7 +23,7 @@ from numpy.typing import NDArray
 
 from mythos._base import strict_json
 from mythos.errors import InputError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.units import Digest
 
 Tokens = NDArray[np.integer[Any]]

@@ -20,7 +20,7 @@ from safetensors.torch import save
 from mythos.compute.ledger import SentLedger
 from mythos.errors import InputError
 from mythos.evidence import Statement
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.train.adapt import (
     Adaptation,
     held_out_pairs,

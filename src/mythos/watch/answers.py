@@ -15,8 +15,8 @@ from mythos.engines.contract import Logits, Penalties, Sampling, noise_seed
 from mythos.engines.decoding import DecodingState
 from mythos.engines.generation import JOINER, Delta
 from mythos.errors import InputError, MalformedError
+from mythos.evidence.canonical_json import parse_canonical
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import parse_canonical
 from mythos.hub.asking.requests import ASK
 from mythos.hub.backends.seeds import CONTRACT, FIRST_CONTRACT, prompt_time, seed_of
 from mythos.hub.protocol.conversation import Request

@@ -12,9 +12,10 @@ from typing import Final, get_args
 
 import numpy as np
 
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Audit, Incident, ReceiptBatch, Unopened
 from mythos.evidence.predicates.codec import Count, Record
-from mythos.evidence.statement import Statement, Subject, canonical
+from mythos.evidence.statement import Statement, Subject
 from mythos.hub.backends.seeds import CONTRACT, epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.acceptance import Rule, Tolerance

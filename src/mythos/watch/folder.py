@@ -11,7 +11,7 @@ from pathlib import Path
 
 from mythos._base.files import lock, private_folder, write_private
 from mythos.errors import FormatError, InputError, MachineError
-from mythos.evidence.statement import canonical, parse_canonical
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.stores import read_secret
 from mythos.evidence.stores.keystore import write_secret
 from mythos.hub.backends.seeds import epoch_of

@@ -10,11 +10,12 @@ from mythos._base import strict_json
 from mythos._base.http import MAX_ANSWER, Peer, Reply
 from mythos.custody.keys import HpkePrivateKey
 from mythos.errors import CustodyError, EvidenceError, HubError, InputError, NetworkError, NotIncludedError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.merkle import leaf_hash, verify_inclusion
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import canonical, commit, parse_canonical
+from mythos.evidence.statement import commit
 from mythos.hub.http.audit import DOMAIN, OPENED, PATH, SIGNATURE, AuditRequest, ReceiptOpening
 from mythos.hub.storage.receipts import CLOSED
 from mythos.units import Digest, Instant

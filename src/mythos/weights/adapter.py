@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 from mythos.errors import DigestError, EvidenceError, FormatError, InputError
-from mythos.evidence.statement import canonical, fields, parse_canonical, text
+from mythos.evidence.canonical_json import canonical, fields, parse_canonical, text
 from mythos.units import Digest
 
 LINEAGE: Final = "lineage.json"

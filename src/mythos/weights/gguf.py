@@ -272,6 +272,7 @@ class _Reader:
         return self._file.read(count)
 
     def number(self, struct_format: str) -> int | float | bool:
+        """Read one value in this format of the module `struct`."""
         data = self.take(struct.calcsize(struct_format))
         return struct.unpack(struct_format, data)[0]
 
@@ -333,11 +334,13 @@ class _Reader:
         return list(array.unpack(self.take(array.size)))
 
     def _begins_array_of(self, expected_item_type: int) -> bool:
+        """Read the type of the next value, and tell whether it is an array of these items."""
         value_type = self.integer(_UINT32)
         item_type = self.integer(_UINT32)
         return value_type == _ARRAY_TYPE and item_type == expected_item_type
 
     def _skip_array(self) -> str:
+        """Read past an array, and return only its type and length, as `type[count]`."""
         item_type = self.integer(_UINT32)
         count = self.integer(_UINT64)
 
@@ -351,6 +354,7 @@ class _Reader:
         return f"{_TYPE_NAMES[item_type]}[{count}]"
 
     def _skip_texts(self, count: int) -> None:
+        """Read past so many texts. A count that the file cannot hold is refused at once."""
         fewest_bytes = count * struct.calcsize(_UINT64)  # even an empty text has its length
         if fewest_bytes > self._limit - self.position:
             raise WeightsError(f"{self._where}: an array is longer than the file", found=f"{count} texts")

@@ -139,6 +139,7 @@ class Manifest:
 
 
 def _require_supported(serialization: Any) -> None:
+    """Refuse an OMS manifest that was hashed in another way than file by file with SHA-256."""
     method = serialization["method"]
     hash_type = serialization["hash_type"]
     allow_symlinks = serialization["allow_symlinks"]
@@ -152,6 +153,7 @@ def _require_supported(serialization: Any) -> None:
 
 
 def _parse_resource(entry: Any) -> Resource:
+    """Read one file's name and digest from an OMS manifest."""
     if entry["algorithm"] != "sha256":
         raise FormatError("an OMS resource uses an unsupported hash", found=str(entry["algorithm"])[:40])
     return Resource(str(entry["name"]), Digest.parse("sha256:" + entry["digest"]))
@@ -323,6 +325,7 @@ def check_names(names: Iterable[str]) -> None:
 
 
 def _check_name(name: str) -> None:
+    """Refuse a file name that could leave its folder, or that two systems could read differently."""
     if any(part in {"", ".", ".."} for part in _components(name)) or "\\" in name:
         raise FormatError("a file name points outside its folder", found=repr(name[:200]))
 

@@ -96,6 +96,7 @@ def parse_safetensors(read: Callable[[int, int], bytes], size: int, where: str) 
 
 
 def _metadata(value: Any, where: str) -> dict[str, str]:
+    """Return a header's `__metadata__`, which must map text to text."""
     if value is None:  # the reference reader takes null for no metadata
         return {}
 

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from mythos.evidence.approved_platforms import pod_of
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.hardware_kinds import KINDS, HardwareKind
 from mythos.evidence.predicates import InspectedMachine, Platform, Recipe
-from mythos.evidence.statement import canonical
 from mythos.texts import TEXTS, Phrase
 from mythos.units import Bytes, Digest
 from mythos.wording.terms import CountryCode, DigestText, Term, duration, say

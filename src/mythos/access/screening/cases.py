@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from mythos.errors import AccessError
-from mythos.evidence.statement import canonical, commit
+from mythos.evidence.canonical_json import canonical
+from mythos.evidence.statement import commit
 from mythos.units import Digest, Instant
 
 if TYPE_CHECKING:  # signing a case does not need the extra `screening`

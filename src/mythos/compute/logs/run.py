@@ -16,8 +16,8 @@ from typing import Final
 from mythos.compute.logs.attempt import Attempt, Range, total_at
 from mythos.compute.logs.formats import FORMATS, Format
 from mythos.errors import InputError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Count, TrainingCompute
-from mythos.evidence.statement import canonical
 from mythos.units import Digest, Flop, Instant
 
 _ESCAPES: Final = re.compile(r"(?:\x1b|\^\[|#033)\[[0-9;?]*[A-Za-z]")

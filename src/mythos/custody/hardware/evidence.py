@@ -22,11 +22,11 @@ from mythos.custody.hardware.platforms import match
 from mythos.custody.hardware.quote import Quote
 from mythos.custody.messages import LIMIT
 from mythos.errors import AttestationError, MalformedError
+from mythos.evidence.canonical_json import Json, canonical, parse_canonical
 from mythos.evidence.hardware_kinds import SEV_SNP, TDX
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import Platform
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import Json, canonical, parse_canonical
 from mythos.units import Digest, Instant
 
 ON: Final = "on"

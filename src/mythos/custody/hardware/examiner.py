@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.predicates import Platform
-from mythos.evidence.statement import Json
 from mythos.units import Instant
 
 if TYPE_CHECKING:
@@ -105,4 +105,5 @@ class Examiner:
         return [path.read_bytes() for path in sorted(self.lists.glob(pattern))]
 
     def _mac(self, payload: bytes) -> bytes:
+        """Authenticate a nonce's content, so that this service need not store its nonces."""
         return hmac.digest(self._key, payload, hashlib.sha256)

@@ -41,9 +41,9 @@ from mythos.custody.hardware.evidence import (
 )
 from mythos.custody.hardware.evidence import read as read_evidence
 from mythos.errors import AttestationError, InputError, MachineError
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.hardware_kinds import SEV_SNP, TDX
 from mythos.evidence.note import decode64, encode64
-from mythos.evidence.statement import Json
 from mythos.units import Digest, Instant
 
 COLLATERAL: Final = "collateral.json"

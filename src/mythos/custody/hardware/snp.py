@@ -375,6 +375,7 @@ def _versions(tcb: bytes, tcb_layout: Mapping[str, int]) -> dict[str, int]:
 
 
 def _number(report: bytes, field: slice) -> int:
+    """Read a field of the report as an integer. AMD writes them little-endian."""
     return int.from_bytes(report[field], "little")
 
 

@@ -20,7 +20,7 @@ from mythos.custody.hardware import SHOW, Prover
 from mythos.custody.hardware.machine import LocalProver
 from mythos.custody.messages import LIMIT
 from mythos.errors import AttestationError, MachineError, MythosError
-from mythos.evidence.statement import Json
+from mythos.evidence.canonical_json import Json
 from mythos.units import Digest, Instant
 
 _SECONDS: Final = 60.0

@@ -23,8 +23,8 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from mythos.custody.pod.blocks import BLOCK, EMPTY, RESERVED
 from mythos.custody.pod.disk import Disk
 from mythos.errors import CustodyError, EvidenceError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.predicates import Record
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest
 
 _MAGIC: Final = b"mythos-state/v2\n"

@@ -19,8 +19,8 @@ from msgspec import msgpack
 
 from mythos.custody.pod.disk import Disk
 from mythos.errors import EvidenceError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.predicates import Record
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.units import Digest
 
 _MAGIC: Final = b"mythos-state/v1\n"

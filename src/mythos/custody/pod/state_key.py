@@ -25,9 +25,10 @@ from mythos.custody.messages import sign_message, without_evidence
 from mythos.custody.record import Record
 from mythos.errors import AttestationError, CustodyError, MalformedError, NotTrustedError
 from mythos.evidence.approved_platforms import pod_of
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import Predicate
-from mythos.evidence.statement import Envelope, canonical, parse_canonical
+from mythos.evidence.statement import Envelope
 
 _KEY_NAME_CHARACTERS: Final = 16
 

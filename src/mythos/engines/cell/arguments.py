@@ -26,6 +26,7 @@ _OTHER_SPELLINGS: Final = {
 
 
 def _usual_spellings() -> dict[str, str]:
+    """Turn `_OTHER_SPELLINGS` around, so that each other spelling leads to the usual one."""
     usual: dict[str, str] = {}
     for name, spellings in _OTHER_SPELLINGS.items():
         for spelling in spellings.split():

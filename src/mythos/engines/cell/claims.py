@@ -151,5 +151,6 @@ def _claim(token: int, score: Json) -> Claim:
 
 
 def _keep_likeliest(score: Json, count: int) -> Json:
+    """Return a token's score with only the `count` likeliest of its alternatives."""
     alternatives = sorted(score["top_logprobs"], key=lambda alternative: -alternative["logprob"])
     return score | {"top_logprobs": alternatives[:count]}

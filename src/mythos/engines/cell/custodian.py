@@ -213,6 +213,7 @@ class _Cell:
             await asyncio.sleep(min(_HEALTH_INTERVAL_SECONDS, patience / 4))
 
     def _report(self, stage: str, done: int, total: int) -> None:
+        """Tell the front how far a stage of loading has come."""
         self._channel.send(
             {"kind": "loading", "stage": stage, "done": done, "total": total, "trace": self._trace}
         )
@@ -222,6 +223,7 @@ class _Cell:
         self._loop.call_soon_threadsafe(self._take, frame)
 
     def _take(self, frame: Frame) -> None:
+        """Do what a frame asks. This runs in the thread of the event loop."""
         match frame["kind"]:
             case "generate":
                 self._answers[frame["id"]] = self._loop.create_task(self._answer(frame))
@@ -239,11 +241,13 @@ class _Cell:
                 self._cancel(frame["id"])
 
     def _cancel(self, request_id: str) -> None:
+        """Stop the answer to a request, if it is still running."""
         task = self._answers.pop(request_id, None)
         if task is not None:
             task.cancel()
 
     async def _measure(self, relay: Relay, request_id: str) -> None:
+        """Ask the server how full its cache is, and send that to the front."""
         load = await relay.measure_load()
         fields = None if load is None else asdict(load)
 
@@ -309,6 +313,7 @@ def run_custodian(
 
 
 def _require_adapter_as_in_recipe(open_frame: Frame, recipe: Recipe) -> None:
+    """Require that the front brings an adapter exactly if the recipe's command applies one."""
     has_adapter = bool(open_frame.get("adapter"))
     applies_adapter = any("{adapter}" in word for word in recipe.command)
     if has_adapter != applies_adapter:

@@ -154,6 +154,7 @@ def _apply_edit(devices: Devices, edit: Any) -> None:
 
 
 def _add_mount(devices: Devices, mount: Any) -> None:
+    """Add one mount of a CDI specification, if the host has its source. A file counts as the driver's."""
     host_path = Path(mount["hostPath"])
     sandbox_path = Path(re.sub("^/var/run/", "/run/", mount["containerPath"]))
 

@@ -90,6 +90,7 @@ class PlaintextFolder:
         (self.place / "descriptors").symlink_to(f"/proc/{os.getpid()}/fd")
 
     def _require_free_memory(self) -> None:
+        """Refuse weights that exceed the machine's free memory or a limit of this process."""
         free = min([free_memory(), *memory_limits()])
         if self.total > free:
             raise EngineError(
@@ -101,6 +102,7 @@ class PlaintextFolder:
             )
 
     def _show_in_tmpfs(self) -> None:
+        """Decrypt all files into a new file system in memory, and then make it read-only."""
         size = self.total + _HUGE_PAGE_BYTES * len(self._readers)
         is_kept_out_of_swap = walls.mount_memory(self.place, size, 0o755, huge=True)
         if not is_kept_out_of_swap:
@@ -111,6 +113,7 @@ class PlaintextFolder:
         walls.mount("", self.place, walls.REMOUNT | _DATA_ONLY)
 
     def _show_in_memory_files(self) -> None:
+        """Decrypt each file into an anonymous file in memory, to which the folder holds a link."""
         _require_no_swap()
 
         for descriptor in self._decrypt_all(self._create_link_to_memory_file):
@@ -132,6 +135,7 @@ class PlaintextFolder:
         self._decrypted = done
 
     def _create_file(self, path: Path) -> int:
+        """Create a file that others can only read, and return a descriptor for writing it."""
         return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o444)
 
     def _create_link_to_memory_file(self, path: Path) -> int:
@@ -161,6 +165,7 @@ class PlaintextFolder:
 
 
 def _require_no_swap() -> None:
+    """Refuse a machine with swap, to which the kernel could write decrypted weights."""
     if swap():
         raise MachineError(
             "the plain weights could be written to swap",

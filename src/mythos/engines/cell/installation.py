@@ -121,6 +121,7 @@ def _walk(path: str) -> Iterator[_Entry]:
 
 
 def _describe_all(batch: list[_Entry]) -> list[bytes]:
+    """Describe a batch of the server's files for their digest, reading all through one buffer."""
     buffer = memoryview(bytearray(_READ_BYTES))
     return [_describe(path, status.st_mode, buffer) for path, status in batch]
 

@@ -131,11 +131,13 @@ class _Segments:
                 self._free(key)
 
     def _remember(self, key: _SegmentKey) -> None:
+        """Note that a segment was read, and forget the oldest note if there are too many."""
         self._recently_read[key] = None
         if len(self._recently_read) > self._history_length:
             self._recently_read.popitem(last=False)
 
     def _read_ahead(self, reader: SealedReader, first_index: int) -> None:
+        """Start to decrypt the next segments of a file, except those that are buffered or were just read."""
         end_index = min(first_index + self._segments_ahead, reader.file.layout.segments)
         for index in range(first_index, end_index):
             key = (reader, index)
@@ -143,6 +145,7 @@ class _Segments:
                 self._start_decrypting(reader, index)
 
     def _start_decrypting(self, reader: SealedReader, index: int) -> _Segment:
+        """Give a segment a buffer, and have a thread decrypt it there. The caller holds the lock."""
         if len(self._buffered) >= self._capacity:
             self._free_oldest_idle()
         buffer = self._free_buffers.pop() if self._free_buffers else allocate(self._segment_bytes)
@@ -162,6 +165,7 @@ class _Segments:
                 return
 
     def _free(self, key: _SegmentKey) -> None:
+        """Drop a segment, and keep its buffer for the next one."""
         segment = self._buffered.pop(key)
         self._free_buffers.append(segment.buffer)
 
@@ -214,6 +218,7 @@ class PlainFiles:
                 self._reply(request_id, [], error.errno or errno.EIO)
 
     def _handle(self, operation: int, request_id: int, node_id: int, body: bytearray) -> None:
+        """Answer one FUSE request of the kernel. Only the read of a file decrypts anything."""
         if operation in _UNANSWERED:
             return
 
@@ -225,6 +230,7 @@ class PlainFiles:
             self._reply(request_id, [self._answer(operation, node_id, bytes(body))])
 
     def _reply(self, request_id: int, parts: list[bytes | memoryview], error: int = 0) -> None:
+        """Send the kernel the answer to a FUSE request: these bytes, or the `errno` in `error`."""
         length = _OUT_HEADER.size + sum(map(len, parts))
         header = _OUT_HEADER.pack(length, -error, request_id)
 

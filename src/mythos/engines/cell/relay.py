@@ -140,6 +140,7 @@ class Relay(OpenAIClient):
         return last_frame
 
     def _encode(self, request: Frame) -> bytes:
+        """Return a request as JSON, in which the model's control words are escaped to plain text."""
         return encode_escaped(request, self._control)
 
     def _allowed_body(self, frame: Frame) -> Body:

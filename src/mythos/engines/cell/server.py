@@ -172,6 +172,7 @@ class SandboxedServer:
         (self._stage / "hosts").write_text("127.0.0.1 localhost\n", encoding="ascii")
 
     def _namespace_options(self) -> list[str]:
+        """Return bubblewrap's options for the server's own namespaces, and for its view of /proc."""
         options = ["--unshare-ipc", "--unshare-uts", "--hostname", "localhost"]
         if self._walls.processes:
             return [*options, "--unshare-pid", "--proc", "/proc"]
@@ -327,6 +328,7 @@ class SandboxedServer:
             fcntl.fcntl(pipe_end, fcntl.F_SETFL, os.O_ASYNC)
 
     def _collect_output(self, output: IO[bytes], echo: Callable[[bytes], object] | None) -> None:
+        """Read the server's output until it ends. Keep its last bytes, and pass all to `echo`."""
         while data := os.read(output.fileno(), _READ_BYTES):
             self.tail = (self.tail + data)[-_TAIL_BYTES:]
             if echo is not None:
@@ -375,6 +377,7 @@ class SandboxedServer:
 
 
 def _free_port() -> int:
+    """Return a port on the loopback interface that is unused now."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         _host, port = listener.getsockname()
     return port
@@ -399,4 +402,5 @@ def _outermost(paths: set[str]) -> list[str]:
 
 
 def _is_below_any(path: str, folders: set[str]) -> bool:
+    """Tell whether a path lies inside one of these folders, at any depth."""
     return any(str(parent) in folders for parent in Path(path).parents)

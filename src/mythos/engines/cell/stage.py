@@ -91,9 +91,11 @@ def _set_limits() -> None:
 
 
 def _hard_limit(kind: int) -> int:
+    """Return the value up to which this process may raise a resource limit."""
     _soft, hard = resource.getrlimit(kind)
     return hard
 
 
 def _set_limit(kind: int, value: int) -> None:
+    """Set a resource limit so that the server cannot raise it again."""
     resource.setrlimit(kind, (value, value))

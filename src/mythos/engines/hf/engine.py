@@ -228,6 +228,7 @@ def _end_tokens(generation_config: Any, config: Any) -> Sequence[int]:
 
 
 def _sampling_defaults(generation_config: Any) -> dict[str, Any]:
+    """Return the sampling settings for a request that states none: the model's, or else neutral ones."""
     defaults: dict[str, Any] = dict(_NEUTRAL)
     for field, setting in _DEFAULTS.items():
         value = getattr(generation_config, setting)
@@ -237,6 +238,7 @@ def _sampling_defaults(generation_config: Any) -> dict[str, Any]:
 
 
 def _has_only_attention(model: Any, config: Any) -> bool:
+    """Tell whether every layer is an attention layer, so that none keeps a recurrent state."""
     if getattr(model, "_is_stateful", False):
         return False
 

@@ -80,6 +80,7 @@ class Sampler:
         self._seen[token] = True
 
     def _choose(self, logits: torch.Tensor) -> int:
+        """Draw the next token from the filtered logits, or take the likeliest at a temperature near 0."""
         temperature = self._options.get("temperature", 1)
         if temperature < _GREEDY_BELOW:
             return int(logits.argmax())

@@ -18,7 +18,8 @@ from typing import Any, ClassVar, Final, Self, cast, get_type_hints
 
 from mythos._base.records import Reader, exactly, misread
 from mythos.errors import InputError, MalformedError
-from mythos.evidence.statement import UPGRADE_ADVICE, Json, Statement, Subject, canonical, predicate_type
+from mythos.evidence.canonical_json import UPGRADE_ADVICE, Json, canonical
+from mythos.evidence.statement import Statement, Subject, predicate_type
 from mythos.units import Digest, Flop, Instant
 
 _MAX_DECIMAL_DIGITS: Final = 60
@@ -144,12 +145,14 @@ def _to_json(value: Any) -> Any:
 
 
 def _read_text(value: Any) -> str:
+    """Return a field's value if it is text."""
     if not isinstance(value, str):
         raise misread("text", value)
     return value
 
 
 def _read_integer(value: Any) -> int:
+    """Return a field's value if it is a whole number from 0."""
     # Protocol 2: an integer is not negative, and a boolean is not an integer.
     if type(value) is not int or value < 0:
         raise misread("a whole number from 0", value)

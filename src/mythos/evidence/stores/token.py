@@ -148,6 +148,7 @@ class Token:
 
     @property
     def _identity(self) -> _TokenIdentity:
+        """What tells this token from others: its PKCS#11 library, its label and its serial number."""
         attributes = self.address.attributes
         return _TokenIdentity(
             library=attributes.get("module-path", ""),

@@ -30,7 +30,7 @@ from typing import Any, Final, Self, cast
 from mythos._base.files import private_folder
 from mythos.engines.frames import AnswerFrame
 from mythos.errors import EngineError, InputError, MythosError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.asking.process import completion, end, for_databases, places, said, start, word
 from mythos.hub.asking.requests import written_out
 from mythos.hub.backends.lifecycle import Serving

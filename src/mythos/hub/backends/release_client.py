@@ -19,8 +19,9 @@ from mythos.custody.presence import PresenceMessage
 from mythos.engines import Ended, Frame
 from mythos.errors import GrantError, HubError, NetworkError
 from mythos.evidence import predicates
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.note import SigningKey, encode64
-from mythos.evidence.statement import Json, Subject
+from mythos.evidence.statement import Subject
 from mythos.hub.backends.approvers import ReleaseServices, Replies, ask_all, holders
 from mythos.hub.backends.revocation import announce_presence
 from mythos.hub.backends.site import Site
@@ -167,7 +168,7 @@ class ReleaseClient:
 
         if site.machine is None:
             raise GrantError(
-                "the grant is for hardware that proves itself, and this hub was given none",
+                "the grant requires attestation, and this hub has no attestation device",
                 code="no_hardware",
             )
 

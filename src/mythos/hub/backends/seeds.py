@@ -20,7 +20,7 @@ from mythos._base.files import read_private, write_private
 from mythos.engines import Frame
 from mythos.engines.frames import AnswerFrame, Body, DeltaFrame, pieces_of
 from mythos.errors import EngineError, HubError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.protocol.openai_requests import Request
 from mythos.hub.storage.receipts import CLOSED

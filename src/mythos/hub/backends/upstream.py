@@ -21,7 +21,7 @@ from mythos.engines.frames import Abilities, EngineLoad, FailedFrame
 from mythos.engines.openai_client import OpenAIClient
 from mythos.engines.openai_wire import TEMPLATED
 from mythos.errors import InputError, NetworkError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.protocol.conversation import Request
 from mythos.hub.protocol.fitting import depends_on_abilities

@@ -24,10 +24,10 @@ from mythos._base.http_body import read_body
 from mythos.custody.keys import HpkePublicKey
 from mythos.custody.record import Record as LogRecord
 from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError
+from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
 from mythos.evidence.predicates import Audit
 from mythos.evidence.predicates.codec import Record
-from mythos.evidence.statement import canonical, parse_canonical
 from mythos.evidence.stores import secret_of
 from mythos.hub.backends.seeds import SeedKeys
 from mythos.hub.protocol.errors import Problem

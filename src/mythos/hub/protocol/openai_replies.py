@@ -14,7 +14,7 @@ from json.encoder import encode_basestring
 from typing import Any, Final, Literal, Protocol, cast
 
 from mythos._base import strict_json
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import Json, schema
 

@@ -74,7 +74,7 @@ _SALTS: Final = struct.Struct(f"{SALT}s" * len(LABELS))
 _MARKS: Final = tuple((label, label.encode() + b"\0") for label in LABELS)
 _BYTES: Final = ("request", "requestCommitment", "answer", RESPONSE)
 _canonical: Final = msgspec.json.Encoder(order="sorted").encode
-"""Writes the bytes of `evidence.statement.canonical` in a tenth of its time."""
+"""Writes the bytes of `evidence.canonical_json.canonical` in a tenth of its time."""
 
 _Transcript = dict[str, Any]
 """The keys model, weights, facts, salts, answer; request, or requestCommitment and perhaps stored; and

@@ -44,9 +44,9 @@ from mythos.errors import (
     NetworkError,
     NotTrustedError,
 )
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import VerifyKey
-from mythos.evidence.statement import Json, canonical
 from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import follower

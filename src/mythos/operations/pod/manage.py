@@ -18,9 +18,9 @@ from mythos.custody.hardware import Makers, platforms
 from mythos.custody.hardware.evidence import judge
 from mythos.errors import AttestationError, BadSignatureError, CustodyError, HubError
 from mythos.evidence.approved_platforms import pod_of
+from mythos.evidence.canonical_json import Json
 from mythos.evidence.estate import Card, PublicKey
 from mythos.evidence.note import VerifyKey
-from mythos.evidence.statement import Json
 from mythos.home.party import Party, policy_of
 from mythos.hub import open_store
 from mythos.units import Instant

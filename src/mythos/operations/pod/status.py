@@ -19,7 +19,7 @@ from starlette.types import Receive, Scope, Send
 
 from mythos._base.http_server import HttpServer
 from mythos.errors import MachineError, MythosError
-from mythos.evidence.statement import Json, canonical
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.hub import Serving
 from mythos.hub.backends.lifecycle import APPROVERS_AWAY
 from mythos.hub.serving.answer import EngineState

@@ -27,11 +27,12 @@ from mythos.custody.hardware.machine import LocalProver
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import descriptor_sender, left
+from mythos.home.following_key import FollowingKey
 from mythos.home.hubs import record_start, version_in_use
 from mythos.home.keys import signing_key
 from mythos.home.law import law_of
 from mythos.home.layout import Home, hardware_folder, hub_folder
-from mythos.home.party import FollowingKey, Party, follower
+from mythos.home.party import Party, follower
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
