@@ -59,6 +59,7 @@ def build(values: Path, recipe: Path, out: Path) -> None:
 
     with tempfile.TemporaryDirectory(dir=out, prefix="building-") as folder:
         work = Path(folder)
+        work.chmod(0o700)  # a shared folder would pass its setgid bit on to the guest's folders
 
         print("Collecting the engine, the wheels and Debian's packages ...", file=sys.stderr)
         copy_tree(HERE, work / "recipe")
@@ -98,14 +99,16 @@ def copy_tree(source: Path, target: Path) -> None:
 def copy_engine(recipe_file: Path, root: Path) -> None:
     """Copy the files of the recipe's server from this machine to the same paths in the guest."""
     recipe = read_recipe(recipe_file)
-    if outside := [name for name in recipe.files if not name.startswith("/opt/")]:
-        sys.exit(f"The guest takes a server from /opt alone, and the recipe names {outside[0]}.")
-
     if examine(recipe.files, image=recipe.image).digest != recipe.digest:
         sys.exit(f"This machine's {', '.join(recipe.files)} do not have the digest that {recipe_file} names.")
 
     for name in recipe.files:
-        copy_tree(Path(name), root / name.lstrip("/"))
+        # A link among the files that are already copied must not lead this one onto the guest's programs.
+        target = (root / name.lstrip("/")).resolve()
+        if root / "opt" not in target.parents:
+            sys.exit(f"The guest takes a server from /opt alone, and the recipe names {name}.")
+
+        copy_tree(Path(name), target)
 
 
 def collect_wheels(folder: Path) -> None:

@@ -35,6 +35,10 @@ def evidence(registers):
     return Examined(Digest.of(b"evidence"), quote(registers), ())
 
 
+def with_setting(line):
+    return {"measured": VALUES["measured"] | {"settings": MEASURED["settings"] + line}}
+
+
 def admits(platform, registers):
     try:
         return platforms.match(quote(registers), [], {"tokyo": platform}, {"JP"}) == "tokyo"
@@ -85,6 +89,9 @@ def test_a_shell_reads_the_configuration_as_text(tmp_path):
     ("change", "message"),
     [
         ({"grant": ""}, "need `grant`"),
+        ({"settings": "port = 9000"}, "hold only `grant` and `measured`"),
+        (with_setting("port = 1024"), "a port of at least 1025"),
+        (with_setting("#" * 100_000), "below 90 kB"),
         ({"guest": {"kind": "sev-snp-genoa"}}, "Intel TDX alone"),
         ({"measured": VALUES["measured"] | {"front": MEASURED["front"]}, "guest": TDX}, "needs both"),
         ({"measured": VALUES["measured"] | {"settings": ""}}, "the policy names no addresses"),
@@ -102,10 +109,18 @@ def test_values_that_no_guest_could_run_are_refused(tmp_path, change, message):
         built(tmp_path, VALUES | change)
 
 
-def test_a_recipe_with_gpus_is_refused(tmp_path):
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"devices": ("nvidia.com/gpu=all",)}, "no driver for GPUs"),
+        ({"files": ("/opt/e", "/opt/../usr/lib/mythos/init")}, "needs absolute paths"),
+        ({"command": ("/usr/bin/bash",)}, "needs a program among its files"),
+    ],
+)
+def test_a_recipe_that_does_not_fit_the_guest_is_refused(tmp_path, change, message):
     built(tmp_path)
-    with pytest.raises(InputError, match="no driver for GPUs"):
-        write(tmp_path / "values.yaml", replace(RECIPE, devices=("nvidia.com/gpu=all",)), tmp_path)
+    with pytest.raises(InputError, match=message):
+        write(tmp_path / "values.yaml", replace(RECIPE, **change), tmp_path)
 
 
 @pytest.mark.parametrize("register", ["rtmr1", "rtmr2"])

@@ -20,7 +20,7 @@ from pathlib import Path
 
 import pytest
 from tests.e2e.hosts import network
-from tests.e2e.test_pilot import MACHINES, check_answer, commands, follow, prepare_model
+from tests.e2e.test_pilot import MACHINES, check_answer, commands, follow, machines_for, prepare_model
 from tests.e2e.test_pilot import PAGE as PILOT
 from tests.guest.emulator import FIRMWARE, QEMU
 from tests.manual import ROOT, blocks
@@ -116,13 +116,13 @@ class Rehearsal:
         for host in self.hosts.values():
             host.type(f"mount --bind {self.folder / 'opt'} /opt")
             host.type(f"export PATH=/opt/llama/bin:$PATH XDG_CACHE_HOME={CACHE}")
+            host.type("mkdir ~/pilot && cd ~/pilot")
 
         (self.folder / "resolv.conf").write_text("nameserver 127.0.0.1\n")
         self.hub.type(f"mount --bind {self.folder / 'resolv.conf'} /etc/resolv.conf")
         self.hub.type("dnsmasq --keep-in-foreground --no-resolv --local=/example/ --pid-file= --conf-file= &")
         self.hub.type(f"python {HERE / 'processor.py'} {self.folder} 2> /dev/null &")
 
-        follow(self.hosts, "Before you start")
         prepare_model(self.hosts["developer"].home / "pilot", model, PILOT)
         follow(self.hosts, "2.", "3.", "4.")
 
@@ -136,10 +136,9 @@ class Rehearsal:
                 if command.startswith("mythos cell recipe"):
                     command += SMALL_BUFFERS
 
-                printed += [
-                    self.hosts[name].type(command) for name in (MACHINES if prompt == "each" else [prompt])
-                ]
-                print(f"{prompt}$ {command}\n{printed[-1]}", flush=True)
+                for name in machines_for(prompt, command):
+                    printed.append(self.hosts[name].type(command))
+                    print(f"{name}$ {command}\n{printed[-1]}", flush=True)
 
         return "\n".join(printed)
 
@@ -182,7 +181,8 @@ def build_twice(rehearsal):
     developer, ministry = rehearsal.hosts["developer"], rehearsal.hosts["ministry"]
     clone(developer.home / "source", umask=0o022, written_at=1_000_000_000)
     clone(ministry.home / "source", umask=0o077, written_at=1_500_000_000)
-    ministry.type("umask 077; export TZ=Asia/Tokyo")
+    ministry.type("umask 077; export TZ=Etc/GMT-14; mkdir -m 2770 guest")
+    developer.type("export TZ=Etc/GMT+12")  # their calendars never show the same day
 
     [values] = [block for block in blocks(PAGE) if block.text.startswith("grant:")]
     (developer.home / "pilot/values.yaml").write_text(f"{values.text}\n", encoding="utf-8")

@@ -19,7 +19,7 @@ from mythos._base.records import Reader, exactly, misread
 from mythos.access.countries import country
 from mythos.custody.pod import boot, initdata
 from mythos.custody.pod.initdata import Container, Guest
-from mythos.custody.recipe import FULL, recipe_digest
+from mythos.custody.recipe import FULL, recipe_digest, recipe_problem
 from mythos.errors import InputError
 from mythos.evidence.addresses import Addresses
 from mythos.evidence.hardware_kinds import KINDS, TDX
@@ -42,6 +42,10 @@ _NOT_IN_PODS: Final = frozenset(
     "attested_tls data embeddings engines grant host mirrors peers ray region replica_number upstream".split()
 )
 """Settings that a pod sets itself or cannot support. Any setting that names a file is refused too."""
+_LOWEST_GUEST_PORT: Final = 1025
+"""The front is not root, and its status page takes the port below the hub's."""
+_LONGEST_ARGUMENT: Final = 128 * 1024
+"""Linux starts no program with a longer argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +96,8 @@ def write(values: Path, recipe: Recipe, out: Path, disk: Path | None = None) -> 
     port = _check(measured, recipe)
 
     if measured.front is None and measured.custodian is None:
-        return _write_for_guest(measured, document, recipe, out, disk)
+        _check_for_guest(measured, document, recipe, port)
+        return _write_for_guest(measured, document["grant"], recipe, out, disk)
 
     if disk:
         raise InputError(
@@ -106,10 +111,15 @@ def write(values: Path, recipe: Recipe, out: Path, disk: Path | None = None) -> 
     return _write_for_kata(measured, guest, recipe, port, out)
 
 
-def _write_for_guest(
-    measured: MeasuredValues, document: dict[str, Any], recipe: Recipe, out: Path, disk: Path | None
-) -> ExpectedMeasurement | None:
-    """Write measured.env, from which the guest is built, and for the built disk also expected.json."""
+def _check_for_guest(measured: MeasuredValues, document: dict[str, Any], recipe: Recipe, port: int) -> None:
+    """Refuse values that could mislead an approver who builds from them, or whose guest would not start."""
+    if unknown := sorted(document.keys() - {"grant", "measured", "guest"}):
+        raise InputError(
+            "a guest's values hold only `grant` and `measured`",
+            found=", ".join(unknown)[:200],
+            advice="Indent what belongs below `measured`, and remove the rest.",
+        )
+
     grant = document.get("grant")
     if not isinstance(grant, str) or not grant.isprintable() or not grant:
         raise InputError("a guest's values need `grant`, the name of the model that it is to serve")
@@ -118,9 +128,22 @@ def _write_for_guest(
             "values without container images describe Mythos's own guest, which runs on Intel TDX alone",
             advice="Remove `guest`. For a pod under Kata, add measured.front and measured.custodian.",
         )
+
+    if problem := recipe_problem(recipe):
+        raise InputError(f"the recipe {problem}")
     if recipe.devices:
         raise InputError("the guest has no driver for GPUs", found=", ".join(recipe.devices))
 
+    if port < _LOWEST_GUEST_PORT:
+        raise InputError(f"a guest needs a port of at least {_LOWEST_GUEST_PORT}", found=str(port))
+    if len(measured.encode()) >= _LONGEST_ARGUMENT:
+        raise InputError("a guest's policy and settings must together stay below 90 kB")
+
+
+def _write_for_guest(
+    measured: MeasuredValues, grant: str, recipe: Recipe, out: Path, disk: Path | None
+) -> ExpectedMeasurement | None:
+    """Write measured.env, from which the guest is built, and for the built disk also expected.json."""
     variables = {"MEASURED": measured.encode(), "RECIPE": str(recipe_digest(recipe)), "GRANT": grant}
     configuration = "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items()).encode()
     if disk is None:
