@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shlex
 import socket
 import ssl
@@ -31,6 +32,7 @@ from mythos.hub.http.tls import reloading_context
 from mythos.operations import trust_changes
 from mythos.operations.hosts import parse_host
 from mythos.operations.serve.config import hub_settings
+from mythos.operations.status import status
 
 GROUPS = {"keys": keys.command, "trust": trust.command, "log": log.command, "serve-key": serve_key.command}
 INIT = "trust init --card developer.json --card ministry.json --card hub.json"
@@ -72,8 +74,8 @@ class Machines:
         self.run("hub", f"trust accept {FIRST_ROOT}")
         (self.folder / "first.dsse").unlink()
 
-    def start(self, machine, service):
-        command = [sys.executable, "-m", "mythos", service, "serve", "--home", machine]
+    def start(self, machine, service, *options):
+        command = [sys.executable, "-m", "mythos", service, "serve", "--home", machine, *options]
         process = self.stack.enter_context(subprocess.Popen(command))
         self.stack.callback(process.kill)
         return process
@@ -296,6 +298,61 @@ def test_services_find_each_other_and_a_wrong_host_in_the_log_is_corrected(machi
 
     for machine in ("developer", "ministry"):  # their services read the new trust root by themselves
         wait_until(lambda machine=machine: machines.peers(machine).listed("host").host == "127.0.0.4")
+
+
+@pytest.mark.slow
+def test_a_wrong_host_of_the_witness_is_named_at_its_machine_and_corrected(machines):
+    def warnings(machine):
+        return "\n".join(status(machines.home(machine)).warnings)
+
+    machines.card("ministry", "127.0.0.9")
+    machines.run("developer", INIT)
+    machines.run("ministry", f"trust sign {FIRST_ROOT}")
+    assert re.search(r"the log does not answer .*Connection refused", warnings("ministry"))
+
+    log_service = machines.start("developer", "log")
+    wait_until(lambda: "the log is empty" in warnings("ministry"))
+
+    machines.start("ministry", "release")
+    machines.start("ministry", "witness", "--address", f"https://127.0.0.3:{machines.port - 1}")
+    wait_until(lambda: "If 127.0.0.9 is not this machine, correct its card" in warnings("ministry"))
+    assert "mythos trust policy" not in warnings("developer")
+
+    machines.card("ministry")
+    machines.run("developer", "trust add approver-b --card ministry.json --out moved.json")
+    machines.run("developer", "trust sign moved.json --out moved.dsse")
+    with pytest.raises(MythosError, match="ask its sender for the signed file"):
+        machines.run("ministry", "trust sign next --publish")
+    machines.run("ministry", "trust sign moved.dsse --publish")
+
+    wait_until(lambda: machines.peers("developer").listed("witness").host == "127.0.0.3")
+    log_service.terminate()
+    log_service.wait()
+    machines.start("developer", "log")
+    wait_until(lambda: machines.witnessed("ministry") == 2)
+    assert warnings("ministry") == ""
+
+
+def test_a_country_on_an_approvers_card_does_not_cost_it_its_witness(machines, caplog):
+    machines.card("ministry", options=f"{CARDS['ministry']} --country JP")
+    assert "--country says where a hub is" in caplog.text
+
+    machines.agree()
+    assert machines.peers("hub").witnesses == [f"https://127.0.0.3:{machines.port - 1}"]
+
+
+@pytest.mark.parametrize(("party", "hub"), [("hots", None), ("host", "tokyo")])
+def test_status_says_that_it_found_no_hub_of_that_name(machines, party, hub):
+    [warning] = status(machines.home("hub"), party, hub).warnings
+    assert "no hub was examined" in warning
+
+
+def test_an_api_key_that_no_running_hub_will_know_is_warned_of(machines):
+    machines.agree()
+
+    assert "warning" not in machines.run("hub", "serve-key new --name acme")
+    assert "no hub 'tokyo' has run here" in machines.run("hub", "serve-key new --name acme --hub tokyo")
+    assert "the hub host runs on 127.0.0.4" in machines.run("developer", "serve-key new --name acme")
 
 
 def test_a_hub_listens_at_its_listed_host_unless_its_operator_chooses(machines, caplog):

@@ -291,7 +291,9 @@ def test_a_ministry_with_a_backup_older_than_the_grant_gets_its_share_again(depl
     assert re.search(
         r"^mythos_release_share_missing\S+ 1$", deployment.metrics("release-approver-b"), re.MULTILINE
     )
-    deployment.run("developer", remedy[1])
+    mistyped = deployment.command("developer", f"{remedy[1]} --release aprover-b=https://127.0.0.3:1")
+    deposited = subprocess.run(mistyped, cwd=deployment.folder, capture_output=True, text=True, check=True)
+    assert "--release aprover-b is not used" in deposited.stderr
 
     deployment.stop("hub")
     deployment.start("hub")

@@ -41,6 +41,8 @@ def command(folder: Path, keep: int | None, home: Home) -> None:
         "plainKeys": (plain := backup.plain_keys),
         "removed": [path.name for path in expired],
     }
-    line = f"{backup.folder}: {len(backup.files)} files, {size.human}, the log to entry {backup.entries}"
+    line = f"{backup.folder}: {len(backup.files)} files, {size.human}"
+    if backup.entries:
+        line += f", the log to entry {backup.entries}"
     line += f"; {plain or 'no'} private keys unencrypted"
     emit(document, line)

@@ -47,6 +47,9 @@ def command(backup: Path, replica: Path | None, accept_loss: bool, home: Home) -
             f"To replace the original instead, move it aside and restore again."
         )
 
+    if replica and not done.has_history:
+        say("warning: --replica is not used, because this backup has neither a log nor a hub")
+
     later = ""
     if done.replica:
         later = f"; the next start recovers later changes from {done.replica}"

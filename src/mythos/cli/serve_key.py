@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from mythos.cli._options import as_option, home_option, hub_option, json_option
-from mythos.cli._output import emit
+from mythos.cli._output import emit, say
 from mythos.errors import InputError
 from mythos.home.layout import Home, hub_folder
 
@@ -75,6 +75,7 @@ def new(
     if country is not None and not country_codes(country):
         raise InputError("--country takes ISO 3166-1 codes", expected="JP, or JP,KR", found=country)
     _require_hub(home, party)
+    _warn_if_no_hub_is_here(home, party, hub)
     countries, now = country and ",".join(country_codes(country)), Instant.now()
     ends = None if days is None else now.plus(days * 86_400)
     with open_store(hub_folder(home, party, hub), exclusive=False) as store:
@@ -98,6 +99,20 @@ def _require_hub(home: Home, party: str) -> None:
             expected=" or ".join(f"--as {name}" for name in hubs),
             code="no_party",
         )
+
+
+def _warn_if_no_hub_is_here(home: Home, party: str, hub: str | None) -> None:
+    """A key may be made before its hub's first start, so a mistyped name or machine cannot be refused."""
+    from mythos.home.peers import find_peers
+    from mythos.operations.serve.replicas import is_issuer
+
+    peers = find_peers(home)
+    listed = peers.listed(party)
+
+    if listed and party not in peers.parties and not is_issuer(home, party):
+        say(f"warning: the hub {party} runs on {listed.host}, and does not know a key that is made here")
+    elif hub and not (home.path / party / "hubs" / hub).exists():
+        say(f"warning: no hub {hub!r} has run here. Only `mythos serve --hub {hub}` will accept this key.")
 
 
 @command.command(name="list")

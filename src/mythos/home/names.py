@@ -7,6 +7,7 @@ party knows; an ambiguous one is an error.
 from __future__ import annotations
 
 import contextlib
+import logging
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -26,6 +27,8 @@ from mythos.units import Digest, Instant
 
 SHORTEST: Final = 6
 """The minimum number of digits in a prefix, chosen so that a typo is unlikely to match anything."""
+
+_LOG: Final = logging.getLogger(__name__)
 
 SHORT: Final = 12
 _SHOWN: Final = 5
@@ -185,3 +188,12 @@ def _verified(party: Party) -> Iterator[Statement]:
                 entry, trust = admit(policy, trust, index, data)
                 if entry.trusted:
                     yield entry.statement
+
+
+def warn_of_unknown_approvers(given: Iterable[str], record: Record) -> None:
+    """Warn of a `--release` whose name is mistyped, since the usual address is then used in its place."""
+    known = {key_id.partition("+")[0] for key_id in record.keys}
+    for name in sorted(set(given) - known):
+        _LOG.warning(
+            "warning: --release %s is not used, because the trust root has no key of that name", name
+        )

@@ -441,6 +441,7 @@ def issue(
     wanted, view = read_request(file.read_bytes()), party.follower()
     record, now = view.update(), Instant.now()
     key, first = party.key_in(record), record.grant_of(wanted)
+    names.warn_of_unknown_approvers(releases or {}, record)
     quorum = _quorum(wanted, record, now)
     reason = "this request was already granted, and that grant's key shares are not in this data directory"
     if first and keys is None and not owner.shares_of(party.home.party(party.name), wanted).exists():

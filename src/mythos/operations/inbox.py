@@ -285,7 +285,15 @@ def root_file(party: Party, target: str) -> Path:
         return Path(target)
     if target != "next" and not target.removeprefix("sha256:").isalnum():
         raise InputError(f"there is no file {target}")
-    waiting = read_and_warn(party, party.follower().update()).roots
+
+    try:
+        record = party.follower().update()
+    except MythosError as error:
+        if error.code == "not_witnessed":
+            error.advice = "Until then, ask its sender for the signed file, and name that file instead."
+        raise
+
+    waiting = read_and_warn(party, record).roots
     digest = names.resolve(target, "waiting trust roots", lambda: [(digest, "next") for digest in waiting])
     if digest not in waiting:
         raise InputError("no such trust root is waiting", found=str(digest))

@@ -265,8 +265,12 @@ def card(
     country = checked_country(country, where="--country") if country else None
     made = Card(1, organisation, country, keys, witnesses)
 
+    is_approver = party.name.startswith("approver")
+    if country and is_approver:
+        _LOG.warning("warning: --country says where a hub is, so it means nothing on an approver's card")
+
     if host is not None:
-        is_hub = bool(country) or party.name.startswith(("host", "hub"))
+        is_hub = party.name.startswith(("host", "hub")) or (bool(country) and not is_approver)
         witness = None if is_hub else _witness_beside(party)
         machine = hosts.describe_host(
             party, organisation, host, is_hub=is_hub, witness=witness and witness.name

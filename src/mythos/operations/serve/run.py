@@ -32,6 +32,7 @@ from mythos.home.hubs import record_start, version_in_use
 from mythos.home.keys import signing_key
 from mythos.home.law import law_of
 from mythos.home.layout import Home, hardware_folder, hub_folder
+from mythos.home.names import warn_of_unknown_approvers
 from mythos.home.party import Party, follower
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
@@ -123,7 +124,8 @@ def serve_hub(
                 view = follower(home, client, party, settings.mirrors)
                 signer = FollowingKey(Party(home, party), view)
                 with suppress(MythosError):  # `check_roles` and the first load of the model report the error
-                    view.update()
+                    approvers = [item.partition("=")[0] for item in settings.releases]
+                    warn_of_unknown_approvers(approvers, view.update())
                 check_roles(view, signer.verify_key, sealed=model is not None)
                 key_use.check(client, view.monitor)
                 if not settings.directives:

@@ -52,12 +52,18 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
     log = _log_address(peers, starts, hub_start)
 
     report = Status(str(home.path), services.running(home, starts, folder), _disk(home))
+    _check_names(report, home, folder, party, hub)
+
     log_status = services.ask_log(log)
+    is_log_reachable = not isinstance(log_status, MythosError)
     mirrors = [Mirror(mirror) for mirror in (str(home.path / "log"), *settings.mirrors)]
 
     with Mirrored(log, mirrors, timeout=ANSWER_SECONDS) as client:
         view = follower(home, client) if home.policy.exists() else None
-        record = _read_log(report, view, is_reachable=log_status is not None)
+        # A new log has nothing to read until it is witnessed, and another warning says what it waits for.
+        is_new = _awaits_witnesses(home, log_status) and not last_read(home, peers.parties, log)
+        record = None if is_new else _read_log(report, view, is_reachable=is_log_reachable)
+
         known = record or (last_read(home, peers.parties, log) if view else None)
         survey = Survey(home, peers, starts, folder, hub_start, log, known, Instant.now())
 
@@ -67,7 +73,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
             examine_hub(report, survey, settings, view if record else None, party, hub)
 
     services.examine(report, survey, log_status)
-    duties.examine(report, survey, is_log_reachable=log_status is not None)
+    duties.examine(report, survey, is_log_reachable=is_log_reachable)
     _examine_files(report, survey, settings)
     return report
 
@@ -75,6 +81,24 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
 def is_home(home: Home) -> bool:
     """Whether Mythos has made this folder."""
     return any((home.path / name).exists() for name in ("format", "trust.policy", "life.json"))
+
+
+def _check_names(report: Status, home: Home, folder: Path, party: str, hub: str | None) -> None:
+    """Warn of a mistyped `--as` or `--hub`, with which a monitor would watch nothing and see no warning."""
+    if folder.exists() or (party == "host" and hub is None):
+        return
+
+    missing = f"party {party!r}" if hub is None else f"hub {hub!r} of the party {party!r}"
+    report.warnings.append(f"{home.path} has no {missing}, so no hub was examined. Check --as and --hub.")
+
+
+def _awaits_witnesses(home: Home, log_status: dict[str, Any] | MythosError) -> bool:
+    """Whether no entry is witnessed, as the log says or, if it is stopped, as its files here do."""
+    if not isinstance(log_status, MythosError):
+        return not log_status["witnessed"]
+
+    files = home.path / "log"
+    return (files / "checkpoint").exists() and not (files / "witnessed").exists()
 
 
 def _hub_start(home: Home, folder: Path) -> dict[str, Any]:

@@ -43,19 +43,21 @@ def running(home: Home, starts: Mapping[str, ServiceStart], hub_folder: Path) ->
     return [*supervised, *sorted(recorded | others)]
 
 
-def ask_log(address: str) -> dict[str, Any] | None:
-    """Return the log's own status, or None if it does not answer."""
-    with contextlib.suppress(MythosError), LogClient(address, timeout=ANSWER_SECONDS) as client:
-        return client.status()
-    return None
+def ask_log(address: str) -> dict[str, Any] | MythosError:
+    """Return the log's own status, or the reason why it does not answer."""
+    try:
+        with LogClient(address, timeout=ANSWER_SECONDS) as client:
+            return client.status()
+    except MythosError as error:
+        return error
 
 
-def examine(report: Status, survey: Survey, log_status: dict[str, Any] | None) -> None:
+def examine(report: Status, survey: Survey, log_status: dict[str, Any] | MythosError) -> None:
     """Add this home's stopped services, the log, the witnesses and the release services to a report."""
     own = _own_services(survey)
     stopped = {name: start for name, start in own.items() if name not in report.running}
 
-    if log_status:
+    if not isinstance(log_status, MythosError):
         report.log = {
             "reachable": True,
             "entries": log_status["acknowledged"],
@@ -78,10 +80,12 @@ def examine(report: Status, survey: Survey, log_status: dict[str, Any] | None) -
         command = _start_unit(unit) if unit else "mythos serve"
         report.warnings.append(f"the hub is not running, so no tenant gets an answer. Start it: {command}")
 
-    if log_status:
+    if not isinstance(log_status, MythosError):
         _examine_log(report, survey, log_status)
     elif "log" not in stopped and (survey.home.policy.exists() or "hub" in report.running):
-        report.warnings.append(f"the log does not answer at {survey.log}. {survey.without_checkpoints()}")
+        report.warnings.append(
+            f"the log does not answer at {survey.log} ({_cause(log_status)}). {survey.without_checkpoints()}"
+        )
 
     _examine_release_services(report, survey, own)
 
@@ -153,6 +157,13 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
 
     if not survey.keeps_log:
         report.peers.append({"name": "log", "address": survey.log, "reachable": True})
+        _examine_own_witnesses(report, survey, log_status)
+
+    if not log_status["acknowledged"] and survey.record is None:
+        report.warnings.append(
+            "the log is empty, so no grant can be issued. The approver who signed the first trust root last "
+            "publishes it: mythos release serve"
+        )
 
     # An approver or a witness can do nothing about another party's witness, and does not stop without it.
     if not survey.keeps_log and not report.hub:
@@ -172,6 +183,19 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
             consequence = survey.without_checkpoints()
             report.warnings.append(
                 f"the witness {address} does not cosign: {problem}. {_if_needed(consequence)}"
+            )
+
+
+def _examine_own_witnesses(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:
+    """Warn of a witness that runs here but that the log cannot use, as after a card with a wrong host."""
+    for service in survey.peers.own:
+        problem = log_status["witnesses"].get(service.address, {}).get("problem")
+        if problem and service.name in report.running:
+            report.warnings.append(
+                f"the witness {service.name} runs, but the log gets no cosignature from it: {problem} "
+                f"{_if_needed(survey.without_checkpoints())} Open port {service.port} to the log. If "
+                f"{service.host} is not this machine, correct its card, as "
+                "docs/approver/change-the-parties.md describes."
             )
 
 
