@@ -11,23 +11,17 @@ The verifier key that is made next refuses a 32-byte key of any other type:
 A root of format 1 names no witness's organisation, so its notice was refused just before:
   - "evidence/trust_rotation.py _is_agreed: or not before.has_format_2"
 Without a trust root no entry is admitted, so the other operand or an earlier check refuses. The operand is there for the type checker:
-  - "custody/grant.py _check_approval: or trust is None"
-  - "custody/pod/state_key.py pair_keys: or record.trust is None"
+  - "custody/grant.py _check_signer: or trust is None"
+  - "custody/pod/state_key.py _open_answer: or record.trust is None"
 Without a grant there is no share to match, which the next operand refuses:
-  - "custody/approver.py Approver.deposit: or logged is None"
+  - "custody/approver.py Approver.deposit: or grant is None"
 An empty key is no key of the hub, so this only saves a look-up:
   - "hub/http/auth.py Authenticator.of_key: if not key"
-An unknown session has the expiry 0, which the next operand refuses:
-  - "hub/http/sessions.py Sessions.key: or not key"
 The check of replicas refuses a request without an opening, with the same code:
   - "custody/approval.py _check_limits: or not request.max_opens"
-Parsing accepts only the one spelling of a verifier key:
-  - "custody/approval.py _check_hub: or str(named) != hub.key"
 With the right signer, `verify` either returns that signer or raises. The call is the check, and vectors with forged signatures test it:
-  - "custody/release.py require_from_hub: or envelope.verify([hub]) != (hub.id,)"
+  - "custody/release.py require_from_hub: if envelope.verify([hub_key]) != (hub_key.id,)"
 Splitting the key refuses the same organisations, and nothing has left the process by then:
   - "custody/inside.py seal_inside: call check_holders(organisations, root)"
-Without a term nothing counts as signed, which the next operand refuses:
-  - "custody/lease.py Lease.renewed: or term is None"
 The paths must equal the names in the weights' manifest, which were checked when that was read:
-  - "custody/sealed.py _file: call check_names([path])"
+  - "custody/sealed.py _parse_file: call check_names([path])"

@@ -18,7 +18,7 @@ from tests.estate import HPKE, LOG, ZERO, key
 from tests.protocol.scenario import Scenario
 
 from mythos.custody import Approver, EngineRelease, Follower, Record, SealedCheckpoint, checkpoint, copy
-from mythos.custody.approval import check_new, request_digest
+from mythos.custody.approval import check_country_and_release, request_digest
 from mythos.custody.grant import approvals_of, check, check_approvals
 from mythos.custody.hardware import certificates, evidence, machine, nscq, nvidia, snp, tdx
 from mythos.custody.inside import signing_organisation
@@ -44,7 +44,7 @@ DATA = bytes(64)
 def test_a_request_of_version_1_is_not_approved_today_for_a_hub_off_its_route():
     world = World()
     request = replace(world.request(), legs=(Leg("US", "DE", "transfer"),))
-    assert check_new(request, world.record()).code == "other_country"
+    assert check_country_and_release(request, world.record()).code == "other_country"
 
 
 def test_an_approval_counts_only_in_a_role_that_its_signer_holds():

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from mythos.custody.approval import check_new, check_request
+from mythos.custody.approval import check_country_and_release, check_request
 from mythos.custody.grant import check
 from mythos.evidence.predicates import GrantRequest, HubIdentity, Leg
 from mythos.operations.request_review import terms_in
@@ -32,7 +32,7 @@ def test_an_approver_reads_country_and_release() -> None:
     world = World()
     request = world.modern()
     assert check_request(request, world.record()) is None
-    assert check_new(request, world.record()) is None
+    assert check_country_and_release(request, world.record()) is None
     told = shown(request, world)
     assert (told["country"], told["release"]) == (
         "The trust root places the hub in this country: JP.",
@@ -91,15 +91,15 @@ def test_a_request_cannot_put_the_hub_elsewhere() -> None:
 def test_an_older_release_needs_a_reason_that_the_approver_reads() -> None:
     world = World()
     older, newer = world.modern(1, OLD), world.modern(2)
-    assert check_new(newer, world.record()) is None
-    assert code(check_new(older, world.record())) == "older_release"
+    assert check_country_and_release(newer, world.record()) is None
+    assert code(check_country_and_release(older, world.record())) == "older_release"
     assert (
         "OLDER than release 2 of 2026-06-12T12:00:00Z. The reason given: none"
         in shown(older, world)["release"]
     )
     assert granted(older, world) == "older_release"
     said = replace(older, older_release="the newer one is not evaluated yet")
-    assert check_new(said, world.record()) is None
+    assert check_country_and_release(said, world.record()) is None
     assert "not evaluated yet" in shown(said, world)["release"]
     assert granted(said, world) == "granted"
 
@@ -128,7 +128,7 @@ def test_a_request_of_version_1_is_approved_by_todays_rules_and_judged_by_its_ow
     grant = world.grant(request, *leaves)
     world.modern(2)
     assert code(check(grant, world.record(), NOW)) == "granted"
-    assert code(check_new(request, world.record())) == "older_release"
+    assert code(check_country_and_release(request, world.record())) == "older_release"
     assert "OLDER" in shown(request, world)["release"]
 
 

@@ -239,6 +239,7 @@ def request(
     wanted = request_defaults.complete(actor, terms, facts=facts, reset=[_RESETTABLE[name] for name in reset])
     out = out or request_defaults.file_for(actor, wanted)
     made = grants.request(actor, wanted, out, new=new)
+    # Protocol 1, step 1: with its seal and determination in the log, the request is sent to the approvers.
     inbox.send_request(actor, out)
     regimes.warn_of_verdict(actor, made)
     document = {"request": str(out), "digest": str(request_digest(made)), "notAfter": str(made.not_after)}

@@ -204,7 +204,7 @@ def _check_hub(request: GrantRequest, record: Record) -> Refused | None:
 
     # Protocol 7.2, step 15: the hub's key exists and belongs to its organisation, and an export has a target.
     current_key = record.successor(requested_key)
-    if current_key is None or str(requested_key) != hub.key:
+    if current_key is None:
         return Refused("other_hub", f"the hub {hub.name!r} is not in the trust root", requested_key.id)
 
     organisation = record.organisation(current_key.id)
@@ -377,8 +377,13 @@ def route(request: GrantRequest) -> str:
     return ", ".join(f"{leg.from_} to {leg.to} ({leg.act})" for leg in request.legs)
 
 
-def check_new(request: GrantRequest, record: Record, *, before: int | None = None) -> Refused | None:
-    """Check a request for approval now, under the newest rules regardless of its version.
+def check_country_and_release(
+    request: GrantRequest, record: Record, *, before: int | None = None
+) -> Refused | None:
+    """Refuse a hub in another country, and an older release of the model, whatever the request's version.
+
+    These are steps 21 and 27 of section 7.2 of the protocol. A logged request of version 1 is exempt from
+    both, but nobody makes or approves a new one that fails them.
 
     Args:
         request: what is to be approved.

@@ -179,6 +179,7 @@ def _require_keyring_fits(keyring: Keyring, manifest: bytes, granted_hub: str) -
     seal = SealManifest.parse(manifest)
     manifest_digest = Digest.of(manifest)
 
+    # A seal or keyring for `*` suits any hub. At least one of the two names a hub, and only the granted one.
     named_hubs = {keyring.hub, seal.hub} - {ANY_HUB}
     if keyring.manifest != manifest_digest or named_hubs != {granted_hub}:
         raise SealError(

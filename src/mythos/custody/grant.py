@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from mythos.custody.approval import (
     VERSION_WITH_RELEASE,
     Refused,
-    check_new,
+    check_country_and_release,
     check_request,
     request_digest,
     require_in_force,
@@ -182,7 +182,8 @@ def check_approvals(
         return approvers
     statements = list(approvers.values())
 
-    # Protocol 7.3: a request that is not granted yet must be free of revocations too.
+    # Protocol 7.3: no revocation ends the request. For a logged grant, step 2 has already seen to that. This
+    # check is for the owner, who calls this function before there is a grant.
     if refused := _check_not_revoked(request, statements, record):
         return refused
 
@@ -241,8 +242,9 @@ def _check_approval(
         return Refused("left", f"{approval.organisation} no longer has an approver", cite)
 
     # Protocol 7.2, step 27: no newer release was logged before it, or the request says why it is not used.
+    # The call also repeats step 21, for `approvals_of`, which checks approvals without their request.
     if request.version >= VERSION_WITH_RELEASE:
-        refused = check_new(request, record, before=entry.index)
+        refused = check_country_and_release(request, record, before=entry.index)
         if refused:
             return refused
 

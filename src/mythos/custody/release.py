@@ -193,7 +193,7 @@ def decide_renewal(
         return refused
 
     # Protocol 11, step 4: now is at most `headSeconds` after the view's time.
-    view_age = now.since(record.fresh)
+    view_age = now.since(record.time)
     allowed_age = head_seconds(granted.request)
     if view_age > allowed_age:
         reason = (
@@ -226,15 +226,15 @@ def require_from_hub(data: bytes, granted: Granted, requested_at: Instant, now: 
     """Refuse a message that the grant's hub did not sign, or whose time is too far from now."""
     envelope = Envelope.parse(data)
     hub_key = granted.hub_key
-    other_hub = Refused("other_hub", "not signed by the hub that the grant names", str(granted.leaf))
+    refused = Refused("other_hub", "not signed by the hub that the grant names", str(granted.leaf))
 
     # Protocol 10, Comes from the hub, step a: there is exactly one signature, with the ID of the hub's key.
     if envelope.signers != (hub_key.id,):
-        return other_hub
+        return refused
 
     # Protocol 10, Comes from the hub, step b: that signature verifies. `verify` raises if it is wrong.
     if envelope.verify([hub_key]) != (hub_key.id,):
-        return other_hub
+        return refused
 
     # Protocol 10, Comes from the hub, step c: the message's own time is within 300 seconds of now.
     skew = now.since(requested_at)

@@ -257,7 +257,10 @@ def _deny_signals_to_others() -> Rules:
 
 
 def _deny_newer_calls() -> Rules:
-    """Deny calls newer than this filter, including `io_uring`, and calls of another ABI.
+    """Deny all newer calls but a few harmless ones. That includes `io_uring`, and the calls of another ABI.
+
+    A deny list cannot name calls that a later kernel adds. Since Linux 5.1 every new call has a number from
+    `UNIFIED` (424) on, on all architectures, so that whole range is denied except `_ALLOWED_NEWER_CALLS`.
 
     They fail with ENOSYS, so the C library falls back to older calls whose arguments a filter can see: from
     `clone3` to `clone`, and from `openat2` to `openat`.

@@ -144,9 +144,12 @@ class DecodingState:
 
     def finish(self, prompt_tokens: int, cached_tokens: int = 0, *, cancelled: bool = False) -> Finish:
         """Say how the answer ended."""
+        # The text that `flush` feeds last can complete a stop sequence, which `ended` then does not show.
+        has_stopped = self.ended or self._reader.stop
+
         if cancelled:
             reason = "cancelled"
-        elif self.ended or self._reader.stop:
+        elif has_stopped:
             reason = "stop"
         else:
             reason = "length"

@@ -152,7 +152,10 @@ def _library() -> ctypes.CDLL:
 
 
 def _writable(address: int) -> bool:
-    """Tell whether this process may write to an address, without trying it."""
+    """Tell whether this process may write to an address, without trying it, which could crash it.
+
+    `SamplerHook` asks before it replaces a function pointer in llama.cpp's memory.
+    """
     for line in Path("/proc/self/maps").read_bytes().splitlines():
         span, permissions = line.split()[:2]
         start, end = (int(part, 16) for part in span.split(b"-"))

@@ -236,6 +236,8 @@ def _roots_from_consistency_proof(
 
     The proof is the hash of the old tree's last complete subtree, and then that subtree's inclusion proof in
     the new tree. The siblings on the left alone make up the old tree.
+
+    The caller ensures that 0 < `old_size` < `new_size`, and compares both results with the roots it holds.
     """
     subtree_size = old_size & -old_size  # This is the lowest set bit.
     subtree_index = (old_size - 1) // subtree_size

@@ -143,7 +143,7 @@ class Monitor:
                     "the checkpoint belongs to another log", expected=self._origin, found=origin
                 )
 
-            return self._follow(note, since, accept)
+            return self._read_up_to(note, since, accept)
 
     def remembered(self, since: int = 0) -> Reading | None:
         """Return what was read last, by this process or an earlier one, without asking the log."""
@@ -216,7 +216,7 @@ class Monitor:
 
         return log_signatures[0].name
 
-    def _follow(self, note: Note, since: int, accept: Callable[[Reading], object]) -> Reading:
+    def _read_up_to(self, note: Note, since: int, accept: Callable[[Reading], object]) -> Reading:
         """Read the log up to a checkpoint whose signatures are verified. The arguments are as in `read`."""
         checkpoint = Checkpoint.parse(note.text)
 

@@ -1,6 +1,9 @@
 """The offline verifier's checks that dossiers, receipts and log directories have in common.
 
 A check either raises an error, or writes what it has established into the report.
+
+The comments cite the steps by which a release service reads the log, because the verifier makes the same
+checks. It makes them in its own order, and some of its error codes differ.
 """
 
 from __future__ import annotations
@@ -83,6 +86,7 @@ def admit_entries(report: Report, policy: Policy, entries: Iterable[tuple[int, b
 def check_signatures(report: Report, note: Note, checkpoint: Checkpoint, policy: Policy, now: int) -> None:
     """Check that all known signatures verify, that the log signed, and that the witnesses are a quorum."""
     # Protocol 6.3, step 7: there is a trust root, and the checkpoint has the origin of its log.
+    # The log's key must bear that name too, as C2SP tlog-checkpoint recommends.
     trust = report.trust
     if trust is None or trust.origin != checkpoint.origin or trust.log.name != checkpoint.origin:
         raise errors.NotTrustedError("no trust root of this log is in force", found=checkpoint.origin)

@@ -18,7 +18,7 @@ from mythos._base.files import private_folder, write_atomic
 from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
 from mythos.custody import Record, Refused, owner, read_manifest, read_request, request_digest
-from mythos.custody.approval import check_new, check_request, request_bytes
+from mythos.custody.approval import check_country_and_release, check_request, request_bytes
 from mythos.custody.approver import refusal
 from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals, check_for_display
 from mythos.custody.history import check_approvable
@@ -216,7 +216,6 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
             wanted = wanted if _refuse(old, record) else old
     if refused := _refuse(wanted, record):
         raise refusal(refused)
-    # Protocol 1, step 1: with the seal and the determination in the log, the request goes to the approvers.
     write_atomic(out, request_bytes(wanted))
     if wanted.software_only:
         _LOG.warning("%s", say("software-only").text("en"))
@@ -224,7 +223,11 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
 
 
 def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
-    return check_request(wanted, record) or check_new(wanted, record) or check_approvable(wanted, record)
+    return (
+        check_request(wanted, record)
+        or check_country_and_release(wanted, record)
+        or check_approvable(wanted, record)
+    )
 
 
 def read_recipe(path: Path) -> Recipe:

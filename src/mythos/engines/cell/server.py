@@ -349,7 +349,7 @@ class SandboxedServer:
         return status
 
     def cpu_seconds(self) -> float:
-        """Add up the processor time of the server's processes."""
+        """Add up the processor time of the server's processes. While it grows, loading has not stalled."""
         ticks = 0
         for process in self._processes():
             _, _, after_name = read_setting(process / "stat").rpartition(")")
@@ -358,7 +358,10 @@ class SandboxedServer:
         return ticks / os.sysconf("SC_CLK_TCK")
 
     def read_bytes(self) -> int:
-        """Add up what the server's processes have read, by system calls or by paging in mapped files."""
+        """Add up what the server's processes have read, by system calls or by paging in mapped files.
+
+        Like `cpu_seconds`, it tells a server that loads slowly from one that has stalled.
+        """
         total = 0
         for process in self._processes():
             counts = _READ_COUNTS.findall(read_setting(process / "io"))
@@ -366,7 +369,7 @@ class SandboxedServer:
         return total
 
     def _processes(self) -> Iterator[Path]:
-        """Yield the folder in /proc of each of the server's processes."""
+        """Yield the folder in /proc of each of the server's processes, whose counters show its progress."""
         pending = [str(self.process.pid)]
         while pending:
             process = Path("/proc", pending.pop())
