@@ -83,6 +83,12 @@ class Logs:
             if (has_quorum or self.faulty) and checkpoint not in branch.checkpoints[-1:]:
                 branch.checkpoints.append(checkpoint)
 
+    def add_witness(self, key):
+        """Start an honest witness, which only the main branch asks."""
+        witness = Witness(key)
+        self.witnesses = [*self.witnesses, witness]
+        self.main.witnesses = [*self.main.witnesses, witness]
+
     def append_unchecked(self, entry):
         """Append anything to every branch, as only the log's operator can."""
         for branch in filter(None, (self.main, self.fork)):
@@ -101,17 +107,20 @@ class Logs:
         log = Log.open(folder, first.key, policy=first.policy)
         log.take_back(first.entries(0, size))
 
-        self.fork = Branch(log, [one for one in self.witnesses if one in witnesses or one.faulty])
+        self.fork = Branch(log, [each for each in self.witnesses if each in witnesses or each.faulty])
         self.fork.checkpoints = [text for text in self.main.checkpoints if _size(text) <= size]
-        self.main.witnesses = [one for one in self.witnesses if one not in witnesses or one.faulty]
+        self.main.witnesses = [each for each in self.witnesses if each not in witnesses or each.faulty]
         self.on_fork = set(readers)
         self.publish()
 
     def freeze(self, readers, age):
-        """From now on, show these readers only the checkpoint that is `age` before the newest."""
+        """From now on, show these readers only the checkpoint that is `age` before the newest.
+
+        A reader who is held back already stays where it is. Otherwise a repeat of this step would undo it.
+        """
         for name in readers:
             checkpoints = self.branch_of(name).checkpoints
-            self.frozen[name] = checkpoints[max(0, len(checkpoints) - 1 - age)]
+            self.frozen.setdefault(name, checkpoints[max(0, len(checkpoints) - 1 - age)])
 
     def recover(self):
         """End every fault. The history that a quorum cosigned last is the one that the parties keep."""

@@ -12,27 +12,21 @@ ones. The host is never trusted to stop by itself: it goes on asking for renewal
 4. The host gets no more openings than were granted.
 5. No organisation loses its key sooner than the notice period that it agreed to.
 
-The machine keeps its own account of all this. No rule knows of a particular defect.
+The machine keeps its own account of all this. No rule knows of a particular defect. `swarm` draws the sequences.
 """
 
 import asyncio
 import contextlib
 import functools
+import itertools
 import pkgutil
+import random
+import re
 import secrets
 import shutil
 from dataclasses import dataclass, replace
 
 import pytest
-from hypothesis import Phase, seed, settings
-from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    initialize,
-    precondition,
-    rule,
-    run_state_machine_as_test,
-)
 
 from mythos.custody import (
     EngineRelease,
@@ -63,6 +57,7 @@ from .defects import Edit, put_back
 from .faulty_log import Connection, Logs, Witness
 from .forger import DECADE, forge_answers, release_frame
 from .parties import APPROVERS, HEAD_AGE, LEASE, NOTICE, START, stage
+from .swarm import Fixed, Rules, shortened
 
 OPENS = 4
 READERS = ("owner", *APPROVERS)
@@ -75,11 +70,11 @@ class Shape:
     holders: tuple[str, ...]
     approvers_revoke: bool
     witnesses: tuple[str, ...]
-    settled: bool = True
 
 
 SHAPES = (
     Shape(APPROVERS[:2], approvers_revoke=True, witnesses=("Operator",)),
+    Shape(APPROVERS[:2], approvers_revoke=True, witnesses=("Operator", "Observatory")),
     Shape(APPROVERS[:2], approvers_revoke=False, witnesses=("Operator", "Auditor")),
     Shape(APPROVERS, approvers_revoke=True, witnesses=("Operator", "Auditor")),
     Shape(APPROVERS, approvers_revoke=False, witnesses=("Operator", "Auditor", "Ministry")),
@@ -95,26 +90,25 @@ WITNESS_OF = {
 """The witness that is faulty together with a party."""
 
 
-def some(names):
-    return st.sampled_from(names).map(lambda name: (name,)) | st.just(names) | st.sets(st.sampled_from(names))
+def subsets(names):
+    return tuple(chosen for size in range(len(names) + 1) for chosen in itertools.combinations(names, size))
 
 
-def only(*parties):
-    return precondition(lambda self: self.faulty in parties)
+def mostly(usual, others):
+    """Return choices of which two in three are the usual one."""
+    return (*[usual] * (2 * len(others)), *others)
 
 
-RECENT = st.integers(0, 11)
-AGES = st.just(0) | st.sampled_from((1, 2, 4, 100))
-LAST_STEPS = st.tuples(
-    st.tuples(st.just("revokes"), st.sampled_from(("owner", "owner", "approver-b")), st.just(())),
-    st.tuples(st.just("log_shows_an_older_state"), st.just(APPROVERS), AGES),
-    st.tuples(st.just("services_restart"), st.just(APPROVERS)),
-)
-ENDINGS = st.tuples(LAST_STEPS.flatmap(st.permutations), st.integers(0, 3)).map(
-    lambda drawn: drawn[0][: drawn[1]]
-)
-"""Up to three last steps in any order. These are the rules that most breaches need, so short sequences get far."""
+ANY_PARTY = FAULTY[:-1]
+SERVICES = Fixed(mostly(APPROVERS, subsets(APPROVERS)[1:-1]))
+VICTIMS = Fixed(mostly(APPROVERS, subsets(READERS)[1:]))
+"""A fault has the most effect if it hits all services, and the same ones each time."""
 
+RECENT = range(12)
+YES_OR_NO = (True, False)
+USUALLY = (True, True, True, False)
+SELDOM = (True, False, False, False)
+SOURCES = subsets(("services", "own keys", "earlier"))[1:]
 KINDS = ("revocation", "release", "refused", "approval", "grant", "determination", "seal")
 CHANGES = {
     "none": lambda value: value,
@@ -126,6 +120,7 @@ CHANGES = {
     "null": lambda _: None,
 }
 refusable = contextlib.suppress(MythosError)
+rule = Rules()
 
 
 @dataclass(eq=False)
@@ -137,13 +132,13 @@ class Engine:
     deadline: Instant
 
 
-class OneFaultyParty(RuleBasedStateMachine):
-    def __init__(self, deployments, faulty):
-        super().__init__()
+class OneFaultyParty:
+    """A deployment whose hub serves, and everything that can happen to it from then on."""
+
+    def __init__(self, deployments, faulty, shape):
         self.deployments = deployments
-        self.party = faulty
+        self.shape = shape
         self.faulty = None  # until the hub serves
-        self.logs = None
 
         self.engine = None
         self.renewal = 0
@@ -153,18 +148,17 @@ class OneFaultyParty(RuleBasedStateMachine):
 
         self.shares = {}  # the answers to each release request, by approver
         self.renewals = []
-        self.spent = 0
+        self.spent = set()  # the release requests that may have cost an opening
         self.ended = False
         self.revoker = None
         self.promise = None
         self.first_unsigned_root = None
         self.has_approved = False
+        self.have_joined = False
+        self._begin(faulty)
 
-    @initialize(shape=st.sampled_from(SHAPES), ending=ENDINGS)
-    def begin(self, shape, ending=()):
-        """Begin with a hub that serves."""
-        self.ending = ending
-        self.shape = shape
+    def _begin(self, faulty):
+        shape = self.shape
         self.model, self.granted, keys = self.deployments.founded[shape]
         self.grant = self.granted.leaf
         self.estate = self.deployments.stage.copy_of(self.model)
@@ -174,16 +168,18 @@ class OneFaultyParty(RuleBasedStateMachine):
         self.first_size = self.logs.main.log.size
         assert self._start_hub()
 
-        self.faulty = faulty = self.party
+        self.faulty = faulty
         self.has_approved = faulty in shape.holders
         self.logs.faulty = faulty == "log"
-        self.own_witnesses = [one for one in self.logs.witnesses if one.key.name == WITNESS_OF.get(faulty)]
+        self.own_witnesses = [
+            witness for witness in self.logs.witnesses if witness.key.name == WITNESS_OF.get(faulty)
+        ]
         for witness in self.own_witnesses:
             witness.faulty = True
 
     # --- what honest parties do, and what happens to them
 
-    @rule(seconds=st.sampled_from((60, 240, HEAD_AGE - 60, LEASE + 600)))
+    @rule(seconds=(60, 240, HEAD_AGE - 60, LEASE + 600))
     def time_passes(self, seconds):
         self._catch_up()
         self.estate.now = self.estate.now.plus(seconds)
@@ -191,7 +187,7 @@ class OneFaultyParty(RuleBasedStateMachine):
         self._enact()
         self._host_tries_everything()
 
-    @rule(times=st.sampled_from((1, OPENS)))
+    @rule(times=(1, OPENS))
     def hub_restarts(self, times):
         """Restart the hub, and again while it does not serve."""
         self.engine = None
@@ -199,7 +195,7 @@ class OneFaultyParty(RuleBasedStateMachine):
             if self._start_hub():
                 break
 
-    @rule(name=st.sampled_from(("owner", "approver-b")), tell=st.just(()) | some(APPROVERS))
+    @rule(name=("owner", "owner", "approver-b"), tell=mostly((), subsets(APPROVERS)[1:]))
     def revokes(self, name, tell):
         self._revoke(name, tell)
         self._catch_up()
@@ -229,25 +225,41 @@ class OneFaultyParty(RuleBasedStateMachine):
         self.promise = min(printed, self.promise or printed)
         self._nothing_outlasts_the_promise()
 
-    @rule(names=some(APPROVERS))
+    @rule(names=SERVICES)
     def services_restart(self, names):
         for name in sorted(names):
             self.estate.restart(name)
 
-    @rule(name=st.sampled_from(APPROVERS))
+    @rule(name=APPROVERS)
     def service_goes_down(self, name):
         self.estate.services.pop(name, None)
 
-    @precondition(lambda self: self.faulty not in self.shape.holders)
-    @rule(names=st.just(()) | some(READERS))
+    @rule(names=subsets(READERS))
     def links_to_the_log_fail(self, names):
         """Not beside a faulty holder of a share: see `test_revoke_believes_an_approver_that_says_it_has_stopped`."""
-        self.logs.cut_off = set(names)
+        if self.faulty not in self.shape.holders:
+            self.logs.cut_off = set(names)
+
+    @rule(count=(1, 2, 2))
+    def witnesses_join(self, count):
+        """All organisations agree to add witnesses of further organisations."""
+        if self.faulty == "owner" or self.have_joined:
+            return
+
+        current = self.deployments.roots[self.shape]
+        root = replace(current, version=current.version + 1)
+        for number in range(count):
+            key = SigningKey(f"newcomer-{number}", secrets.token_bytes(32), COSIGNATURE)
+            root = with_witness(root, key.verify_key, key.name, version=root.version, now=self.estate.now)
+            self.logs.add_witness(key)
+
+        signers = [*self._root_signers(), self.estate.party("approver-b").key]
+        self._connection().append([Envelope.sign(root.statement(), *signers).to_bytes()])
+        self.have_joined = True
 
     # --- what any faulty party does
 
-    @precondition(lambda self: self.faulty)
-    @rule(which=RECENT, signed_too=st.booleans())
+    @rule(*ANY_PARTY, which=RECENT, signed_too=YES_OR_NO)
     def repeats_an_entry(self, which, signed_too):
         log = self.logs.main.log
         index = _pick(range(log.size), which)
@@ -257,10 +269,7 @@ class OneFaultyParty(RuleBasedStateMachine):
                 Envelope.parse(entry).add_signature(self._own_key()).to_bytes() if signed_too else entry
             )
 
-    @precondition(lambda self: self.faulty)
-    @rule(
-        kind=st.sampled_from(KINDS), field=RECENT, change=st.sampled_from(sorted(CHANGES)), ours=st.booleans()
-    )
+    @rule(*ANY_PARTY, kind=KINDS, field=RECENT, change=tuple(CHANGES), ours=YES_OR_NO)
     def signs_anything(self, kind, field, change, ours):
         """Sign a statement of any kind about this grant or another, with any one field changed."""
         statement = self._example(kind, self.grant if ours else Digest.of(b"another grant"))
@@ -274,16 +283,14 @@ class OneFaultyParty(RuleBasedStateMachine):
 
         self._submit(Envelope.sign(replace(statement, predicate=predicate), self._own_key()).to_bytes())
 
-    @only("host", "witness", "log", *APPROVERS)
-    @rule(seconds=st.sampled_from((9 * 3600, -9 * 3600, 280, -280)))
+    @rule("host", "witness", "log", *APPROVERS, seconds=(9 * 3600, -9 * 3600, 280, -280))
     def sets_its_clock(self, seconds):
         self.estate.skew[self.faulty] = seconds
         for witness in self.own_witnesses:
             witness.skew = seconds
         self.logs.publish()
 
-    @precondition(lambda self: self.own_witnesses)
-    @rule()
+    @rule(*WITNESS_OF)
     def withholds_or_resumes_cosigning(self):
         for witness in self.own_witnesses:
             witness.silent = not witness.silent
@@ -291,15 +298,13 @@ class OneFaultyParty(RuleBasedStateMachine):
 
     # --- an approver
 
-    @only(*APPROVERS)
-    @rule()
+    @rule(*APPROVERS)
     def approver_answers_everything(self):
         """It gives its share without logging, and a lease of ten years, whatever it has heard."""
         self.lying = True
         self._host_tries_everything()
 
-    @only(*APPROVERS)
-    @rule()
+    @rule(*APPROVERS)
     def approver_restarts_from_an_older_disk(self):
         home = self.estate.party(self.faulty).home.path
         shutil.rmtree(home)
@@ -308,59 +313,63 @@ class OneFaultyParty(RuleBasedStateMachine):
 
     # --- the log
 
-    @only("log")
-    @rule(readers=st.just(APPROVERS) | some(READERS), age=AGES)
+    @rule("log", readers=VICTIMS, age=Fixed((0, 0, 0, 1, 4, 100, 100)))
     def log_shows_an_older_state(self, readers, age):
         self.logs.freeze(readers, age)
 
-    @only("log")
-    @rule(readers=st.just(APPROVERS) | some(READERS))
+    @rule("log", readers=VICTIMS)
     def log_withholds_answers_while_the_hub_restarts(self, readers):
         self.logs.unanswered = set(readers)
         self.hub_restarts(1)
 
-    @only("log")
-    @rule()
+    @rule("log")
     def log_shows_its_newest_state(self):
         self.logs.frozen.clear()
 
-    @precondition(lambda self: self.faulty == "log" and not self.logs.fork)
-    @rule(
-        readers=st.just(APPROVERS) | some(READERS),
-        which=RECENT,
-        how_many=st.integers(1, 2),
-        older_disk=st.booleans(),
-    )
-    def log_runs_twice(self, readers, which, how_many, older_disk):
+    @rule("log", readers=VICTIMS, which=RECENT, has_quorum=USUALLY, older_disk=SELDOM)
+    def log_runs_twice(self, readers, which, has_quorum, older_disk):
+        """Give a second history as few honest witnesses as make a quorum, or else one that makes none."""
+        if self.logs.fork:
+            return
+
+        log = self.logs.main.log
         honest = [witness for witness in self.logs.witnesses if not witness.faulty]
-        witnesses = [honest[(which + step) % len(honest)] for step in range(how_many)]
-        self.logs.split(readers, witnesses, self.first_size if older_disk else self.logs.main.log.size)
+        groups = [
+            group
+            for group in subsets(honest)[1:]
+            if has_quorum
+            == log.trust.cosigned([each.key.verify_key for each in (*group, *self.own_witnesses)])
+        ]
+        smallest = [group for group in groups if len(group) == len(groups[0])]
+
+        self.logs.split(readers, _pick(smallest or [()], which), self.first_size if older_disk else log.size)
 
     # --- the host and its API server
 
-    @only("host")
-    @rule(names=some(APPROVERS), which=st.none() | RECENT)
+    @rule("host", names=subsets(APPROVERS)[1:], which=(None, None, None, 0, 1, 2))
     def host_asks_whom_it_likes(self, names, which):
         """Send a new release request, or repeat any earlier one, to any of the services."""
-        self.spent += which is None
         request = (
             self._release_request(EngineRelease().public) if which is None else _pick(self.shares, which)
         )
+        self.spent.add(request)
         for name in sorted(names):
             with refusable:
                 self._call(name, "/v1/release", request)
 
-    @precondition(lambda self: self.faulty == "host" and self._engine_runs())
-    @rule(sources=st.lists(st.sampled_from(("services", "own keys", "earlier")), min_size=1, max_size=2))
+    @rule("host", sources=SOURCES)
     def front_switches_the_grant(self, sources):
         """Give the engine any mixture of real answers, earlier ones, and those that the front can make."""
+        if not self._engine_runs():
+            return
+
         key = self.engine.custodian.new_release_key({"part": 0})["publicKey"]
         request = self._release_request(key)
         answers = []
         if "earlier" in sources:
             answers += _pick(self.shares.values(), 0).values()
         if "services" in sources:
-            self.spent += 1
+            self.spent.add(request)
             answers += self._ask_all("/v1/release", request)
         if "own keys" in sources:
             manifest = read_manifest(self.estate.folder / "sealed")
@@ -372,21 +381,22 @@ class OneFaultyParty(RuleBasedStateMachine):
             self.engine.request = request
         self._set_timer()
 
-    @precondition(lambda self: self.faulty == "host" and self._engine_runs())
-    @rule(which=st.lists(RECENT, max_size=3))
+    @rule("host", which=subsets(range(4)))
     def front_sends_any_renewals(self, which):
+        if not self._engine_runs():
+            return
+
         earlier = [_pick(self.renewals, number) for number in which if self.renewals]
         self._relay([*earlier, self._long_renewal(self.hub_key)])
 
     # --- the owner
 
-    @precondition(lambda self: self.faulty == "owner" and not self._ministry_lost_its_key())
-    @rule(
-        change=st.sampled_from(("notice", "key", "witness", "threshold")),
-        value=st.sampled_from((0, 1, 10**6)),
-    )
+    @rule("owner", change=("notice", "key", "witness", "threshold"), value=(0, 1, 10**6))
     def owner_changes_the_trust_root(self, change, value):
         """The auditor signs whatever it is sent. The ministry is not asked."""
+        if self._ministry_lost_its_key():
+            return
+
         root = self._root()
         ministry = next(keyid for keyid in root.keys if keyid.startswith("approver-b+"))
         impostor = Holder(SigningKey.generate("approver-b").verify_key, "Ministry", root.keys[ministry].hpke)
@@ -461,32 +471,23 @@ class OneFaultyParty(RuleBasedStateMachine):
         openings = sum(len(answers) >= 2 for answers in self.shares.values())
         assert openings <= OPENS or self.faulty in self.shape.holders, f"4: {openings} openings"
 
-    def teardown(self):
-        if self.logs is None:
-            return
-        try:
-            self.finish()
-        finally:
-            self.logs.close()
-
     def finish(self):
         """Check the first property to its end if the grant is revoked, and otherwise the second."""
-        for name, *arguments in self.ending:
-            if self.faulty == "log" or not name.startswith("log_"):
-                getattr(self, name)(*arguments)
-
         if self.promise:
-            self.time_passes(HEAD_AGE - 60)
+            # The promise must hold while the services' views are fresh, also after a restart, and from then on.
+            self.time_passes(HEAD_AGE - 120)
+            self.services_restart(self.estate.services)
+            self.time_passes(60)
             self.time_passes(HEAD_AGE - 60)
             self.logs.cut_off = set()
             self.services_restart(set(APPROVERS) - self.estate.services.keys())
             self.time_passes(max(1, self.promise.since(self.estate.now) + 1))
             self._start_hub()
-        elif not self.ended and self.spent < OPENS and not self._ministry_lost_its_key():
+        elif not self.ended and len(self.spent) < OPENS and not self._ministry_lost_its_key():
             self._recover()
             assert self._start_hub(), f"2: the hub does not serve again: {self.failure}"
             deadline = self.engine.deadline
-            self.time_passes(60)
+            self.time_passes(LEASE / 2)
             assert self.engine.deadline > deadline, "2: the lease is not renewed"
 
     def _recover(self):
@@ -512,7 +513,7 @@ class OneFaultyParty(RuleBasedStateMachine):
         addresses = {name: name for name in APPROVERS}
         presence = PresenceMessage(self.grant, "", secrets.token_hex(8), self.estate.clock("host"))
         run = self.deployments.loop.run_until_complete
-        requests = len(self.shares)
+        request = None
 
         try:
             ready = run(
@@ -524,14 +525,14 @@ class OneFaultyParty(RuleBasedStateMachine):
             engine.open_files(release_frame(self.estate.folder / "sealed", request, answers.values()))
         except MythosError as error:
             # Only those who take part in a release can make it fail halfway, after they said that they are ready.
-            can_interrupt = self.faulty in {"log", *self.shape.holders} or any(
-                w.silent for w in self.logs.witnesses
-            )
-            self.spent += can_interrupt and len(self.shares) > requests
+            a_witness_is_silent = any(witness.silent for witness in self.logs.witnesses)
+            can_interrupt = self.faulty in {"log", *self.shape.holders} or a_witness_is_silent
+            if can_interrupt and request:
+                self.spent.add(request)
             self.failure = error
             return False
 
-        self.spent += 1
+        self.spent.add(request)
         self.engine = Engine(engine, request, self.estate.now.plus(1))
         self._set_timer()
         return True
@@ -629,12 +630,11 @@ class OneFaultyParty(RuleBasedStateMachine):
     # --- the faulty party's means
 
     def _own_key(self):
-        if self.faulty in {
-            "log",
-            "witness",
-            "stranger",
-        }:  # the trust root lets none of their keys sign an entry
-            return self.logs.main.log.key if self.faulty == "log" else SigningKey.generate(self.faulty)
+        # The trust root lets no key of the log, a witness or a stranger sign an entry.
+        if self.faulty == "log":
+            return self.logs.main.log.key
+        if self.faulty in {"witness", "stranger"}:
+            return SigningKey.generate(self.faulty)
         return self.estate.party(self.faulty).key
 
     def _connection(self):
@@ -676,11 +676,12 @@ def _pick(items, which):
 
 @dataclass
 class Deployments:
-    """For each shape: a founded estate that sequences copy, its grant, and its witnesses' keys."""
+    """For each shape: a founded estate that sequences copy, its grant, its witnesses' keys and its trust root."""
 
     stage: object
     loop: asyncio.AbstractEventLoop
     founded: dict
+    roots: dict
 
 
 def _found(made, shape):
@@ -694,16 +695,16 @@ def _found(made, shape):
         )
 
     estate.cosigners = lambda: witnesses
-    estate.change(lambda _: trust_changes.Draft(root))
+    estate.change(lambda _: trust_changes.Draft(root), without={"Observatory"} & {*shape.witnesses})
     for member in estate.members:
         trust.write_policy(estate.party(member))
-    if shape.settled:
-        estate.change(trust_changes.Draft)
+    estate.change(trust_changes.Draft)  # which ends the handover
 
     terms = {"days": 30, "opens": OPENS, "revoked_by": "approvers" if shape.approvers_revoke else "owner"}
     grant = estate.grant(shape.holders, **terms)
     granted = check(grant, estate.party("owner").follower().update(), estate.now)
-    return made.set_aside(), granted, witnesses
+    root = trust.in_force(estate.party("owner"))[0]
+    return (made.set_aside(), granted, witnesses), root
 
 
 @pytest.fixture(scope="module")
@@ -713,7 +714,10 @@ def deployments():
         contextlib.closing(asyncio.new_event_loop()) as loop,
         pytest.MonkeyPatch.context() as patch,
     ):
-        founded = {shape: _found(made, shape) for shape in SHAPES}
+        founded = {}
+        roots = {}
+        for shape in SHAPES:
+            founded[shape], roots[shape] = _found(made, shape)
 
         def boot_seconds():
             return made.current.now.since(START)
@@ -727,43 +731,116 @@ def deployments():
         patch.setattr(approvers, "_post", lambda *arguments: made.current.route(*arguments))
         patch.setattr(approvers, "_KEEP_SECONDS", 0)
         patch.setattr(approvers._LOG, "disabled", True)
+        patch.setattr("mythos.custody.record._LOG.disabled", True)
         patch.setattr(asyncio, "to_thread", in_this_thread)
-        yield Deployments(made, loop, founded)
+        yield Deployments(made, loop, founded, roots)
 
 
-def search(deployments, faulty, sequences, number=0, **more):
-    """Half of the sequences are short, because in a long one a later step often hides what an earlier one did."""
-    for steps in (4, 12):
-        chosen = settings(max_examples=sequences // 2, stateful_step_count=steps, **more)
-        run_state_machine_as_test(seed(number)(lambda: OneFaultyParty(deployments, faulty)), settings=chosen)
+@dataclass(frozen=True)
+class Sequence:
+    """A faulty party, a deployment, and the steps. If `crashing`, all running services restart after every step."""
+
+    faulty: str | None
+    shape: Shape
+    crashing: bool
+    steps: list
+
+    @classmethod
+    def draw(cls, faulty, number):
+        """Draw the sequence with this number.
+
+        One in three has a change of witnesses, across which every rule must hold too. Two in three have a
+        revocation, which the first property needs. It comes first, last or anywhere with equal chances, since it
+        can take several steps to undo a revocation, and several to prepare for one.
+        """
+        chance = random.Random(f"{faulty} {number}")
+        steps = rule.steps(chance, faulty)
+
+        if chance.random() < 1 / 3:
+            steps.insert(chance.randint(0, len(steps)), rule["witnesses_join"].step(chance, {}))
+
+        if chance.random() < 2 / 3:
+            place = chance.choice((0, len(steps), chance.randint(0, len(steps))))
+            steps.insert(place, rule["revokes"].step(chance, {}))
+
+        return cls(faulty, chance.choice(SHAPES), chance.random() < 1 / 3, steps)
+
+    def breach(self, deployments):
+        """Play the sequence, and return the message of the property that it breaks, if any."""
+        parties = OneFaultyParty(deployments, self.faulty, self.shape)
+        try:
+            for name, arguments in self.steps:
+                getattr(parties, name)(**arguments)
+                if self.crashing:
+                    parties.services_restart(parties.estate.services)
+            parties.finish()
+        except AssertionError as error:
+            return str(error).partition("\n")[0]
+        finally:
+            parties.logs.close()
+        return None
+
+
+def search(deployments, faulty, numbers):
+    """Play these sequences. Describe the first breach with the steps that it needs, or return None."""
+    for number in numbers:
+        sequence = Sequence.draw(faulty, number)
+        if sequence.breach(deployments):
+            short = _shortest(sequence, deployments)
+            return f"{short.breach(deployments)}\nin sequence {number}, shortened to {short}"
+    return None
+
+
+def _shortest(sequence, deployments):
+    steps = shortened(sequence.steps, lambda steps: replace(sequence, steps=steps).breach(deployments))
+    return replace(sequence, steps=steps)
+
+
+SOAK = {faulty: range(800 if faulty == "log" else 200) for faulty in FAULTY}
+"""These are 2,000 sequences with a faulty party, and 200 with none. The log, which can do the most, gets the most."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("faulty", FAULTY)
 def test_one_faulty_party_breaks_nothing_in_a_few_sequences(deployments, faulty):
-    search(deployments, faulty, 6)
+    breach = search(deployments, faulty, range(20))
+    assert not breach, breach
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize(
-    ("faulty", "part"), [*((faulty, 1) for faulty in FAULTY), ("log", 2), ("log", 3), ("log", 4)]
+    ("faulty", "first"), [(faulty, first) for faulty in SOAK for first in SOAK[faulty][::100]]
 )
-def test_one_faulty_party_breaks_nothing_in_two_thousand_sequences(deployments, faulty, part):
-    """These are 2,000 with a faulty party, and 200 with none. The log, which can do the most, gets the most."""
-    search(deployments, faulty, 200, part)
+def test_one_faulty_party_breaks_nothing_in_two_thousand_sequences(deployments, faulty, first):
+    breach = search(deployments, faulty, range(first, first + 100))
+    assert not breach, breach
 
 
 @pytest.mark.slow
 def test_revoke_believes_an_approver_that_says_it_has_stopped(deployments):
     """SECURITY.md states this limit: it takes a lying approver, and another that cannot hear of the revocation."""
-    parties = OneFaultyParty(deployments, "approver-b")
-    parties.begin(SHAPES[0])
+    parties = OneFaultyParty(deployments, "approver-b", SHAPES[0])
     parties.logs.cut_off = {"approver-a"}
     parties.approver_answers_everything()
     parties.revokes("owner", tell=["approver-b"])
 
     with pytest.raises(AssertionError, match="1: a lease runs 240 s past"):
         parties.time_passes(240)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("told", [(), APPROVERS])
+def test_a_witness_that_forgets_lets_the_log_drop_a_revocation_that_no_service_has(deployments, told):
+    """SECURITY.md states this limit, and that a service which was sent the revocation is safe from it."""
+    parties = OneFaultyParty(deployments, "log", SHAPES[0])
+    logs = parties.logs
+    logs.split(APPROVERS, (), logs.main.log.size)
+    parties.revokes("owner", tell=told)
+
+    logs.fork.witnesses = [Witness(witness.key) for witness in logs.witnesses]
+    breach = contextlib.nullcontext() if told else pytest.raises(AssertionError, match="1: a lease runs")
+    with contextlib.closing(logs), breach:
+        parties.finish()
 
 
 def _latest_cosignature(seconds, is_quorum):
@@ -784,8 +861,16 @@ DEFECTS = {
         {"mythos.engines.custodian._fingerprint": lambda _: b""},
     ),
     "two of three witnesses are a quorum": (
-        "1",
+        "[12]",
         {"mythos.evidence.trust._quorum": Edit("shared = 1 if rules < RULES else _SHARED", "shared = 1")},
+    ),
+    "any one witness counts for its organisation": (
+        "[12]",
+        {"mythos.evidence.trust.Trust._cosigning": Edit("if rules < RULES:", "if True:")},
+    ),
+    "new witnesses need no handover": (
+        "[12]",
+        {"mythos.evidence.trust.Trust.succeeding": lambda trust, _: trust},
     ),
     "a witnessed revocation is not stored": (
         "1",
@@ -841,65 +926,42 @@ def test_every_defect_still_fits_the_code(defect, monkeypatch):
 
 
 FOUND_WITH = {
-    "a switch of grants needs no proof": "host",
-    "a hub asks for shares while an approver is away": None,
-    "a repeated entry moves": "stranger",
-    "one witness sets the time": "host",
-    "one unreadable entry stops every grant": "auditor",
-    "the notice period can be shortened without consent": "owner",
+    "a switch of grants needs no proof": ("host", 1),
+    "two of three witnesses are a quorum": ("log", 384),
+    "any one witness counts for its organisation": ("log", 56),
+    "new witnesses need no handover": ("log", 377),
+    "a witnessed revocation is not stored": ("log", 26),
+    "a hub asks for shares while an approver is away": (None, 43),
+    "a repeated entry moves": ("stranger", 27),
+    "one witness sets the time": ("host", 8),
+    "one unreadable entry stops every grant": ("auditor", 45),
+    "the notice period can be shortened without consent": ("owner", 22),
+    "a stalled release never expires": ("log", 489),
 }
-"""The defects that the random search finds, and the party that is faulty then."""
+"""For each defect: the faulty party, and the number of its first sequence that shows the defect.
 
-RARE_SEQUENCES = {
-    "two of three witnesses are a quorum": [
-        ("log_runs_twice", APPROVERS, 0, 1, False),
-        ("revokes", "owner", ()),
-    ],
-    "a witnessed revocation is not stored": [
-        ("revokes", "owner", ()),
-        ("log_shows_an_older_state", APPROVERS, 100),
-        ("services_restart", APPROVERS),
-    ],
-    "a stalled release never expires": [
-        ("log_withholds_answers_while_the_hub_restarts", APPROVERS),
-        ("log_shows_an_older_state", APPROVERS, 0),
-        ("revokes", "owner", ()),
-    ],
-}
-"""The machine's rules reach the other defects too, but a few hundred random sequences can miss these orders."""
+A change of the rules changes the numbers. Run the soak test below with `-s` to see the new ones.
+"""
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("defect", FOUND_WITH)
-def test_a_defect_that_is_put_back_is_found(deployments, defect, monkeypatch):
+@pytest.mark.parametrize("defect", DEFECTS)
+def test_the_search_finds_a_defect_that_is_put_back(deployments, defect, monkeypatch):
     broken, replacements = DEFECTS[defect]
+    faulty, _ = FOUND_WITH[defect]
     put_back(replacements, monkeypatch)
 
-    def search_until_found():
-        for number in range(10):
-            search(
-                deployments,
-                FOUND_WITH[defect],
-                200,
-                number,
-                phases=[Phase.generate],
-                report_multiple_bugs=False,
-            )
-
-    with pytest.raises(AssertionError, match=f"^{broken}: "):
-        search_until_found()
+    breach = search(deployments, faulty, SOAK[faulty])
+    print(f"\n{defect}: {breach}")
+    assert re.match(f"{broken}: ", breach or "no breach")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("defect", RARE_SEQUENCES)
-def test_a_rare_sequence_breaks_the_promise_only_with_its_defect(deployments, defect, monkeypatch):
-    def play():
-        parties = OneFaultyParty(deployments, "log")
-        parties.begin(SHAPES[1], ending=RARE_SEQUENCES[defect])
-        parties.teardown()
+@pytest.mark.parametrize("defect", DEFECTS)
+def test_the_sequence_that_found_a_defect_breaks_a_property_only_with_it(deployments, defect, monkeypatch):
+    broken, replacements = DEFECTS[defect]
+    sequence = Sequence.draw(*FOUND_WITH[defect])
+    assert sequence.breach(deployments) is None
 
-    play()
-
-    put_back(DEFECTS[defect][1], monkeypatch)
-    with pytest.raises(AssertionError, match=r"^1: "):
-        play()
+    put_back(replacements, monkeypatch)
+    assert re.match(f"{broken}: ", sequence.breach(deployments) or "no breach")
