@@ -13,7 +13,7 @@ from mythos.evidence.client import LogClient
 from mythos.evidence.estate import with_newest_rules, with_witness, without_key
 from mythos.evidence.trust import Trust
 from mythos.operations import trust, trust_changes
-from mythos.operations.trust_review import losses, outages, weaknesses
+from mythos.operations.trust_review import cautions, losses, outages, weaknesses
 from mythos.units import Digest
 
 from .homes import LOG, homes, sample
@@ -153,6 +153,28 @@ def test_signers_are_told_which_witnesses_a_handover_needs():
     assert "every checkpoint needs those of B and Owner" in weakness
     assert sum("ends the handover" in line for line in outages(handing_over)) == 2
     assert weaknesses(parsed(four).succeeding(handing_over)) == []
+
+
+def test_signers_are_cautioned_when_a_witness_that_counts_is_dropped():
+    two = with_newest_rules(ROOT)
+    three = with_witness(two, key("x", cosigner=True).verify_key, "X", version=2, now=NOW)
+    assert cautions(two, three) == []
+
+    [caution] = cautions(three, two)
+    assert caution.startswith("CAUTION: this drops a witness of X.")
+
+
+def test_nobody_signs_a_trust_root_whose_predecessor_the_log_holds_back():
+    with stage() as made:
+        estate = made.estate()
+        root = trust_changes.begin(estate.party("owner"))
+        draft = estate.folder / "draft.json"
+        signed = estate.folder / "signed.dsse"
+        trust_changes.Draft(replace(root, version=root.version + 1)).write(draft)
+
+        with pytest.raises(NotTrustedError, match="follows one that is not in force"):
+            trust.sign(estate.party("approver-b"), draft, out=signed)
+        assert not signed.exists()
 
 
 def test_nobody_ends_a_handover_that_an_earlier_witness_was_not_shown():

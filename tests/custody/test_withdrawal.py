@@ -1,15 +1,29 @@
-"""What `revoke` promises about a request rests on the witnessed log, and not on the log's word."""
+"""What `revoke` promises rests on the witnessed log, and the services hear of it apart from the log."""
 
 from types import SimpleNamespace
 
 import pytest
 
 from mythos.custody.follower import Follower
+from mythos.errors import NetworkError
 from mythos.evidence.statement import canonical
-from mythos.operations.revocation import revoke
+from mythos.operations import revocation
 from mythos.units import Instant
 
 from .world import KEYS, POLICY, World
+
+
+def withdraw(world, request, folder, address="unix:unknown"):
+    """Withdraw a request as approver-b, in a home that has this address for every release service."""
+    file = folder / "request.json"
+    file.write_bytes(canonical(request.to_dict()))
+    party = SimpleNamespace(
+        home=SimpleNamespace(path=folder, address=lambda service: address.format(service)),
+        client=lambda _patience: world,
+        follower=lambda log: Follower(log, POLICY),
+        key_in=lambda _record: KEYS["approver-b"],
+    )
+    return revocation.revoke(party, str(file), "unlawful")
 
 
 @pytest.mark.parametrize("is_witnessed", [True, False])
@@ -19,15 +33,27 @@ def test_a_request_counts_as_withdrawn_only_once_that_is_witnessed(tmp_path, is_
     world.approve(request, "approver-b")
     world.witnessed = None if is_witnessed else len(world.held)
 
-    file = tmp_path / "request.json"
-    file.write_bytes(canonical(request.to_dict()))
-    party = SimpleNamespace(
-        home=SimpleNamespace(path=tmp_path),
-        client=lambda _patience: world,
-        follower=lambda log: Follower(log, POLICY),
-        key_in=lambda _record: KEYS["approver-b"],
-    )
-
-    result = revoke(party, str(file), "unlawful")
+    result = withdraw(world, request, tmp_path)
     assert result.withdrawn == is_witnessed
     assert (result.readable_until < request.not_after) == is_witnessed
+
+
+def test_a_logged_revocation_also_goes_to_each_service_whose_host_is_known(tmp_path, monkeypatch, caplog):
+    world = World()
+    request = world.request(not_after=Instant.now().plus(86_400))
+    for name in ("approver-a", "approver-b"):
+        world.approve(request, name)
+
+    received = {}
+
+    def post(address, path, message, _timeout):
+        if "approver-a" in address:
+            raise NetworkError("no answer")
+        received[address + path] = message
+
+    monkeypatch.setattr(revocation, "post", post)
+    result = withdraw(world, request, tmp_path, "https://{}.example")
+
+    assert received == {"https://release-approver-b.example/v1/revoke": world.held[result.index]}
+    assert "approver-a can learn of the revocation only from the log" in caplog.text
+    assert result.told == ()

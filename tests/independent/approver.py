@@ -272,8 +272,12 @@ class Approver:
 
     def index(self):
         view = self.follower.refresh()
-        unlogged = self.follower.pending(view)
-        require(not unlogged, "revocation_unlogged", "a revocation is not yet in the witnessed log")
+        pending = self.follower.pending(view)
+        for grant in view.all("grant") if pending else ():
+            is_shown = grants.revocations_of(view, (), grant) or not grants.revocations_of(
+                view, pending, grant
+            )
+            require(is_shown, "revocation_unlogged", "a revocation is not yet in the witnessed log")
         return {"checkpoint": view.checkpoint.note, "index": self.key.sign_note(index_text(view))}
 
     def catch_up(self):

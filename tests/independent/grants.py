@@ -60,14 +60,17 @@ def require_not_ended(view, pending, grant):
         other.raw_predicate.get("request") for other in (*view.all("grant"), *view.unreadable("grant"))
     ]
     replaced = [request.get("replaces") for request in requests if isinstance(request, dict)]
+    reasons = [str(item.raw_predicate.get("reason")) for item in revocations_of(view, pending, grant)]
+    require(not reasons, "revoked", "revoked: " + "; ".join(dict.fromkeys(reasons)))
+    require(grant.leaf not in replaced, "replaced", "a later grant replaces this one")
+
+
+def revocations_of(view, pending, grant):
+    """The revocations that end a grant, among those that the log holds and the `pending` ones."""
     logged = (*view.all("revocation"), *view.unreadable("revocation"))
     revocations = [(revocation, view.root_at(revocation.index)) for revocation in logged]
     revocations += [(revocation, _root_for_pending(view, revocation)) for revocation in pending]
-    reasons = [
-        str(item.raw_predicate.get("reason")) for item, root in revocations if _ends(view, item, root, grant)
-    ]
-    require(not reasons, "revoked", "revoked: " + "; ".join(dict.fromkeys(reasons)))
-    require(grant.leaf not in replaced, "replaced", "a later grant replaces this one")
+    return [revocation for revocation, root in revocations if _ends(view, revocation, root, grant)]
 
 
 def _root_for_pending(view, revocation):

@@ -588,6 +588,7 @@ def checkpoints():
         s.refuse(name, code, grant, checkpoint=str(checkpoint))
     enough = note(witnesses=[*WITNESSES[:2], key("x", cosigner=True)])
     s.renew("without the host's witness, and with an unknown one", grant, opened, checkpoint=str(enough))
+    s.renew("an acknowledged checkpoint that cannot be parsed", grant, opened, acknowledged="garbled")
     s.log.witnessed = head.size - 1
     s.renew("an older checkpoint of the same log", grant, opened)
     s.log.witnessed = None
@@ -962,14 +963,33 @@ def index():
         s.add(Envelope.sign(Statement(about, predicate_type(kind, version), predicate), STRANGER).to_bytes())
     s.add(envelope(Refused(grant.leaf, "a reason", "a_code", NOW), "host"))
     s.holds("entries of other kinds and versions are not judged", grant)
-    listed, checkpoint = Index(), s.log.checkpoint()
+    signs_the_index(s, "the signed index")
+    yield s
+
+    s = Scenario(
+        "index-and-pending", "Section 14. A revocation that is never logged need not stop the index."
+    )
+    grant = s.grant()
+    s.holds("the grant holds", grant)
+    s.step("a direct revocation of nothing", "/v1/revoke", s.revocation(name_digest("nothing")), ACCEPTED)
+    signs_the_index(s, "it ends no grant, so the index is signed")
+    s.step("a direct revocation of the grant", "/v1/revoke", s.revocation(grant), ACCEPTED)
+    s.step("the index would not show it", "/v1/index", None, "revocation_unlogged")
+    s.add(s.revocation(grant))
+    signs_the_index(s, "the log holds another revocation of that grant")
+    yield s
+
+
+def signs_the_index(s, step_name):
+    listed = Index()
     for place, entry in enumerate(s.log.held):
         listed.add(place, payload_of(entry))
+
+    checkpoint = s.log.checkpoint()
     signed = listed.head(Checkpoint.parse(Note.parse(checkpoint).text)).sign(s.signer)
     response = {"status": 200, "json": {"checkpoint": checkpoint, "index": str(signed)}}
     leaves = [canonical([name, *row]).decode() for name, row in sorted(listed.listed.items())]
-    s.step("the signed index", "/v1/index", None, response, indexLeaves=leaves)
-    yield s
+    s.step(step_name, "/v1/index", None, response, indexLeaves=leaves)
 
 
 def shares():

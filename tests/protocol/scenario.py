@@ -179,14 +179,16 @@ class Scenario:
 
     # --- the steps
 
-    def step(self, name, path, body, response, *, checkpoint=None, unreachable=False, **more):
+    def step(
+        self, name, path, body, response, *, checkpoint=None, acknowledged=None, unreachable=False, **more
+    ):
         """Add a step. `response` is a whole response, or the code of a refusal."""
         if isinstance(response, str):
             response = {"status": 403 if response not in _BAD_INPUT else 400, "code": response}
         step = {"name": name, "now": str(self.now)}
         heads = {
             "witnessed": checkpoint or self.log.checkpoint(),
-            "acknowledged": self.log.checkpoint("acknowledged"),
+            "acknowledged": acknowledged or self.log.checkpoint("acknowledged"),
         }
         if unreachable:
             step["unreachable"] = True

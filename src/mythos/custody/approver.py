@@ -366,14 +366,14 @@ class Approver:
         A dossier includes this signature to prove that it omits no relevant entry.
 
         Raises:
-            GrantError: this approver knows of a revocation that is not witnessed yet.
+            GrantError: this approver knows that a grant is revoked, and the witnessed log does not show it.
         """
         record = self.follower.update()
 
-        # Protocol 14: no index is signed while a revocation is pending, since the index would lack it.
-        if pending := record.unlogged():
-            reason = "a revocation is not in the witnessed log yet"
-            raise refusal(Refused("revocation_unlogged", reason, str(Digest(pending[0].leaf))))
+        # Protocol 14: no index is signed that would show a revoked grant as not revoked.
+        if grant := record.revoked_without_witness():
+            reason = "a grant's revocation is not in the witnessed log yet"
+            raise refusal(Refused("revocation_unlogged", reason, str(grant)))
 
         checkpoint, index = self.follower.monitor.listed()
         signed_index = self._signed_indexes.get(checkpoint.text)

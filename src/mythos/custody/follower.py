@@ -19,6 +19,7 @@ from mythos.errors import (
     GrantError,
     LogError,
     MachineError,
+    MalformedError,
     NetworkError,
     NotTrustedError,
     QuorumError,
@@ -257,8 +258,8 @@ class Follower:
 
     def _scan_unwitnessed(self) -> None:
         """Scan entries that are not witnessed yet for revocations, which apply immediately."""
-        # Protocol 6.3, step 9: a failure to fetch them is ignored.
-        with contextlib.suppress(LogError, NetworkError):
+        # Protocol 6.3, step 9: a failure to fetch or to parse them is ignored.
+        with contextlib.suppress(LogError, NetworkError, MalformedError):
             self._hear_acknowledged_entries()
 
         # Protocol 6.4: they are stored durably. On a full disk they still count until the process ends.

@@ -478,6 +478,18 @@ class Record:
 
         return pending
 
+    def revoked_without_witness(self) -> Digest | None:
+        """Return a grant that a pending revocation ends, and no revocation that the log holds."""
+        if not self.unlogged():
+            return None
+
+        for leaf in self.history.grants:
+            revocations = self.history.status(leaf, None).revocations
+            if revocations and not any(revocation.witnessed for revocation in revocations):
+                return leaf
+
+        return None
+
     def _effect_of(self, entry: Entry) -> tuple[Digest, bool, str]:
         """Return what a revocation ends, whether it binds the hub, and the organisation that signed it."""
         revocation = self._predicate(entry, Revocation)

@@ -94,7 +94,8 @@ def revoke(
     }
     approvals = (entry for entry, act in after.all(Approval) if act.request == request_digest(request))
     holders |= {entry.signers[0].partition("+")[0] for entry in approvals}  # it may be granted meanwhile
-    told = _notify_services(party, data, holders, releases or {}, logged=index is not None)
+    releases = releases or {}
+    told = _notify_services(party, data, holders, releases, logged=index is not None)
     if index is None:
         if not told and failure:
             failure.advice = (
@@ -106,6 +107,8 @@ def revoke(
             "NOT IN THE LOG yet (%s); a notified release service will log the revocation later", failure
         )
     else:
+        _send_copies(party, data, holders - {*told, *releases})
+
         # If it is not witnessed in time, the lease's end is computed from `told` alone.
         with contextlib.suppress(MythosError):
             client.wait(index + 1, "witnessed", _PATIENCE)
@@ -202,3 +205,20 @@ def _notify_services(
             problem = str(error) if is_known else f"give its address with --release {name}=ADDRESS"
             _LOG.warning("%s was not notified of the revocation: %s", name, problem)
     return tuple(sorted(told))
+
+
+def _send_copies(party: Party, data: bytes, names: set[str]) -> None:
+    """Send a logged revocation to these services too, if their hosts are known (protocol 12).
+
+    A service that has a copy obeys it even if the log later goes on without it. The answers are not signed,
+    and nobody asked to rely on them, so they do not shorten the time until which the weights are readable.
+    """
+    for name in sorted(names):
+        address = release_address(party, name, {})
+        if address.startswith("unix:"):
+            continue
+
+        try:
+            post(address, "/v1/revoke", data, _PATIENCE)
+        except MythosError as error:
+            _LOG.warning("%s can learn of the revocation only from the log: %s", name, error)

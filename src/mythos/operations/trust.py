@@ -285,7 +285,7 @@ def _as_format_2(party: Party, root: TrustRoot, organisations: Mapping[str, str]
 def _changes(current: TrustRoot, root: TrustRoot, signers: Sequence[str]) -> list[str]:
     """Tell a signer what the next trust root changes, and who loses a power by it."""
     changed = [f"CHANGE {line}" for line in differences(current, root)]
-    return [*changed, *trust_review.losses(current, root, signers)]
+    return [*changed, *trust_review.losses(current, root, signers), *trust_review.cautions(current, root)]
 
 
 def sign(
@@ -320,6 +320,8 @@ def sign(
         raise InputError(
             f"{out} contains signatures for a different trust root", advice="Choose another --out."
         )
+    if current:
+        _refuse_skipped_version(current, root)
     signers = _signers(party, keys, root, current)
     hosts.check_new_hosts(party.home, root, current)
 
@@ -345,6 +347,21 @@ def sign(
     return SignedRoot(out, signed)
 
 
+def _refuse_skipped_version(current: TrustRoot, root: TrustRoot) -> None:
+    """Refuse a trust root whose predecessor the log does not show (protocol 5.2).
+
+    Raises:
+        NotTrustedError: its version is beyond the next one, so nobody can tell what it would change.
+    """
+    if root.version > current.version + 1:
+        raise NotTrustedError(
+            "this trust root follows one that is not in force",
+            expected=f"version {current.version + 1}",
+            found=f"version {root.version}",
+            advice="Ask its author to publish the earlier trust root first, or to draft this one again.",
+        )
+
+
 def _refuse_early_end_of_handover(party: Party, before: Trust, after: Trust) -> None:
     """Refuse to end a handover that the earlier witnesses have not cosigned (protocol 5.2).
 
@@ -359,7 +376,7 @@ def _refuse_early_end_of_handover(party: Party, before: Trust, after: Trust) -> 
         client.wait(client.status()["acknowledged"], "witnessed", _HANDOVER_SECONDS)
 
     witnessed = party.follower().latest().trust
-    if witnessed is None or witnessed.version < before.version:
+    if witnessed != before:
         raise NotTrustedError(
             "the witnesses have changed, and too few of them have cosigned that change",
             expected=f"a witnessed checkpoint with trust root {before.version}",

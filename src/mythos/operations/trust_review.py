@@ -116,6 +116,24 @@ def _losses(old: Trust, new: Trust, name: str) -> Iterator[str]:
         yield f"can no longer sign {', '.join(sorted(acts))}."
 
 
+def cautions(before: TrustRoot, after: TrustRoot) -> list[str]:
+    """Say what to do before a witness that counts is replaced or removed, since its memory goes with it."""
+    old = Trust.parse(before.to_dict())
+    new = Trust.parse(after.to_dict())
+
+    dropped = old.witnessing.keys() - new.witnessing.keys()
+    organisations = sorted({old.witnessing[keyid] for keyid in dropped} & set(old.counted))
+    if not organisations:
+        return []
+
+    caution = (
+        f"CAUTION: this drops a witness of {' and '.join(organisations)}. Unless a successor keeps its "
+        "database, the log could go on without a revocation that it cosigned. Every party should then first "
+        "repeat its revocations with `mythos grant revoke --release`."
+    )
+    return [clean(caution)]
+
+
 def _acts(trust: Trust, name: str) -> set[str]:
     every = {act for role in trust.roles.values() for act in role.acts} - {RULES_ACT}
     return {act for act in every if name in trust.organisations_with(act)}
