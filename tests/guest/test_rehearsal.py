@@ -157,7 +157,7 @@ class Rehearsal:
         self.hub.type("kill $! && wait $!")
 
     def count_releases(self):
-        """Count the log's entries for handing out shares, without which no approver does."""
+        """Count the log's entries for handing out a share, without which neither of the two approvers does."""
         return len(
             re.findall(r"^\s*\d+\s+release\s", self.hosts["ministry"].type("mythos log show"), re.MULTILINE)
         )
@@ -270,11 +270,11 @@ def test_the_guest_is_rebuilt_booted_and_granted_as_printed(smollm2):
         predicted = build_twice(rehearsal)
 
         serve_for_the_first_time(rehearsal, predicted)
-        assert rehearsal.count_releases() == 1
+        assert rehearsal.count_releases() == 2
 
         for dishonest_boot in (boot_a_changed_block, boot_another_command_line, boot_an_older_state):
             dishonest_boot(rehearsal)
-            assert rehearsal.count_releases() == 1
+            assert rehearsal.count_releases() == 2
 
         serve_again_until_revoked(rehearsal)
-        assert rehearsal.count_releases() == 2
+        assert rehearsal.count_releases() == 4
