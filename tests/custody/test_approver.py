@@ -251,6 +251,24 @@ def test_a_release_request_that_the_log_stalled_cannot_be_completed_later(
     assert code(lambda: service.release(request)) == "stale_request"
 
 
+def test_a_missing_share_is_reported_before_the_ended_lease_of_a_stalled_release(tmp_path: Path) -> None:
+    built = memory_deployment(tmp_path, lease_seconds=60)
+    built.deposit()
+    service = built.approvers["approver-a"]
+    request = built.ask(EngineRelease())
+
+    built.world.witnessed = len(built.world.held)
+    with pytest.raises(LogError):
+        service.release(request)
+
+    built.world.witnessed = None
+    built.now = NOW.plus(100)
+    [share] = (service.folder / "shares").glob("*.share")
+    share.unlink()
+
+    assert code(lambda: service.release(request)) == "no_share"
+
+
 def test_a_release_expires_while_the_log_keeps_it_waiting(tmp_path: Path, monkeypatch) -> None:
     built = memory_deployment(tmp_path, lease_seconds=60)
     built.deposit()

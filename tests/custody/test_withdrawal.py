@@ -6,7 +6,7 @@ import pytest
 
 from mythos.custody.follower import Follower
 from mythos.errors import NetworkError
-from mythos.evidence.statement import canonical
+from mythos.evidence.canonical_json import canonical
 from mythos.operations import revocation
 from mythos.units import Instant
 

@@ -23,6 +23,7 @@ from mythos.custody.approval import request_digest
 from mythos.custody.keys import Keyring
 from mythos.custody.messages import RenewalQuorum
 from mythos.custody.sharing import Organisation, split
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.estate import (
     Holder,
     first_root,
@@ -37,7 +38,7 @@ from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, Note, cosign, encode64
 from mythos.evidence.predicates import Leg, Notice, Platform, Recipe, Refused, Role, Seal, Signed
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import Envelope, Statement, Subject, canonical, predicate_type
+from mythos.evidence.statement import Envelope, Statement, Subject, predicate_type
 from mythos.units import Digest
 
 FOLDER = Path(__file__).parents[1] / "vectors" / "protocol"

@@ -23,6 +23,7 @@ from mythos.custody.messages import (
     sign_message,
 )
 from mythos.custody.presence import PresenceMessage
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.estate import policy_text
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
@@ -39,7 +40,7 @@ from mythos.evidence.predicates import (
     SealedFile,
     Share,
 )
-from mythos.evidence.statement import Envelope, Subject, canonical
+from mythos.evidence.statement import Envelope, Subject
 from mythos.units import Digest
 
 SERVICE = "approver-b"

@@ -52,12 +52,13 @@ from mythos.errors import (
     MalformedError,
     NotTrustedError,
 )
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient, idempotency_key
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, SigningKey, decode64
 from mythos.evidence.predicates import Grant, GrantRequest, Release, Share
 from mythos.evidence.predicates import Refused as RefusedStatement
-from mythos.evidence.statement import Envelope, Subject, canonical
+from mythos.evidence.statement import Envelope, Subject
 from mythos.units import Digest, Instant
 
 
@@ -149,8 +150,9 @@ class Approver:
             # Protocol 10, step 12: this service has a sound share and keyring for the grant.
             pair, wrapped, keyring = self._share(decision.granted, request.grant)
 
-            # Protocol 10, step 13: sign a release and store it durably, unless one is stored already.
+            # Protocol 10, step 13: go on with the release that is stored, or else sign one and store it.
             signer = self._signer(record)
+            decision = self._resume_stored_release(decision, record)
             if not self._files.has_release(request.nonce):
                 self._files.store_release(request.nonce, _sign_release(decision, signer))
 
@@ -171,7 +173,7 @@ class Approver:
             return signed_answer
 
     def _decide(self, message: bytes, record: Record, evidence: bytes) -> ReleaseDecision:
-        """Check a release request. One that was interrupted is checked again, and keeps its stored times."""
+        """Check a release request. One that was interrupted after step 13 goes through every step again."""
         request = ReleaseRequest.of(Envelope.parse(message).statement())
         stored = self._files.unanswered_release(request.nonce, Digest.of(message))
         nonce_is_used = self._files.has_release(request.nonce) and stored is None
@@ -193,14 +195,21 @@ class Approver:
         # Protocol 10, step 11: the hub has a place.
         self._require_place(_as_presence(request), decision.granted, record)
 
-        # Protocol 10, step 13: a stored release keeps its number and times, and its lease must still run.
-        if stored is not None:
-            decision = replace(
-                decision, open=stored.open, lease_until=stored.lease_until, decided_at=stored.released_at
-            )
-            self._require_running_lease(decision, record)
-
         return decision
+
+    def _resume_stored_release(self, decision: ReleaseDecision, record: Record) -> ReleaseDecision:
+        """Give a decision the number and times of the release that is stored for its request, if any is."""
+        stored = self._files.unanswered_release(decision.request.nonce, decision.digest)
+        if stored is None:
+            return decision
+
+        resumed = replace(
+            decision, open=stored.open, lease_until=stored.lease_until, decided_at=stored.released_at
+        )
+
+        # Protocol 10, step 13: now is before the stored release's `leaseUntil`.
+        self._require_running_lease(resumed, record)
+        return resumed
 
     def _log_release(self, decision: ReleaseDecision) -> Record:
         """Append the stored release to the log, and return a witnessed view that holds it."""

@@ -33,7 +33,7 @@ from mythos.units import Digest
 
 
 class Follower:
-    """A party's verified view of one log, up to the checkpoint that two witnesses cosigned.
+    """A party's verified view of one log, up to the newest checkpoint that a quorum of witnesses cosigned.
 
     Args:
         log: the log's service.
@@ -111,7 +111,7 @@ class Follower:
         try:
             # Protocol 6.3, step 1: fetch the witnessed checkpoint.
             checkpoint = self._log.checkpoint("witnessed")
-            self._follow(checkpoint)
+            self._advance_rereading_policy(checkpoint)
         except (LogError, NetworkError) as error:
             self._last_failure = error
             self._failures += 1
@@ -133,7 +133,7 @@ class Follower:
                 self._record = self._record.follow(reading)
                 self._acts_read = len(reading.acts)
 
-    def _follow(self, checkpoint: str) -> None:
+    def _advance_rereading_policy(self, checkpoint: str) -> None:
         """Advance to a checkpoint. If its signers are not trusted and the policy has changed, try again."""
         try:
             self._advance(checkpoint)
@@ -156,11 +156,11 @@ class Follower:
 
         before = self._record
 
-        def follow(reading: Reading) -> None:
+        def accept(reading: Reading) -> None:
             self._record = before.follow(reading)
 
-        # Protocol 6.3, steps 2 to 8: the monitor makes steps 2 to 5, and then calls `follow` for the others.
-        reading = self.monitor.read(checkpoint, self._acts_read, accept=follow)
+        # Protocol 6.3, steps 2 to 8: the monitor makes steps 2 to 5, and then calls `accept` for the others.
+        reading = self.monitor.read(checkpoint, self._acts_read, accept=accept)
         self._acts_read += len(reading.acts)
         self._checkpoint = checkpoint
 
@@ -242,7 +242,7 @@ class Follower:
         """Return the newest record, or the last one read, even before a restart, if the log is unreachable.
 
         A checkpoint that lacks the trusted signatures is treated like no response. Callers must check the
-        record's age (`Record.fresh`) before they decide on it.
+        record's age (`Record.time`) before they decide on it.
 
         Raises:
             EvidenceError: a fork, a rollback, or an invalid entry.

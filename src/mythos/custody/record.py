@@ -17,6 +17,7 @@ from itertools import pairwise
 from typing import Any, Final, Generic, Self, TypeVar
 
 from mythos.errors import EvidenceError, InconsistentError, MalformedError, NotTrustedError, QuorumError
+from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.grants import (
     KINDS,
     GrantAct,
@@ -40,7 +41,6 @@ from mythos.evidence.predicates import (
     TrustedKey,
     TrustRoot,
 )
-from mythos.evidence.statement import Json, canonical
 from mythos.evidence.trust import successor
 from mythos.units import Digest, Instant
 
@@ -96,7 +96,7 @@ class Record:
         cosigners: names of the witnesses that cosigned it.
         time: the latest time at or after which a quorum cosigned. It is a lower bound on the current time,
             and the record is known to be current up to then.
-        fresh: the same as `time`.
+        fresh: always equal to `time`. It remains because the released API has it.
         trusts: every trust root with the index where it came into force.
         early: revocations that no witness has cosigned yet, or that were sent directly. They count at once,
             and go on counting if the log loses them, as when it is restored from a backup.
@@ -116,7 +116,7 @@ class Record:
     _roots: tuple[tuple[TrustRoot, frozenset[str]], ...] = field(default=(), kw_only=True, repr=False)
     _repeats: Repeats = field(default_factory=Repeats, kw_only=True, repr=False, compare=False)
     _cosigned_by: Instant = field(default=Instant(0), kw_only=True, repr=False)
-    _cache: _Cache = field(default_factory=_Cache, kw_only=True, repr=False, compare=False)
+    _parsed: _Cache = field(default_factory=_Cache, kw_only=True, repr=False, compare=False)
 
     @classmethod
     def empty(cls, policy: Policy) -> Self:
@@ -316,7 +316,7 @@ class Record:
 
     def _acts_of_kind(self, kind: type[_P]) -> _ActsOfKind[_P]:
         """Sort the acts of a kind into the readable and the unreadable ones, unless that is cached."""
-        cached = self._cache.kinds.get(kind)
+        cached = self._parsed.kinds.get(kind)
         if cached is not None and cached.source is self.acts:
             return cached
 
@@ -332,12 +332,12 @@ class Record:
                 unreadable.append(entry)
 
         acts_of_kind = _ActsOfKind(self.acts, readable, unreadable)
-        self._cache.kinds[kind] = acts_of_kind
+        self._parsed.kinds[kind] = acts_of_kind
         return acts_of_kind
 
     def _predicate(self, entry: Entry, kind: type[_P]) -> _P:
         """Return an entry's predicate, parsed only once. Raise `MalformedError` if it does not fit."""
-        predicates = self._cache.predicates
+        predicates = self._parsed.predicates
         if entry.data not in predicates:
             predicates[entry.data] = kind.of(entry.statement)
         return predicates[entry.data]
@@ -365,7 +365,7 @@ class Record:
     @property
     def history(self) -> GrantHistory:
         """The grants and what ends them. It is cached, because every renewal asks for it."""
-        cached = self._cache.history
+        cached = self._parsed.history
         if (
             cached is not None
             and cached.acts is self.acts
@@ -375,7 +375,7 @@ class Record:
             return cached.history
 
         history = GrantHistory(self._grant_acts(), self.trusts)
-        self._cache.history = _CachedHistory(self.acts, self.early, len(self.trusts), history)
+        self._parsed.history = _CachedHistory(self.acts, self.early, len(self.trusts), history)
         return history
 
     def _grant_acts(self) -> Iterator[GrantAct]:

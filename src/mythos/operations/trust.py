@@ -24,6 +24,7 @@ from mythos.errors import (
     NotTrustedError,
 )
 from mythos.evidence import verifier
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient
 from mythos.evidence.estate import (
     NOTICE,
@@ -37,7 +38,7 @@ from mythos.evidence.note import Checkpoint, Note, SigningKey, VerifyKey, decode
 from mythos.evidence.policy import Policy, admitted
 from mythos.evidence.predicates import Platform, TrustRoot
 from mythos.evidence.recovery import RECOVERY, consequence_of_losing, fatal_losses, refuse_sole_control
-from mythos.evidence.statement import Envelope, Statement, canonical
+from mythos.evidence.statement import Envelope, Statement
 from mythos.evidence.trust import Trust
 from mythos.evidence.trust_rotation import cosigning_times, refuse_weakening, rotate
 from mythos.home.keys import keys_in, own_keys
