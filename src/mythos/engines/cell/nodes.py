@@ -93,10 +93,10 @@ def _option_for_peers(command: Sequence[str]) -> str | None:
         if value not in {None, single_node_value}:
             return f"{option} {value}"[:100]
 
-    local_ranks = option_number(command, "--data-parallel-size-local_ranks")
+    local_ranks = option_number(command, "--data-parallel-size-local")
     all_ranks = option_number(command, "--data-parallel-size") or 1
     if local_ranks is not None and local_ranks < all_ranks:
-        return f"--data-parallel-size-local_ranks {local_ranks}"
+        return f"--data-parallel-size-local {local_ranks}"
 
     has_transfer = any(option_name(word).startswith("--kv-transfer-config") for word in command)
     if has_transfer and any(map(_REMOTE_CACHE.search, command)):
