@@ -260,7 +260,7 @@ def test_a_pod_serves_restores_its_state_and_refuses_a_rolled_back_disk(world, p
     pod.end(front)
     assert not any(secret in pod.disk.read_bytes() for secret in (private, b"acme-holdings", b"SQLite"))
     pod.reach(front := pod.boot(folder, estate.name), "serving")
-    assert ask(pod.url, kept, f"/v1/receipts/{receipt}").status_code == 200
+    wait_until(lambda: ask(pod.url, kept, f"/v1/receipts/{receipt}").status_code == 200)
     converse()
 
     # Without a restart it takes a renewed grant, reports a revocation, and opens again under a new grant.
