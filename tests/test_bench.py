@@ -46,6 +46,7 @@ HELPERS = {
 RUN_ELSEWHERE = {
     "day.py": "hub/test_pace.py",
     "hardware.py": "custody/test_machine.py",
+    "pod_state.py": "pod/test_state.py",
     "regimes_mutation.py": "regimes/test_mutation.py",
 }
 

@@ -511,7 +511,7 @@ def test_a_save_never_falls_into_another_threads_transaction(disk, log):
 
 @pytest.mark.slow
 def test_the_benchmark_of_a_save_runs_at_its_smallest_size(tmp_path):
-    program = Path(__file__).parents[2] / "bench/pod_state.py"
+    program = Path(__file__).parents[2] / "bench" / "pod_state.py"
     arguments = ["--transcripts", "2", "--saves", "1", "--folder", tmp_path, "--json"]
     done = subprocess.run([sys.executable, program, *arguments], capture_output=True, text=True)
 
