@@ -196,7 +196,7 @@ def refusal(
     if status in {HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE, _OVERLOADED}:
         code = "rate_limit_exceeded" if status == HTTPStatus.TOO_MANY_REQUESTS else "overloaded"
         frame = _failed(code, "The model's server takes no more requests for now.")
-        frame["retry"] = _delay(retry_after)
+        frame["retry"] = _retry_seconds(retry_after)
         return frame
 
     if status not in _REFUSING_STATUSES:
@@ -238,8 +238,8 @@ def _failed(code: str, message: str) -> FailedFrame:
     return {"kind": "failed", "code": code, "message": message}
 
 
-def _delay(retry_after: str | None) -> int:
-    """Read a Retry-After header, which holds seconds or a date."""
+def _retry_seconds(retry_after: str | None) -> int:
+    """Return how long the client is told to wait. The server's Retry-After holds seconds or a date."""
     if not retry_after:
         return _DEFAULT_RETRY_SECONDS
 
@@ -381,7 +381,7 @@ class StreamDecoder:
         self._tools_offered = tools
         self._partial_line = bytearray()
         self._bytes_read = 0
-        self._generated = 0
+        self._generated = 0  # pieces received, not tokens; the server's own count comes at the end
 
         self._waiting: deque[Piece | _Call] = deque()  # what no frame has carried yet, in its order
         self._calls_by_index: dict[object, _Call] = {}
@@ -475,7 +475,6 @@ class StreamDecoder:
         self._read(chunk, scores)
 
     def _read(self, chunk: Chunk, scores: list[Json]) -> None:
-        # Some servers count in every event. Reading all those counts would be costly.
         """Take in one event, and add its log probabilities to `scores`."""
         choice = chunk.choices[0] if chunk.choices else None
 

@@ -80,7 +80,8 @@ class LogClient(Peer):
         Args:
             entries: exact envelope bytes (`Envelope.to_bytes()`).
             key: the idempotency key, at most 200 characters. Repeating a call with the same key and bytes
-                returns the same indices, so it is safe to retry. Default: derived from the bytes.
+                returns the same indices, so it is safe to retry. Make it with `idempotency_key`, so that
+                nobody can guess it. Default: derived from the bytes.
 
         Raises:
             LogError: the key was already used for different bytes, or the log cannot accept entries now.

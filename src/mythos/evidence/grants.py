@@ -374,7 +374,8 @@ class GrantHistory:
         ending: list[GrantAct] = []
 
         for revocation in self.revocations(terms):
-            # Protocol 7.3: a revocation ends the grant if its target is this request.
+            # Protocol 7.3: a revocation ends the grant if its target is this request. `revocations` has
+            # dropped unrelated ones, so one that names no grant names this request's digest.
             named_grant = self._grants.get(Digest.parse(revocation.body["grant"]))
             targets_request = named_grant is None or named_grant.terms.digest == terms.digest
 

@@ -30,7 +30,9 @@ def rotate(
 ) -> tuple[Trust, tuple[str, ...]]:
     """Verify a trust root. Return the one in force afterwards, and the signers.
 
-    If an affected organisation did not sign, the new root is only announced, and `before` is returned.
+    If an affected organisation did not sign, the root must name it in `without`, and it must have no veto.
+    The root then comes into force only with a valid `notice`. Without one it is an announcement, and
+    `before` is returned.
 
     Args:
         before: the trust root in force until now.
@@ -79,7 +81,8 @@ def rotate(
     # Protocol 5.3: every signature by a key of either root must verify.
     signers = envelope.verify(trusted_keys)
 
-    # Protocol 5.3: the first root, and one of format 1, is now in force. Any other needs consent.
+    # Protocol 5.3: the first root, and one of format 1, is now in force. Any other needs consent, or a
+    # notice period that has passed.
     if before is None or not after.has_format_2 or _is_agreed(before, after, signers, statement):
         return after, signers
     return before, signers

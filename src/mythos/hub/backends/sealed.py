@@ -656,7 +656,10 @@ class Release:
 
 
 async def _public_keys(engine: Engine, recipe: predicates.Recipe | None) -> tuple[str, str]:
-    """Return a new engine's HPKE keys for the base and for an adapter. A cell first checks its server."""
+    """Return a new engine's HPKE keys for the base and for an adapter. A cell first checks its server.
+
+    The second is empty if the engine takes no adapter.
+    """
     greeting = engine.hello
     if recipe and isinstance(engine, Cell):
         greeting = await engine.prepare(recipe)
