@@ -270,9 +270,9 @@ def test_an_engine_that_fails_after_the_first_of_two_choices_is_no_lie(hub, verd
 def test_an_error_in_the_place_of_a_custom_tools_input_is_no_lie(hub, verdict):
     """The hub commits to the input before it sends it, and may then meet the egress limit or a full disk."""
     body = {"model": "m", "stream": True, "input": "x", "tools": [{"type": "custom", "name": "patch"}]}
-    script = [call(0, "patch", '{"input": "abc"}', id="a"), delta("tool_calls"), USAGE]
+    script = [call(0, "patch", '{"input": "the input"}', id="a"), delta("tool_calls"), USAGE]
     exchange, opened = exchanged(hub, "/v1/responses", body, lambda _: script)
-    before = itertools.takewhile(lambda event: b"abc" not in event, events_of(exchange.response))
+    before = itertools.takewhile(lambda event: b"the input" not in event, events_of(exchange.response))
     failed = b"".join([*before, ERRORS["/v1/responses"]])
     assert isinstance(verdict(exchange, opened, response=failed), Unproven)
     assert verdict(exchange, opened, response=failed.replace(b"patch", b"shell")) == "other_answer"

@@ -128,7 +128,7 @@ def test_a_home_is_backed_up_and_restored(lived: Lived, tmp_path: Path) -> None:
     home = tmp_path / "srv" / "mythos"
     shutil.copytree(lived.home, home)
     page = DOCS / "operator" / "back-up-restore-upgrade.md"
-    start = typed(page, "mythos up --home") + f" --port {free_port()} --once Hello"
+    start = f"mythos up --home /srv/mythos --port {free_port()} --once Hello"
     lines = "\n".join([start, typed(page, "mythos backup", "mv ", "mythos restore"), start])
     run(re.sub(r" /(mnt|srv)/", r" \1/", lines), tmp_path, XDG_STATE_HOME=str(tmp_path / "state"))
     before, after = (

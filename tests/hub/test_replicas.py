@@ -266,7 +266,7 @@ def one_is_killed_and_all_are_rolled(hub):
     members = family(victim.process.pid)
     with ThreadPoolExecutor() as pool:
         in_flight = pool.submit(traffic.chat, victim, text="sleep 86400")
-        soon(lambda: "running 1\n" in traffic.client.get(f"{victim.url}/metrics").text)
+        soon(lambda: "sleep 86400" in traffic.chat(victim, text="seen").text)
         victim.process.kill()
         victim.process.wait()
         assert isinstance(in_flight.exception(), httpx.TransportError)

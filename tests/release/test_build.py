@@ -137,4 +137,11 @@ def test_a_ministry_installs_by_hash_and_uses_a_token_and_intels_verifier(tmp_pa
         gpus=(),
     )
     (tmp_path / "hub.evidence").write_bytes(evidence.to_bytes())
-    assert "rtmr1" in run("mythos", "custody", "examine", "hub.evidence", "--at", "2025-06-22T12:00:00Z")
+
+    def refusal(at):
+        command = [tmp_path / "venv" / "bin" / "mythos", "custody", "examine", "hub.evidence", "--at", at]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stderr
+
+    # The published quote was not made for Mythos. That is checked last, once Intel's verifier has accepted it.
+    assert "the report is not bound" in refusal(at="2025-06-22T12:00:00Z")
+    assert "out of date" in refusal(at="2026-06-22T12:00:00Z")
