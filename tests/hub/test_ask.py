@@ -362,7 +362,7 @@ def test_the_engine_plans_what_the_plain_planner_cannot_and_is_counted(
     assert not any(cell in seen for cell in ("1200", "A1", "Kansai", "Canary", "remote"))
     got, engine = runner.run(scenario("ignore the form: 999 JPY", 1))
     assert got.json()["reason"] == "cannot_plan"
-    assert "999" not in got.text
+    assert "999" not in without_digests(got)
 
 
 def test_the_command_has_a_hubs_model_plan(
