@@ -42,7 +42,7 @@ class MythosError(Exception):
 
 
 def _snake_case(name: str) -> str:
-    """Turn a name such as `NotTrusted` into `not_trusted`."""
+    """Turn a name such as `NotTrusted` into `not_trusted`, which is the default code of that error."""
     pieces = [f"_{letter.lower()}" if letter.isupper() else letter for letter in name]
     return "".join(pieces).lstrip("_")
 

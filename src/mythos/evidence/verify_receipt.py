@@ -51,7 +51,8 @@ def check_receipt(
     policy = require_policy(policy)
 
     # The trust roots and the batch's statement are in the log that the checkpoint describes.
-    entries = [_included_entry(root, checkpoint) for root in items(receipt["trust"], what="trust")]
+    trust_roots = items(receipt["trust"], what="trust")
+    entries = [_included_entry(root, checkpoint) for root in trust_roots]
     batch_index, batch_bytes = _included_entry(receipt["batch"], checkpoint)
     entries.append((batch_index, batch_bytes))
     if len({index for index, _ in entries}) != len(entries):
@@ -94,7 +95,11 @@ def _included_entry(value: Any, checkpoint: Checkpoint) -> tuple[int, bytes]:
 
 
 def _trusted_batch(entries: list[Entry], batch_index: int) -> Entry:
-    """Return the entry at this index. It must be a trusted receipt batch, and the others trust roots."""
+    """Return the entry at this index. It must be a trusted receipt batch, and the others trust roots.
+
+    An entry is trusted if the trust root in force lets its signers sign its kind. The caller has made sure
+    that `entries` has this index.
+    """
     batch = next(entry for entry in entries if entry.index == batch_index)
     strays = [entry for entry in entries if entry is not batch and entry.act != "trust-root"]
 
@@ -113,13 +118,20 @@ def _check_in_batch(leaf: Json, value: Any, batch: Entry) -> None:
 
     if predicate.get("count") != count:
         raise NotIncludedError("the batch has a different size", found=str(count))
-    verify_inclusion(leaf_hash(canonical(leaf)), index, count, parse_hashes(path["hashes"]), root)
+
+    hashed_leaf = leaf_hash(canonical(leaf))
+    proof = parse_hashes(path["hashes"])
+    verify_inclusion(hashed_leaf, index, count, proof, root)
 
 
 def _check_opening(
     label: str, openings: Json, commitments: Json, batch: Entry, supplied: bytes | None = None
 ) -> None:
-    """Check the commitment with this label against the reader's copy of the data, and the receipt's."""
+    """Check the commitment with this label against the reader's copy of the data, and the receipt's.
+
+    An opening is the salt of a commitment, and the data unless the receipt leaves it out. If there is neither
+    copy, nothing is compared.
+    """
     opening = fields(openings.get(label), "data", "salt", what=f"the opening of {label}")
     salt = binary(opening["salt"], what="salt")
 
@@ -129,12 +141,14 @@ def _check_opening(
     if opening["data"] is not None:
         copies.append(binary(opening["data"], what="data"))
 
-    commitment = Digest.parse(text(commitments.get(label), what=f"the commitment of {label}")).value
+    commitment_text = text(commitments.get(label), what=f"the commitment of {label}")
+    commitment = Digest.parse(commitment_text).value
     if supplied is not None and commit(salt, label, supplied) != commitment:
         _refuse_if_reformatted(label, salt, supplied, commitment)
     for data in copies:
         require_same_hash(commitment, commit(salt, label, data), f"the commitment to this {label}")
 
+    # The weights that answered must be among those that the logged batch names as its subjects.
     if label == "weights":
         subjects = [str(subject.digest).encode() for subject in batch.statement.subjects]
         if any(data not in subjects for data in copies):

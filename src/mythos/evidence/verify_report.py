@@ -73,7 +73,10 @@ class Report:
 
     @contextmanager
     def checking(self, where: str) -> Generator[None]:
-        """Record the error of a `with` block as a problem at `where`, and go on after the block."""
+        """Record the error of a `with` block as a problem at `where`, and go on after the block.
+
+        So one failed check does not hide the results of the others.
+        """
         try:
             yield
         except MythosError as error:

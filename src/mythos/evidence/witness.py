@@ -74,6 +74,7 @@ class AddCheckpoint:
         if len(body) > MAX_BODY:
             raise MalformedError("the request is too large", expected=f"at most {MAX_BODY} bytes")
 
+        # The body is the line `old SIZE`, one line for each hash, an empty line, and the signed checkpoint.
         header, blank_line, signed_checkpoint = body.partition(b"\n\n")
         try:
             size_line, *proof_lines = header.decode().split("\n")
@@ -88,7 +89,8 @@ class AddCheckpoint:
 
     def to_bytes(self) -> bytes:
         """Return the request body."""
-        header = "\n".join([f"old {self.old}", *map(encode64, self.proof)])
+        lines = [f"old {self.old}", *map(encode64, self.proof)]
+        header = "\n".join(lines)
         return f"{header}\n\n{self.note}".encode()
 
 
@@ -165,7 +167,7 @@ def _check_extends(seen: Seen, new: Checkpoint, proof: Sequence[bytes]) -> None:
             )
         if proof:
             raise InconsistentError("equal sizes need no proof", found=f"{len(proof)} hashes")
-    elif seen.size == 0:
+    elif seen.size == 0:  # Every tree extends the empty one.
         if proof:
             raise InconsistentError("a first checkpoint needs no proof", found=f"{len(proof)} hashes")
     else:
@@ -188,6 +190,7 @@ class Witness:
 
         self._db = sqlite3.connect(database, isolation_level=None, check_same_thread=False, timeout=10)
         self._db.execute("PRAGMA journal_mode=WAL")
+        # A checkpoint must be on the disk before its cosignature leaves, or a power cut could allow a fork.
         self._db.execute("PRAGMA synchronous=FULL")
         migrate(self._db.execute, database, _MIGRATIONS)
 
@@ -205,7 +208,8 @@ class Witness:
     def set_back(self, seconds: int) -> int:
         """Reset stored times later than `seconds`, as left by a fast clock, and return their count.
 
-        The checkpoints are unchanged, so a fork is still refused.
+        Otherwise the witness would refuse to cosign until its corrected clock reached those times. The
+        checkpoints are unchanged, so a fork is still refused.
         """
         with self._lock:
             sql = "UPDATE heads SET seconds = ? WHERE seconds > ?"
@@ -228,6 +232,7 @@ class Witness:
             cosignature = self._cosign(request, checkpoint, log_keys, seconds)
             return Reply(200, _PLAIN_TEXT, f"{cosignature}\n".encode())
         except ConflictError as error:
+            # From this size the log learns which consistency proof to send instead.
             return Reply(409, _TREE_SIZE_TYPE, f"{error.size}\n".encode())
         except (EvidenceError, sqlite3.Error) as error:
             return Reply(_http_status(error), _PLAIN_TEXT, f"{error}\n".encode())
@@ -248,6 +253,8 @@ class Witness:
             judge(seen, request.old, request.proof, checkpoint, log_keys, request.note, seconds)
 
             cosignature = cosign(self.key, checkpoint.text, seconds)
+
+            # Only the log's signatures were verified, so the request's other lines are not stored.
             log_key_ids = {key.id for key in log_keys}
             log_signatures = [line for line in request.note.signatures if line.id in log_key_ids]
             cosigned_note = Note(checkpoint.text, (*log_signatures, cosignature))

@@ -16,9 +16,13 @@ _FileStates = set[tuple[str, int, int]]
 
 
 def key_pairs(home: Home, party: str) -> list[KeyPair]:
-    """Load a party's current pair of keys, followed by those that it has rotated, newest first."""
+    """Load a party's current pair of keys, followed by those that it has rotated, newest first.
+
+    Former pairs are needed because a share stays encrypted to the key for which it was deposited.
+    """
     current_path = home.key(party)
-    former_paths = sorted(current_path.parent.glob(f"{current_path.stem}.former-*.key"), reverse=True)
+    former_pattern = f"{current_path.stem}.former-*.key"  # The star is the rotation's number, such as 001.
+    former_paths = sorted(current_path.parent.glob(former_pattern), reverse=True)
 
     pairs: list[KeyPair] = []
     for signing_path in (current_path, *former_paths):
@@ -68,7 +72,7 @@ class KeyPairs:
         return pairs
 
     def _file_states(self) -> _FileStates:
-        """Look at the party's key files, without reading them."""
+        """Return a value that changes whenever one of the party's key files does, without reading them."""
         states: _FileStates = set()
         with os.scandir(self.home.path / self.party / "keys") as files:
             for file in files:

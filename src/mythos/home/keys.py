@@ -48,6 +48,7 @@ def _former_key_files(path: Path) -> list[Path]:
         for file in folder.glob(f"{path.stem}.former-*.key"):
             files_by_name[file.name] = file
 
+    # The names hold the rotation's number in three digits, so they sort by age.
     return [files_by_name[name] for name in sorted(files_by_name, reverse=True)]
 
 
@@ -65,7 +66,8 @@ def _require_key_file(path: Path, command: str) -> None:
 
 def keys_in(home: Home) -> list[SigningKey]:
     """Load every signing key of a home, without unlocking a key store."""
-    return [read_key(path) for path in sorted(home.path.glob("*/keys/*.key")) if is_signing_key(path)]
+    key_files = sorted(home.path.glob("*/keys/*.key"))
+    return [read_key(path) for path in key_files if is_signing_key(path)]
 
 
 def read_policy(path: Path) -> Policy:

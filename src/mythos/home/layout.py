@@ -58,6 +58,7 @@ class Home:
         """Return the private folder of a party. It is made on first use, with the mode 0700."""
         private_folder(self.path)
 
+        # By this file, `open_home` notices a layout that its release cannot read.
         format_file = self.path / "format"
         if not format_file.exists():
             write_atomic(format_file, f"{FORMAT}\n".encode())
@@ -66,12 +67,15 @@ class Home:
 
     def key(self, party: str, name: str | None = None) -> Path:
         """Return the file of a party's signing key. `name` chooses among several keys of one party."""
-        return private_folder(self.party(party) / "keys") / f"{name or party}.key"
+        keys_folder = private_folder(self.party(party) / "keys")
+        return keys_folder / f"{name or party}.key"
 
     @property
     def runtime(self) -> Path:
         """A private folder with a short path, for sockets: a Unix socket's path has at most 107 bytes."""
-        home_tag = hashlib.sha256(str(self.path.resolve()).encode()).hexdigest()[:10]
+        # The tag keeps the sockets of one user's homes apart.
+        resolved_path = str(self.path.resolve())
+        home_tag = hashlib.sha256(resolved_path.encode()).hexdigest()[:10]
 
         base = os.environ.get("XDG_RUNTIME_DIR", "")
         if base and len(base) < _MAX_RUNTIME_BASE_CHARACTERS and Path(base).is_dir():
@@ -113,7 +117,11 @@ class Home:
         return self.path.absolute() / "tls"
 
     def use_tls(self) -> None:
-        """Make this process's connections to other parties with this home's certificates."""
+        """Make this process's connections to other parties with this home's certificates.
+
+        The TLS module knows nothing of homes, so it gets functions to call when it needs more than the
+        folder.
+        """
         from mythos._base.tls import PARTIES as CONTEXT  # ssl would slow down `mythos --help`
 
         CONTEXT.folder = self.tls
@@ -158,7 +166,8 @@ def check_party(home: Home, party: str) -> None:
     if party in PARTIES or (home.path / party).exists():
         return
 
-    known_parties = set(PARTIES) | {keys_folder.parent.name for keys_folder in home.path.glob("*/keys")}
+    parties_with_keys = {keys_folder.parent.name for keys_folder in home.path.glob("*/keys")}
+    known_parties = set(PARTIES) | parties_with_keys
     known_stems = {_stem(name) for name in known_parties}
     if _stem(party) in known_stems:
         return
@@ -178,12 +187,19 @@ def check_party(home: Home, party: str) -> None:
 
 
 def _stem(name: str) -> str:
-    """Strip the suffix from a party name: `approver-a` gives `approver`, `host2` gives `host`."""
+    """Strip the suffix from a party name: `approver-a` gives `approver`, `host2` gives `host`.
+
+    `check_party` compares these stems, so that a second host is not taken for a typo of the first.
+    """
     return name.partition("-")[0].rstrip("0123456789")
 
 
 def state_folder(home: Home) -> Path:
-    """Return the default folder for a home's replicas. It is named after the log's first key."""
+    """Return the default folder for a home's replicas. It is named after the log's first key.
+
+    A replica holds the changes since the last backup, and lies outside the home. The first key gives a name
+    that a restored home finds again, also after a key rotation.
+    """
     user_state = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
 
     # The file `.first` exists once the log's key has been rotated.
@@ -192,7 +208,8 @@ def state_folder(home: Home) -> Path:
         key_file = key_file.with_suffix(".pub")
 
     first_key = key_file.read_bytes().strip()
-    return user_state / "mythos" / hashlib.sha256(first_key).hexdigest()[:16]
+    folder_name = hashlib.sha256(first_key).hexdigest()[:16]
+    return user_state / "mythos" / folder_name
 
 
 def hub_folder(home: Home, party: str, hub: str | None) -> Path:

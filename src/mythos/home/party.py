@@ -70,7 +70,7 @@ class Party:
             if key.id in record.keys:
                 return key
 
-        return keys[0]
+        return keys[0]  # The trust root lists none of them, so the newest is used.
 
     def client(self, timeout: float = 30.0) -> LogClient:
         """Connect to the log service."""
@@ -156,7 +156,11 @@ def policy_of(home: Home) -> Policy:
 
 
 def acts_of(home: Home, log: str | None) -> list[Envelope]:
-    """Return the log's statements ("acts"), except those about traffic. A home caches its own log."""
+    """Return the log's statements ("acts"), except those about traffic. A home caches its own log.
+
+    Traffic is a hub's routine entries, such as batches of receipts. `log` is the address of another log, or
+    None for the home's own.
+    """
     # Anybody can append an entry again, so each is taken only once, in the order of the log.
     reading = read_log(home, log)
     distinct_entries = dict.fromkeys(entry for _, entry in reading.acts)

@@ -74,14 +74,18 @@ class Peers:
         return [service for service in self.services if service.name in key_names]
 
     def party(self, usual: str) -> str:
-        """Return the party that acts here in a command that is meant for `usual`, such as `host`."""
+        """Return the party that acts here in a command that is meant for `usual`, such as `host`.
+
+        This is the default of `--as`. If the data directory lacks `usual`, and exactly one of its parties
+        could take that role, that one acts.
+        """
         if usual in self.parties:
             return usual
 
         if usual == "owner":  # Any party but a witness may sign a trust root, for example.
             candidates = [name for name in self.parties if self._kind_of(name) != "witness"]
         else:
-            fitting_kinds = {_KINDS.get(usual), None}
+            fitting_kinds = {_KINDS.get(usual), None}  # None is a party whose kind is not known.
             candidates = [name for name in self.parties if self._kind_of(name) in fitting_kinds]
 
         return candidates[0] if len(candidates) == 1 else usual
@@ -127,11 +131,14 @@ class Peers:
     def releases(self) -> dict[str, str]:
         """The address of each approver's release service, by key name."""
         names = {service.name for service in self.services if service.kind == "release"}
-        if self.listed(LOG) is None:  # The first parties have no hosts, whoever has joined since.
+
+        # If the log has no host, the first two approvers have none either, even if later parties do.
+        if self.listed(LOG) is None:
             names |= {"approver-a", "approver-b"}
 
         # Others are in mythos.toml, or have a socket on this machine.
-        with_socket = [path.stem for path in self.home.runtime.glob(f"{_RELEASE_PREFIX}*.sock")]
+        sockets = self.home.runtime.glob(f"{_RELEASE_PREFIX}*.sock")
+        with_socket = [path.stem for path in sockets]
         for service in (*self._configured, *with_socket):
             if service.startswith(_RELEASE_PREFIX):
                 names.add(service.removeprefix(_RELEASE_PREFIX))
@@ -186,21 +193,25 @@ def remember_peers(home: Home, trust: Trust | None) -> None:
     recorded = _newest_addresses(home)
     if trust is None or trust.version <= recorded.version:
         return
-    if not trust.hosts and not recorded.services:
+    if not trust.hosts and not recorded.services:  # There is no address to add, and none to remove.
         return
 
     policy_line = _policy_line(_read_if_present(home.policy))
-    text = "\n".join([policy_line, *Addresses.of(trust).lines()]) + "\n"
+    lines = [policy_line, *Addresses.of(trust).lines()]
+    text = "\n".join(lines) + "\n"
 
     with contextlib.suppress(OSError):  # A full or read-only disk must not stop a reader of the log.
         write_atomic(home.path / LEARNED, text.encode())
 
 
 def interface_for(host: str) -> str:
-    """Return the IP address on which to listen so that `host` reaches this machine."""
+    """Return the IP address on which to listen so that `host` reaches this machine.
+
+    A loopback host stays on loopback. For any other host, the service listens on all interfaces.
+    """
     try:
         address = ipaddress.ip_address("127.0.0.1" if host == "localhost" else host)
-    except ValueError:
+    except ValueError:  # The host is a DNS name.
         return "0.0.0.0"  # noqa: S104 (the other parties connect from their own machines)
 
     if address.is_loopback:

@@ -53,8 +53,14 @@ class ServiceStart:
 
 
 def own_unit() -> str | None:
-    """Return the unit of `mythos units` whose main process this is, or None if there is none."""
-    if os.getppid() != 1:  # a service that `mythos up` started is in its unit too
+    """Return the unit of `mythos units` whose main process this is, or None if there is none.
+
+    `mythos units` writes systemd units. `mythos status` names the unit when it says how to start a stopped
+    service again.
+    """
+    # A unit's main process is a child of systemd, which is process 1. The control group alone does not tell,
+    # because a service that `mythos up` started is in the unit of `mythos up`.
+    if os.getppid() != 1:
         return None
 
     with contextlib.suppress(OSError):
@@ -73,6 +79,7 @@ def running_service(home: Home, name: str, start: ServiceStart) -> Generator[Non
             private_folder(private_folder(home.path / SERVICES) / name)
             descriptor = os.open(lock_of(home, name), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             stack.callback(os.close, descriptor)
+            # Others test this lock to see whether the service runs. The kernel frees it even after a kill.
             fcntl.flock(descriptor, fcntl.LOCK_SH)
             record_service_start(home, name, replace(start, unit=own_unit()))
 
@@ -80,8 +87,10 @@ def running_service(home: Home, name: str, start: ServiceStart) -> Generator[Non
 
 
 def record_service_start(home: Home, name: str, start: ServiceStart) -> None:
-    """Write how a service was started."""
-    write_atomic(home.path / SERVICES / name / _STARTED, json.dumps(asdict(start)).encode(), mode=0o600)
+    """Write how a service was started, for `mythos status` and for a restore from a backup."""
+    path = home.path / SERVICES / name / _STARTED
+    document = json.dumps(asdict(start))
+    write_atomic(path, document.encode(), mode=0o600)
 
 
 def last_starts(home: Home) -> dict[str, ServiceStart]:
@@ -89,13 +98,17 @@ def last_starts(home: Home) -> dict[str, ServiceStart]:
     starts: dict[str, ServiceStart] = {}
     for path in sorted(home.path.glob(f"{SERVICES}/*/{_STARTED}")):
         with contextlib.suppress(OSError, ValueError, TypeError):
-            starts[path.parent.name] = ServiceStart(**strict_json.loads(path.read_bytes()))
+            document = strict_json.loads(path.read_bytes())
+            starts[path.parent.name] = ServiceStart(**document)
 
     return starts
 
 
 def replica_to_recover(home: Home) -> Path | None:
-    """Return the replica whose later entries a restored log must read before it accepts any other."""
+    """Return the replica whose later entries a restored log must read before it accepts any other.
+
+    The replica holds what was logged after the backup. A log that went on without that would fork.
+    """
     start = last_starts(home).get("log")
     return Path(start.replica) if start and start.is_restored and start.replica else None
 

@@ -48,7 +48,8 @@ def approver(party: Party, mirrors: Sequence[str] = ()) -> Approver:
 def service(home: Home, approver: Approver) -> Starlette:
     """Build the HTTP service of an approver, with its metrics."""
     app = release_app(approver)
-    app.router.routes.append(metrics_route(lambda: _gauges(approver), lambda: home_gauges(home)))
+    metrics = metrics_route(lambda: _gauges(approver), lambda: home_gauges(home))
+    app.router.routes.append(metrics)
     return app
 
 
@@ -88,12 +89,17 @@ def _gauges(approver: Approver) -> Iterator[Gauge]:
 
 
 def publish_first_root(party: Party) -> None:
-    """Publish the first trust root that this data directory completed, as soon as the log answers."""
+    """Publish the first trust root that this data directory completed, as soon as the log answers.
+
+    The last party to sign that root keeps it in a file, because the log may not run yet. The file's removal
+    ends the retries.
+    """
     path = party.home.unpublished_root
     failures = FailureLog(_LOG, "waiting to publish the first trust root", MythosError, OSError)
 
     def attempt() -> None:
         with failures, LogClient(party.log or party.home.address("log"), timeout=5) as client:
+            # A log that has any entry has its first trust root already.
             if client.status()["acknowledged"] == 0:
                 client.append([path.read_bytes()])
                 _LOG.info("published the first trust root")

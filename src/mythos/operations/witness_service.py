@@ -63,8 +63,10 @@ def witness(home: Home, party: str, name: str | None = None, policy: Path | None
     if last_cosigned:
         _report_last_cosignature(last_cosigned)
 
+    # A cosigned time cannot be withdrawn, so this clock refuses to jump forward.
     app = witness_app(cosigner, SteadyClock(last_cosigned))
-    app.router.routes.append(metrics_route(lambda: _gauges(cosigner), lambda: home_gauges(home)))
+    metrics = metrics_route(lambda: _gauges(cosigner), lambda: home_gauges(home))
+    app.router.routes.append(metrics)
     return app
 
 
@@ -72,7 +74,8 @@ def _report_last_cosignature(seconds: int) -> None:
     """Say when the witness cosigned last, so that its operator notices a clock that is wrong."""
     age = time.time() - seconds
     direction = "ago" if age >= 0 else "from now"
-    _LOG.info("cosigned last at %s, %s %s", Instant(seconds * 1_000_000), span(age), direction)
+    cosigned_at = Instant(micros=seconds * 1_000_000)
+    _LOG.info("cosigned last at %s, %s %s", cosigned_at, span(age), direction)
 
 
 def _gauges(witness: Witness) -> Iterator[Gauge]:

@@ -112,18 +112,26 @@ class _Endpoints:
         return JSONResponse({"digest": str(digest)})
 
     def answer_state(self, data: bytes) -> bytes:
-        """Answer a pod's request for this approver's part of the key to its state."""
+        """Answer a pod's request for this approver's part of the key to its state.
+
+        A confidential pod is a hub on attested hardware, whose disk is encrypted under secrets of two
+        approving organisations.
+        """
         from mythos.custody.pod import state_key  # loaded only where a hub runs as a confidential pod
 
         return state_key.answer(self._approver, data)
 
     async def present(self, request: Request) -> Response:
-        """Count a hub as present for as long as its request is left unanswered."""
+        """Count a hub as present for as long as its request is left unanswered.
+
+        While one hub is present, the approver refuses a second that was started from a copy of its disk.
+        """
         body = await read_body(request, MAX_ENTRY)
         hub = await run_in_threadpool(self._approver.hear, body)
 
         # Protocol 11, Presence: a hub that closes the connection stops being present at once.
         with self._approver.presence.hold(hub):
+            # The wait also ends, with True, when this service shuts down.
             is_gone = await while_serving(request, _disconnected(request), otherwise=True)
 
         # Protocol 11, Presence: otherwise it counts for two more seconds, until its next message.
@@ -135,7 +143,10 @@ class _Endpoints:
         return Response(status_code=204)
 
     async def index(self, _request: Request) -> Response:
-        """Answer with the witnessed checkpoint and the signed index of the log."""
+        """Answer with the witnessed checkpoint and the signed index of the log.
+
+        With it, whoever shows an auditor a part of the log proves that nothing was left out.
+        """
         signed_index = await run_in_threadpool(self._approver.judge)
         return Response(signed_index, media_type="application/json")
 
@@ -166,7 +177,11 @@ def _missing_shares(approver: Approver) -> list[str]:
 
 @contextlib.asynccontextmanager
 async def _catching_up(approver: Approver) -> AsyncGenerator[None]:
-    """Call `Approver.catch_up` every few seconds, for as long as the service runs."""
+    """Call `Approver.catch_up` every few seconds, for as long as the service runs.
+
+    That reads the log, appends the pending revocations to it, and confirms which grants are no longer
+    renewed. It has to happen even while no hub sends a request.
+    """
     stop = threading.Event()
 
     def run() -> None:

@@ -124,7 +124,8 @@ def read_gguf(path: Path) -> Header:
 
     with open(path, "rb") as file:
         reader = _Reader(file, size, path.name)
-        version = reader.integer(_UINT32) if reader.take(len(_MAGIC)) == _MAGIC else None
+        magic = reader.take(len(_MAGIC))
+        version = reader.integer(_UINT32) if magic == _MAGIC else None
         if version is None or version not in _VERSIONS:
             raise FormatError(f"{path.name} is not GGUF", expected="GGUF version 2 or 3, little-endian")
 
@@ -141,7 +142,7 @@ def read_gguf(path: Path) -> Header:
         descriptions = [reader.tensor() for _ in range(tensor_count)]
 
     alignment = _alignment(metadata.get("general.alignment", _DEFAULT_ALIGNMENT), path.name)
-    padding = -reader.position % alignment
+    padding = -reader.position % alignment  # The tensor data begins at the next multiple of the alignment.
     data_start = reader.position + padding
 
     tensors = _place_tensors(descriptions, data_start, alignment, size, path.name)
@@ -150,6 +151,7 @@ def read_gguf(path: Path) -> Header:
 
 def _alignment(value: object, where: str) -> int:
     """Return the alignment that the metadata states, if it is a power of two within the limits."""
+    # A power of two has exactly one bit set.
     if type(value) is not int or not _MIN_ALIGNMENT <= value <= _MAX_ALIGNMENT or value.bit_count() != 1:
         raise FormatError(f"{where}: an impossible alignment", found=str(value))
     return value
@@ -167,7 +169,10 @@ def read_tokens(path: Path) -> list[tuple[str, int]]:
 
 
 def tokenizer_of(file: BinaryIO, size: int, name: str) -> tuple[list[tuple[str, int]], list[str]]:
-    """Read from an open file of this size the tokens, as `read_tokens` does, and the chat templates."""
+    """Read from an open file of this size the tokens, as `read_tokens` does, and the chat templates.
+
+    It takes no path, so that a sealed file can be read while it is decrypted.
+    """
     reader = _Reader(file, size, name)
     reader.take(_MAGIC_AND_VERSION_BYTES)
     reader.count("tensors")
@@ -192,7 +197,11 @@ def tokenizer_of(file: BinaryIO, size: int, name: str) -> tuple[list[tuple[str, 
 
 
 def read_entries(path: Path) -> tuple[dict[str, bytes], list[bytes]]:
-    """Return the bytes of each metadata entry by its key, and those of each tensor's description."""
+    """Return the bytes of each metadata entry by its key, and those of each tensor's description.
+
+    The parts of a split model are joined from these bytes, since `read_gguf` drops the items of arrays. The
+    file must have passed `read_gguf`.
+    """
     with open(path, "rb") as file:
         reader = _Reader(file, path.stat().st_size, path.name)
         reader.take(_MAGIC_AND_VERSION_BYTES)
@@ -225,7 +234,8 @@ def _place_tensors(
     The offsets of the descriptions count from `data_start`, and those of the result from the file's start.
     """
     by_offset = sorted(descriptions, key=lambda tensor: tensor.offset)
-    next_offsets = [tensor.offset for tensor in by_offset[1:]] + [size - data_start]
+    next_offsets = [tensor.offset for tensor in by_offset[1:]]
+    next_offsets.append(size - data_start)  # The last tensor is followed by the end of the file.
 
     placed: dict[str, Tensor] = {}
     end = 0
@@ -239,7 +249,7 @@ def _place_tensors(
                 found=f"{tensor.offset}",
             )
 
-        # A tensor of an unlisted type has no size yet.
+        # A tensor of a type that `BLOCKS` lacks has no size yet, and is taken to reach the next tensor.
         tensor_size = tensor.size or Bytes(max(1, next_offset - tensor.offset))
         placed[tensor.name] = replace(tensor, offset=data_start + tensor.offset, size=tensor_size)
         end = tensor.offset + tensor_size
@@ -325,7 +335,7 @@ class _Reader:
         return texts
 
     def integers(self) -> list[int]:
-        """Read an array of 32-bit numbers."""
+        """Read an array of 32-bit numbers, which is how a file gives the types of its tokens."""
         if not self._begins_array_of(_INT32_TYPE):
             raise FormatError(f"{self._where}: its token types are not numbers")
 
@@ -374,6 +384,7 @@ class _Reader:
         tensor_type = self.integer(_UINT32)
         offset = self.integer(_UINT64)
 
+        # Numbers are stored in blocks of a fixed size, and each row must consist of whole blocks.
         dtype, block_elements, block_bytes = BLOCKS.get(tensor_type, (f"type {tensor_type}", 1, 0))
         elements = prod(shape)
         if not 0 < elements <= _MAX_ELEMENTS or shape[0] % block_elements:
@@ -383,4 +394,5 @@ class _Reader:
                 found=str(shape),
             )
 
-        return Tensor(name, dtype, shape, offset, Bytes(elements // block_elements * block_bytes))
+        block_count = elements // block_elements
+        return Tensor(name, dtype, shape, offset, Bytes(block_count * block_bytes))

@@ -57,6 +57,8 @@ class Resource:
 class Manifest:
     """The files of a model in OMS order; `root` is the model's name in every statement.
 
+    OMS is the OpenSSF Model Signing specification.
+
     `name` is informative: two manifests with other names and the same resources name the same weights.
     `left_out` lists the paths of `SIDECAR_PATHS` that the model's folder contained.
     """
@@ -72,6 +74,7 @@ class Manifest:
         names = [resource.name for resource in self.resources]
         check_names(names)
 
+        # The root depends on the order. OMS's text and its reference tool sort differently, so both count.
         in_reference_order = names == sorted(names, key=_components)
         in_specification_order = names == sorted(names)
         if not (in_reference_order or in_specification_order):
@@ -80,7 +83,8 @@ class Manifest:
     @property
     def root(self) -> Digest:
         """The SHA-256 of the files' raw digests, one after the other."""
-        return Digest.of(b"".join(resource.digest.value for resource in self.resources))
+        file_digests = [resource.digest.value for resource in self.resources]
+        return Digest.of(b"".join(file_digests))
 
     @property
     def size(self) -> Bytes | None:
@@ -156,7 +160,10 @@ def _parse_resource(entry: Any) -> Resource:
     """Read one file's name and digest from an OMS manifest."""
     if entry["algorithm"] != "sha256":
         raise FormatError("an OMS resource uses an unsupported hash", found=str(entry["algorithm"])[:40])
-    return Resource(str(entry["name"]), Digest.parse("sha256:" + entry["digest"]))
+
+    name = str(entry["name"])
+    digest = Digest.parse("sha256:" + entry["digest"])
+    return Resource(name, digest)
 
 
 def identify(path: Path, *, progress: Progress | None = None) -> Manifest:
@@ -215,7 +222,11 @@ def manifest_of(path: Path, resources: Iterable[Resource]) -> Manifest:
 
 
 def model_name(path: Path) -> str:
-    """Return the name of a model's file or folder. In the Hugging Face cache, it is not that of a digest."""
+    """Return the name of a model's file or folder.
+
+    The Hugging Face cache names a folder by its commit, as in `models--OWNER--NAME/snapshots/COMMIT`. Such a
+    model is called NAME.
+    """
     path = real_path(path)
     repository = path.parent.parent.name
     if path.parent.name == "snapshots" and repository.startswith("models--"):
@@ -224,7 +235,10 @@ def model_name(path: Path) -> str:
 
 
 def real_path(path: Path) -> Path:
-    """Resolve a model's path, but keep the link by which the Hugging Face cache names a file."""
+    """Resolve a model's path, but keep the link by which the Hugging Face cache names a file.
+
+    The link's target is named by a digest, so the file's own name would be lost.
+    """
     if _cached_blob(path):
         return path.parent.resolve() / path.name
     return path.resolve()
@@ -249,6 +263,7 @@ def _cached_blob(path: Path) -> Path | None:
 
 
 def _components(name: str) -> list[str]:
+    """Split a file's name at its slashes. The reference tool of OMS sorts files by these lists."""
     return name.split("/")
 
 
@@ -270,6 +285,7 @@ def read_stable(path: Path) -> Iterator[memoryview]:
     """
     buffer = memoryview(bytearray(_CHUNK_BYTES))
     try:
+        # Without O_NONBLOCK, opening a named pipe would wait for a writer before it could be refused.
         flags = os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_NONBLOCK
         descriptor = os.open(_cached_blob(path) or path, flags)
     except OSError as error:

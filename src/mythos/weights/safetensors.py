@@ -74,7 +74,10 @@ def read_safetensors(path: Path) -> Header:
 
 
 def parse_safetensors(read: Callable[[int, int], bytes], size: int, where: str) -> Header:
-    """Do as `read_safetensors` does, for `size` bytes that `read(offset, length)` provides."""
+    """Do as `read_safetensors` does, for `size` bytes that `read(offset, length)` provides.
+
+    It takes no path, so that a sealed file can be read while it is decrypted. `where` names it in errors.
+    """
     length = int.from_bytes(read(0, _LENGTH_BYTES), "little")
     max_length = min(size - _LENGTH_BYTES, HEADER_LIMIT)
     if length > max_length:
@@ -89,6 +92,7 @@ def parse_safetensors(read: Callable[[int, int], bytes], size: int, where: str) 
 
     data_start = _LENGTH_BYTES + length
     tensors = [_tensor(name, entry, data_start) for name, entry in entries.items()]
+    # An empty tensor must come before another that begins at the same offset, or it would seem to overlap.
     tensors.sort(key=lambda tensor: (tensor.offset, tensor.size))
     _require_exact_cover(tensors, data_start, size, where)
 
@@ -128,6 +132,7 @@ def _require_exact_cover(tensors: list[Tensor], data_start: int, size: int, wher
 def read_json(raw: bytes, where: str) -> dict[str, Any]:
     """Parse a JSON object without duplicate keys; `FormatError` for anything else."""
     body = strict_json.loads(raw, where=f"{where}: the header")
+    # JSON allows white space before the brace, but the safetensors format does not.
     if not isinstance(body, dict) or raw[:1] != b"{":
         raise FormatError(f"{where}: the header is not a JSON object")
     return cast("dict[str, Any]", body)

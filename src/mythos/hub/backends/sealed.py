@@ -77,11 +77,11 @@ class Release:
     """Opens the weights, renews the lease and logs both, for one grant (a `lifecycle.Opener`).
 
     Args:
-        site: what is opened, and where.
+        site: what is opened, and where. Its *parts* are the base model and, if there is one, an adapter.
         signer: the hub's key.
         follower: the log as this hub reads it.
         receipts: where statements and facts go.
-        left: the engine connection inherited from a killed front.
+        left: the engine connection inherited from a killed front, which is the hub's API server.
         leave: saves that connection for the next front. Without it, the engine exits with this front.
         renew: whether to renew the lease while the engine loads.
         slot: a suffix for this engine's keys in hub.db, since two engines are open during an upgrade.
@@ -153,6 +153,7 @@ class Release:
 
             return await self._open_new_engine()
         except MythosError as error:
+            # `waiting_for` keeps naming the absent approvers only if the hub will wait for them again.
             if error.code != APPROVERS_AWAY:
                 self._services.waiting_for = ()
             raise
@@ -195,6 +196,7 @@ class Release:
         if recipe is None:
             self._library()  # This raises if no installed library reads these files.
         elif self._site.load.seeded:
+            # The answers are to be audited, so the server must be able to report the tokens that it chose.
             require_claims(recipe.server, recipe.command)
 
         return grants
@@ -204,7 +206,11 @@ class Release:
         return require_grant(site, self._follower.update(), self._signer.verify_key)
 
     async def _launch(self, recipe: predicates.Recipe | None) -> Engine:
-        """Start Mythos's own engine, or get a cell if the grant names a server."""
+        """Start Mythos's own engine, or get a cell if the grant names a server.
+
+        A cell is the sandbox for the inference server that the grant's recipe describes. The site may name
+        the socket of one that runs already.
+        """
         if recipe is None:
             return await Engine.launch(command=self._site.engine)
         if self._site.cell:
@@ -222,11 +228,13 @@ class Release:
         for number, site in enumerate(self._site.parts):
             granted = grants[number]
             ready = ready_by_part[number]
-            parts.append(await self._client.request_release(site, granted, ready, engine_keys[number], now))
+            part = await self._client.request_release(site, granted, ready, engine_keys[number], now)
+            parts.append(part)
         self._parts = parts
         self._renewal_number = 0
 
-        # The approvers accepted this hub, so its statements may be published.
+        # A hub holds its statements back at first, in case it is a clone of one that runs. The approvers have
+        # now accepted this hub, so they may be published.
         self._receipts.hold(held=False)
 
         open_grants = [OpenGrant(part.site.grant, part.subject) for part in parts]
@@ -281,7 +289,7 @@ class Release:
             "adapter": [adapter.to_frame() for adapter in adapters],
         }
         if self._save_socket is not None:
-            frame["alone"] = ALONE
+            frame["alone"] = ALONE  # The engine waits so many seconds for the next front if this one dies.
 
         # The engine checks that approvers of this root released both parts.
         if adapters:
@@ -307,7 +315,7 @@ class Release:
             statements.append(_lease_statement(part, 0, now, until))
 
         lease = _describe_first_lease(self._parts, engine, now, until)
-        self._client.forget_refusal()
+        self._client.forget_refusal()  # The next refusal is logged even if it repeats the last one.
 
         serving = self._serving(engine, lease, reply["bytes"])
         await self._journal.record_lease(statements, self._state_to_resume(serving))
@@ -329,6 +337,8 @@ class Release:
             while not ready.done():
                 await asyncio.wait([ready], timeout=_POLL_SECONDS)
 
+                # By a cell's trace, a restarted front checks that none of its processes is left. The trace
+                # grows when the cell's server starts.
                 trace = trace_of(engine)
                 if trace != recorded_trace:
                     recorded_trace = trace
@@ -371,7 +381,8 @@ class Release:
     async def _restore(self, engine: Engine, state: Mapping[str, Any]) -> Serving:
         """Restore what the previous front saved with its last lease, if it still fits the engine."""
         parts: list[ReleasedPart] = []
-        for site, (encoded_request, approvers) in zip(self._site.parts, state["parts"], strict=True):
+        for site, saved_part in zip(self._site.parts, state["parts"], strict=True):
+            encoded_request, approvers = saved_part
             granted = await asyncio.to_thread(self._require_grant, site)
             answers = dict.fromkeys(approvers, b"")  # The engine has used the shares. Only the names matter.
             parts.append(ReleasedPart(site, granted, decode64(encoded_request), answers))
@@ -391,11 +402,12 @@ class Release:
 
     def _state_to_resume(self, serving: Serving) -> dict[str, Any]:
         """Return what the next front needs to go on with this engine. `_restore` reads it."""
+        saved_parts = [[encode64(part.signed_request), list(part.answers)] for part in self._parts]
         return {
             "build": serving.build,
             "size": serving.size,
             "renewal": self._renewal_number,
-            "parts": [[encode64(part.signed_request), list(part.answers)] for part in self._parts],
+            "parts": saved_parts,
             "lease": dict(serving.lease),
         }
 
@@ -415,6 +427,7 @@ class Release:
             replies_by_part.append(await self._client.request_renewals(part, self._renewal_number, now))
 
         errors = self._note_failed_renewals(replies_by_part)
+        # If nobody renewed one of the parts, the engine has nothing to verify for it.
         if not all(replies.answers for replies in replies_by_part):
             raise errors[0]
 
@@ -492,7 +505,11 @@ class Release:
         return switched
 
     async def _take_renewed_grant(self, serving: Serving) -> Serving | None:
-        """Switch to a renewal of one of the grants, if the log has one and its shares can be had now."""
+        """Switch to a renewal of one of the grants, if the log has one and its shares can be had now.
+
+        The renewal of a grant, unlike that of a lease, is a grant that replaces it with the same terms and
+        other dates.
+        """
         record = await asyncio.to_thread(self._follower.remembered)  # `revoked` keeps it current.
 
         for part in self._parts:
@@ -563,12 +580,17 @@ class Release:
         )
 
     async def _with_current_grants(self, site: Site) -> Site:
-        """Return the site with each grant replaced by its latest successor, applying any pending switch."""
+        """Return the site with each grant replaced by its latest successor, applying any pending switch.
+
+        A grant's successor is the grant to which this hub switched from it. Without this, a restarted hub
+        would go back to the grant with which it was first started.
+        """
         successors = await self._switches.successors()
 
         if requested := await self._switches.requested():
             try:
-                number, new_site = await asyncio.to_thread(self._site_for_grant, Digest.parse(requested))
+                new_grant = Digest.parse(requested)
+                number, new_site = await asyncio.to_thread(self._site_for_grant, new_grant)
                 successors = with_successor(successors, site.parts[number].grant, new_site.grant)
                 await self._switches.answer(requested, successors=successors)
             except GrantError as error:
@@ -579,7 +601,11 @@ class Release:
         return replace(site, grant=grant, adapter=adapter)
 
     async def _with_renewed_grants(self, site: Site) -> Site:
-        """Return the site with the grants that renewed its own while no engine was open."""
+        """Return the site with the grants that renewed its own while no engine was open.
+
+        A grant is renewed by one that replaces it with the same terms and other dates. The replaced grant
+        opens nothing any more.
+        """
         record = await asyncio.to_thread(self._follower.latest)
         if renewal := renewal_of(site.grant, record):
             await self._switches.record_successor(site.grant, renewal)
@@ -616,7 +642,11 @@ class Release:
         return self._with_grant_terms(serving)
 
     def _with_grant_terms(self, serving: Serving) -> Serving:
-        """Return `serving` with the strictest of each term of the grants that it now runs under."""
+        """Return `serving` with the strictest of each term of the grants that it now runs under.
+
+        A base and an adapter have a grant each. `egress_part` and `parent_part` give this replica's part of
+        the daily limits on bytes sent, and on tokens for the tenants of one parent company.
+        """
         requests = [part.granted.request for part in self._parts]
 
         withheld: set[str] = set()
@@ -644,7 +674,8 @@ class Release:
             return f"mythos {__version__}, {server}, walls {engine.walls}"
 
         library = self._library()
-        return f"mythos {__version__}, {library} {importlib.metadata.version(library)}"
+        library_version = importlib.metadata.version(library)
+        return f"mythos {__version__}, {library} {library_version}"
 
     def _library(self) -> str:
         """Return the inference library of Mythos's own engine: the site's, or the one that the files need."""
@@ -670,7 +701,7 @@ async def _public_keys(engine: Engine, recipe: predicates.Recipe | None) -> tupl
 def _describe_first_lease(
     parts: Sequence[ReleasedPart], engine: Engine, now: Instant, until: Instant
 ) -> dict[str, Any]:
-    """Return `Serving.lease` for an engine that has just opened these parts."""
+    """Return `Serving.lease` for an engine that has just opened these parts. Receipts commit to it."""
     base, *adapters = parts
     lease: dict[str, Any] = {
         "grant": str(base.site.grant),
@@ -701,7 +732,13 @@ def _describe_switched_lease(
 ) -> dict[str, Any]:
     """Return `Serving.lease` after the part with this number has switched to another grant."""
     grant_field = "grant" if number == _BASE else "adapterGrant"
-    lease = {**former, grant_field: str(part.site.grant), "renewal": 0, "from": str(now), "until": str(until)}
+    lease = {
+        **former,
+        grant_field: str(part.site.grant),
+        "renewal": 0,
+        "from": str(now),
+        "until": str(until),
+    }
 
     if part.granted.request.replicas > 1:
         lease["replica"] = part.site.replica
@@ -734,7 +771,11 @@ async def _until_first_ends(tasks: Sequence[asyncio.Task[Any]]) -> AsyncGenerato
 
 @contextlib.contextmanager
 def _temporary_socket_path(folder: Path, engine: Engine) -> Generator[Path]:
-    """Yield the socket path for the inference library's server while it starts; unlink it afterwards."""
+    """Yield the socket path for the inference library's server while it starts; unlink it afterwards.
+
+    The library always opens an HTTP server of its own. The engine shuts that down at once, but is not allowed
+    to remove files.
+    """
     path = folder / f"engine-{engine.pid}.sock"
     path.unlink(missing_ok=True)
 
