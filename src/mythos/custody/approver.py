@@ -176,6 +176,9 @@ class Approver:
         """Check a release request. One that was interrupted after step 13 goes through every step again."""
         request = ReleaseRequest.of(Envelope.parse(message).statement())
         stored = self._files.unanswered_release(request.nonce, Digest.of(message))
+
+        # A nonce is used up once a release was signed for it, except for a retry of that same unanswered
+        # request.
         nonce_is_used = self._files.has_release(request.nonce) and stored is None
 
         # Protocol 10, steps 2 to 10.
@@ -198,7 +201,10 @@ class Approver:
         return decision
 
     def _resume_stored_release(self, decision: ReleaseDecision, record: Record) -> ReleaseDecision:
-        """Give a decision the number and times of the release that is stored for its request, if any is."""
+        """Give a decision the number and times of the release that is stored for its request, if any is.
+
+        A request that is retried must get the terms that its one signed release states, and no later lease.
+        """
         stored = self._files.unanswered_release(decision.request.nonce, decision.digest)
         if stored is None:
             return decision
@@ -227,7 +233,11 @@ class Approver:
         return record
 
     def _require_running_lease(self, decision: ReleaseDecision, record: Record) -> None:
-        """Refuse a release that was stalled until its lease ended. A share is of use for ever."""
+        """Refuse a release that was stalled until its lease ended.
+
+        A share never expires. Without this check, a log that holds a release back could make the share
+        leave long after the time that the release states.
+        """
         now = max(self._now(), record.time)
         if now >= decision.lease_until:
             reason = f"the release was delayed until its lease ended, at {decision.lease_until}"
@@ -268,6 +278,7 @@ class Approver:
 
         # Protocol 10, Waiting for a quorum, step 7: wait until all that the log acknowledged is witnessed.
         try:
+            # The wait has a connection of its own, so that renewals do not queue behind it.
             with self.log.another() as connection:
                 connection.wait(self.follower.heard)
         except LogError as error:
@@ -293,6 +304,8 @@ class Approver:
         now = self._now()
 
         release_signers = self._release_signers(grant)
+
+        # Anybody's logged release counts, so that an approver who missed the release can renew too.
         released = release_signers.keys() | record.opens(grant)
 
         # Protocol 11, steps 2 to 7.
@@ -314,7 +327,9 @@ class Approver:
             signed_at=max(now, record.time),
         )
 
-        self._last_renewed_at[grant] = max(renewal.signed_at, self._last_renewed_at.get(grant, now))
+        # `_log_refusal` needs the latest of these times, even if the clock has been set back since.
+        previous_renewal_at = self._last_renewed_at.get(grant, now)
+        self._last_renewed_at[grant] = max(renewal.signed_at, previous_renewal_at)
         return sign_message(renewal, request.release_request, signer)
 
     def revoke(self, data: bytes) -> bytes:
@@ -349,7 +364,10 @@ class Approver:
             self._confirm_stop(Digest(entry.leaf), grant, record)
 
     def _confirm_stop(self, leaf: Digest, grant: Grant, record: Record) -> None:
-        """Log once that this approver renews a grant no more, if section 12 of the protocol asks for that."""
+        """Log once that this approver renews a grant no more, if section 12 of the protocol asks for that.
+
+        Renewals are not logged, so this tells readers of the log when the last lease can end.
+        """
         # Protocol 12: this organisation holds a share, and the grant would otherwise still run.
         organisation = record.organisation(self._signer(record).id)
         holds_share = any(share.organisation == organisation for share in grant.shares)
@@ -361,12 +379,13 @@ class Approver:
         if status is None or not status.end_witnessed:
             return
         ending = has_ended(leaf, record)
-        if ending is None:
+        if ending is None:  # A witnessed end rules this out, which the type checker cannot see.
             return
 
         # Protocol 12: the view is stored first, so that a restart cannot forget what is promised here.
         self.follower.store()
-        self._log_refusal(replace(ending, reason=f"renews no more: {ending.cite}"), leaf, record)
+        confirmation = replace(ending, reason=f"renews no more: {ending.cite}")
+        self._log_refusal(confirmation, leaf, record)
         self._files.mark_stop_confirmed(leaf)
 
     def judge(self) -> bytes:
@@ -396,7 +415,11 @@ class Approver:
         return canonical({"checkpoint": str(checkpoint), "index": signed_index})
 
     def _require_place(self, hub: PresenceMessage, granted: Granted, record: Record) -> None:
-        """Refuse a hub that has no place under the grant, and log that refusal."""
+        """Refuse a hub that has no place under the grant, and log that refusal.
+
+        A *place* is a replica number that the grant allows and that no other connected hub uses. The check
+        keeps a copy of a running hub from getting shares.
+        """
         if refused := self._check_place(hub, granted):
             self._log_refusal(refused, hub.grant, record)
             raise refusal(refused)
@@ -439,8 +462,9 @@ class Approver:
         return hub
 
     def _log_refusal(self, refused: Refused, grant: Digest, record: Record) -> None:
-        """Log a refusal, at most once a day for each grant and reason."""
+        """Log a refusal, at most once a day for each grant and code, so that retries cannot fill the log."""
         # Protocol 12: a refusal is never dated before this service's last renewal of the grant.
+        # Readers take a confirmed stop's time as proof that this service renewed nothing later.
         now = max(self._now(), record.time, self._last_renewed_at.get(grant, record.time))
 
         predicate = RefusedStatement(grant, refused.reason, refused.code, now)
@@ -449,7 +473,8 @@ class Approver:
 
         # The log refuses other bytes under the same idempotency key, and the key names the day.
         day, _, _ = str(now).partition("T")
-        key = idempotency_key(self._signer(record), f"refused:{grant.hex}:{refused.code}:{day}")
+        action = f"refused:{grant.hex}:{refused.code}:{day}"
+        key = idempotency_key(self._signer(record), action)
         with contextlib.suppress(KeyReusedError):
             self.log.append([entry], key)
 
@@ -475,7 +500,10 @@ class Approver:
         return pair, wrapped, keyring
 
     def _answered_requests(self, grant: Digest, record: Record) -> set[Digest]:
-        """Return the digests of the release requests that this approver has answered under a grant."""
+        """Return the digests of the release requests that this approver has answered under a grant.
+
+        Each of them has spent one of the grant's openings, and is refused as a replay if it comes again.
+        """
         is_answered = {release.request: release.is_answered for release in self._files.releases_under(grant)}
 
         # Protocol 10, Counting openings: an own release that is logged and not stored counts as answered,
@@ -487,7 +515,10 @@ class Approver:
         return {request for request in is_answered if is_answered[request]}
 
     def _release_signers(self, grant: Digest) -> dict[Digest, SigningKey]:
-        """Return, for each request that this approver answered under a grant, the key that signed."""
+        """Return, for each request that this approver answered under a grant, the key that signed.
+
+        The engine knows this approver by that key, so it must sign the renewals even after a rotation.
+        """
         keys_by_id = {pair.key.verify_key.id: pair.key for pair in self._key_pairs()}
 
         return {
@@ -504,7 +535,10 @@ class Approver:
         return {pair.key.verify_key.id for pair in self._key_pairs()}
 
     def _signer(self, record: Record) -> SigningKey:
-        """Return this approver's key that is in the current trust root, or else its default key."""
+        """Return this approver's key that is in the current trust root, or else its default key.
+
+        The log accepts only keys of the current root, and a rotation changes which one that is.
+        """
         for pair in self._key_pairs():
             if pair.key.verify_key.id in record.keys:
                 return pair.key
@@ -512,7 +546,10 @@ class Approver:
         return self.key
 
     def _keys_for_share(self, shares: Sequence[Share], wrapped: bytes) -> KeyPair | None:
-        """Return the keys of this approver for which a grant's `shares` name these bytes, if any."""
+        """Return the keys of this approver for which a grant's `shares` name these bytes, if any.
+
+        A share stays encrypted to the key that the approver had at the grant, which may be a former one.
+        """
         digest = Digest.of(wrapped)
         holders = {share.approver for share in shares if share.digest == digest}
 
@@ -539,7 +576,10 @@ def _require_valid_grant(leaf: Digest, record: Record, now: Instant) -> Granted:
 
 
 def _signers_may_grant(envelope: Envelope, record: Record) -> bool:
-    """Tell whether an envelope's signers may sign a grant under some trust root of the log."""
+    """Tell whether an envelope's signers may sign a grant under some trust root of the log.
+
+    Earlier roots count, so that a deposit stays valid after the owner's key has been replaced.
+    """
     for _, trust in record.trusts:
         signers = envelope.verify(trust.keys.values())
         if trust.may(signers, Grant.NAME):
@@ -549,7 +589,7 @@ def _signers_may_grant(envelope: Envelope, record: Record) -> bool:
 
 
 def _as_presence(request: ReleaseRequest) -> PresenceMessage:
-    """Return what a release request says about the hub that sends it."""
+    """Return what a release request says about its hub, in the form that `_check_place` takes."""
     return PresenceMessage(
         grant=request.grant,
         instance=request.instance,
@@ -571,7 +611,10 @@ def _subject_of(leaf: Digest, record: Record) -> Subject:
 
 
 def renewers_of(granted: Granted, record: Record) -> Renewers:
-    """Return who may renew a lease: the current approvers of the organisations that hold shares."""
+    """Return who may renew a lease: the current approvers of the organisations that hold shares.
+
+    The engine does not read the log, so it gets this with its share.
+    """
     holders_by_organisation: dict[str, set[str]] = {}
     for share in granted.shares:
         holders_by_organisation.setdefault(share.organisation, set()).add(share.approver)
@@ -603,7 +646,10 @@ def _sign_release(decision: ReleaseDecision, signer: SigningKey) -> bytes:
 
 
 def _check_keyring(data: bytes, request: GrantRequest, grant: Digest) -> None:
-    """Refuse a keyring that is malformed, or that is for another manifest or hub than the request."""
+    """Refuse a keyring that is malformed, or that is for another manifest or hub than the request.
+
+    The engine would refuse it too, but only after the release had spent an opening.
+    """
     try:
         keyring = Keyring.parse(data)
     except MalformedError as error:

@@ -70,11 +70,17 @@ class ApproverFiles:
         return self._release_path(nonce).read_bytes()
 
     def mark_answered(self, nonce: str) -> None:
-        """Record that the share is sent for the request with this nonce."""
+        """Record that the share is sent for the request with this nonce.
+
+        Call this before the share leaves, so that a crash cannot let the request be answered twice.
+        """
         write_private(self._release_path(nonce).with_suffix(".done"), b"")
 
     def unanswered_release(self, nonce: str, request: Digest) -> Release | None:
-        """Return the stored release for exactly this request, if its share was never sent."""
+        """Return the stored release for exactly this request, if its share was never sent.
+
+        The service then goes on with it after a crash or a failure of the log, and signs no second one.
+        """
         path = self._release_path(nonce)
         if not path.exists() or path.with_suffix(".done").exists():
             return None

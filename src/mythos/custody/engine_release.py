@@ -30,7 +30,10 @@ from mythos.units import Digest
 
 
 def boot_seconds() -> float:
-    """Return CLOCK_BOOTTIME: the seconds since boot, suspend included."""
+    """Return CLOCK_BOOTTIME: the seconds since boot, suspend included.
+
+    Leases run on this clock, because setting the wall clock does not move it.
+    """
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
@@ -112,6 +115,7 @@ class EngineRelease:
         finally:
             wipe(kek)
 
+        # The key is dropped, so that recorded answers cannot be decrypted or used a second time.
         self._key = None
         return data_keys, _first_lease(shares, release_request, self._made_at)
 
@@ -136,9 +140,14 @@ def _open_answer(answer: bytes, release_request: Digest, key: HpkePrivateKey) ->
 
 
 def _require_agreement(opened: Sequence[tuple[EngineShare, bytes]]) -> tuple[EngineShare, bytes]:
-    """Require that all answers state the same terms and keyring. Return the first, which speaks for all."""
+    """Require that all answers state the same terms and keyring. Return the first, which speaks for all.
+
+    The engine does not read the log, so only this agreement keeps one approver from setting the terms.
+    """
     stated_terms = {(share.grant, share.hub, share.purpose, share.trust_root) for share, _ in opened}
     keyrings = {keyring for _, keyring in opened}
+
+    # An approver of an early release names no renewers, which is no disagreement.
     stated_renewers = {share.renewers for share, _ in opened if share.renewers is not None}
 
     if len(stated_terms) != 1 or len(keyrings) != 1 or len(stated_renewers) > 1:
@@ -197,7 +206,8 @@ def _require_keyring_fits(keyring: Keyring, manifest: bytes, granted_hub: str) -
 def _first_lease(shares: Sequence[EngineShare], release_request: Digest, key_made_at: float) -> Lease:
     """Return the lease that agreeing shares state, before any renewal.
 
-    `key_made_at` is CLOCK_BOOTTIME when the engine made its key. No share can have been signed earlier.
+    `key_made_at` is CLOCK_BOOTTIME when the engine made its key. No share can have been signed earlier,
+    so a clock that counts from then is never behind, however long the answers were held back.
     """
     terms = tuple(LeaseTerm(VerifyKey.parse(share.approver), share.lease_until) for share in shares)
     latest_signed = max(share.signed_at for share in shares)

@@ -113,6 +113,7 @@ class Follower:
             checkpoint = self._log.checkpoint("witnessed")
             self._advance_rereading_policy(checkpoint)
         except (LogError, NetworkError) as error:
+            # `update` raises this for the callers who are queueing, so that they do not wait in turn.
             self._last_failure = error
             self._failures += 1
             raise
@@ -134,7 +135,10 @@ class Follower:
                 self._acts_read = len(reading.acts)
 
     def _advance_rereading_policy(self, checkpoint: str) -> None:
-        """Advance to a checkpoint. If its signers are not trusted and the policy has changed, try again."""
+        """Advance to a checkpoint. If its signers are not trusted and the policy has changed, try again.
+
+        So a service needs no restart when its policy file gets a new key of the log, or new witnesses.
+        """
         try:
             self._advance(checkpoint)
         except (NotTrustedError, QuorumError):
@@ -165,6 +169,7 @@ class Follower:
         self._checkpoint = checkpoint
 
         # Protocol 6.3: store what you know before you act on it. If that fails, the view in memory counts.
+        # `Record.follow` keeps the same `acts` object unless a custody statement has arrived.
         has_new_acts = self._record.acts is not before.acts
         has_new_root = len(self._record.trusts) != len(before.trusts)
         if has_new_acts or has_new_root:
@@ -192,7 +197,7 @@ class Follower:
 
     def remembered(self) -> Record:
         """Return what this party read last, in this process or an earlier one, without asking the log."""
-        if self._record.trust is None:
+        if self._record.trust is None:  # This process has no view yet.
             stored_reading = self.monitor.remembered()
             if stored_reading:
                 return self._record.follow(stored_reading).recall(self._pending.all())
@@ -208,6 +213,7 @@ class Follower:
         record = self.remembered()
 
         # Protocol 12, step 1: it is a revocation that would be admitted at the index just after the view.
+        # With no other pending revocation, `early` ends up holding either this one or nothing.
         without_pending = replace(record, early=())
         admitted = without_pending.hear([(record.size, data)]).early
         if not admitted:
@@ -235,7 +241,10 @@ class Follower:
 
     @property
     def heard(self) -> int:
-        """The number of log entries that were scanned, witnessed or not."""
+        """The number of log entries that were scanned, witnessed or not.
+
+        A service says that it is ready for a release only once so many are witnessed.
+        """
         return max(self._entries_scanned, self._record.size)
 
     def latest(self) -> Record:
@@ -280,7 +289,7 @@ class Follower:
 
         while start < end:
             page = self._log.entries(start, min(end, start + PAGE))
-            if not page:
+            if not page:  # The log has fewer entries than its unverified checkpoint says.
                 break
 
             self._record = self._record.hear(enumerate(page, start))
@@ -290,5 +299,5 @@ class Follower:
 
 
 def _may_not_revoke(grant: Digest | None) -> GrantError:
-    """Return the one error for every failure of a revocation that was sent directly."""
+    """Return the one error that section 12 of the protocol gives for any bad revocation sent directly."""
     return GrantError("not a revocation by somebody who may revoke", found=str(grant), code="other_role")

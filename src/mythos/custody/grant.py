@@ -62,6 +62,7 @@ class Granted:
     @property
     def hub_key(self) -> VerifyKey:
         """The hub's present key, which is the only one whose messages count."""
+        # `check` always sets `hub`. A value that was built without it has the request's key.
         return self.hub or VerifyKey.parse(self.request.hub.key)
 
 
@@ -114,7 +115,10 @@ def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
 
 
 def _raise_if_unreadable(leaf: Digest, record: Record) -> None:
-    """Raise `MalformedError` if the log has a grant with this leaf whose predicate cannot be read."""
+    """Raise `MalformedError` if the log has a grant with this leaf whose predicate cannot be read.
+
+    Otherwise such a grant would be reported as missing from the log, and nobody would think of upgrading.
+    """
     for entry in record.unreadable(Grant):
         if entry.leaf == leaf.value:
             Grant.of(entry.statement)  # This raises, and advises an upgrade if the writer is newer.
@@ -332,7 +336,10 @@ def _narrowest_terms(request: GrantRequest, approvers: dict[Approved, Approval])
 
 
 def approvals_of(request: GrantRequest, record: Record, now: Instant) -> list[Entry]:
-    """Return each signer's newest usable approval of this request, in the order of the log."""
+    """Return each signer's newest usable approval of this request, in the order of the log.
+
+    The owner makes a grant from these. Unusable ones are left out, because one would make the grant invalid.
+    """
     digest = request_digest(request)
 
     newest_by_signer: dict[str, Entry] = {}
@@ -354,7 +361,10 @@ def approvals_of(request: GrantRequest, record: Record, now: Instant) -> list[En
 
 
 def check_for_display(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
-    """Check a grant as `check` does, but report `replaced` if it was replaced first and revoked later."""
+    """Check a grant as `check` does, but report `replaced` if it was replaced first and revoked later.
+
+    People want to know what ended a grant first. A hub needs `revoked`, on which it ends its engine.
+    """
     status = record.status(leaf)
     if status and status.state == "replaced" and status.replacement and status.revocation:
         reason = f"another grant has replaced this one; later revoked: {status.revocation.body['reason']}"
@@ -364,7 +374,10 @@ def check_for_display(leaf: Digest, record: Record, now: Instant) -> Granted | R
 
 
 def platforms_of(leaf: Digest, record: Record) -> dict[str, Platform]:
-    """Return the hardware that a grant allows now: its platforms, as far as every approver agreed to them."""
+    """Return the hardware that a grant allows now: its platforms, as far as every approver agreed to them.
+
+    Two organisations can redefine a platform in a later root, which must not widen what a third approved.
+    """
     from mythos.evidence.approved_platforms import approved_platforms  # only grants with attestation need it
 
     logged_grant = record.act(leaf, Grant)

@@ -26,7 +26,10 @@ def check_history(request: GrantRequest, record: Record, *, before: int | None =
 
 
 def check_terms(request: GrantRequest, record: Record, *, before: int | None = None) -> Refused | None:
-    """Refuse as `check_history` does, whether or not the request was granted."""
+    """Refuse as `check_history` does, whether or not the request was granted.
+
+    `check_approvable` needs this part alone, because it also accepts a request that has its grant already.
+    """
     return (
         _check_replaced_grant(request, record)
         or _check_later_determinations(request, record, before)
@@ -35,7 +38,10 @@ def check_terms(request: GrantRequest, record: Record, *, before: int | None = N
 
 
 def _check_replaced_grant(request: GrantRequest, record: Record) -> Refused | None:
-    """Refuse a request that would replace anything but a grant of its own hub."""
+    """Refuse a request that would replace anything but a grant of its own hub.
+
+    A replacement ends the grant that it names, so this must not be the grant of some other hub.
+    """
     if not request.replaces:
         return None
 
@@ -50,7 +56,10 @@ def _check_replaced_grant(request: GrantRequest, record: Record) -> Refused | No
 
 
 def _check_later_determinations(request: GrantRequest, record: Record, before: int | None) -> Refused | None:
-    """Refuse a request whose route was determined again before the grant, with an adverse result."""
+    """Refuse a request whose route was determined again before the grant, with an adverse result.
+
+    Otherwise the owner could cite an old, favourable legal determination and pass over a newer one.
+    """
     # Protocol 7.2, step 34: no later determination raises an objection that the request does not lift.
     for entry, determination in later_determinations(request, record):
         objection = route_objection(determination)
@@ -134,6 +143,7 @@ def later_determinations(request: GrantRequest, record: Record) -> list[tuple[En
 
     later: list[tuple[Entry, Determination]] = []
     for entry, determination in record.all(Determination):
+        # Days are compared as text. A day sorts before every time on it, so the request's last day counts.
         is_later = entry.index > cited_entry.index or determination.on > cited.on
         if not is_later or determination.on > str(request.not_after):
             continue

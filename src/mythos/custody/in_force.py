@@ -21,6 +21,8 @@ def grants_in_force(record: Record, now: Instant) -> list[Granted]:
     in_force: list[Granted] = []
     for entry, grant in record.all(Grant):
         leaf = Digest(entry.leaf)
+
+        # `check` would refuse these too. Skipping them only saves its work.
         if now >= grant.request.not_after or record.replacement(leaf) is not None:
             continue
 
@@ -32,12 +34,19 @@ def grants_in_force(record: Record, now: Instant) -> list[Granted]:
 
 
 def opens_left(granted: Granted, record: Record) -> int:
-    """Count how often the weights may still be decrypted under a grant."""
+    """Estimate how often the weights may still be decrypted under a grant, for warnings and metrics.
+
+    Every request with a logged release counts here. A service counts only those that were answered (see
+    `openings`), so it may allow more.
+    """
     return granted.request.max_opens - len(record.opens(granted.leaf))
 
 
 def renewal_seconds_left(grants: Iterable[Granted], record: Record, now: Instant) -> float | None:
-    """Return for how long all these grants' leases are renewed if no newer checkpoint is witnessed."""
+    """Return for how long all these grants' leases are renewed if no newer checkpoint is witnessed.
+
+    A service stops renewing when its view is older than a grant's `headSeconds`. None means no grants.
+    """
     allowed_ages = [head_seconds(granted.request) for granted in grants]
     if not allowed_ages:
         return None

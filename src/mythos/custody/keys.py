@@ -127,7 +127,9 @@ class HpkePrivateKey:
     def public(self) -> HpkePublicKey:
         """The public key."""
         mlkem, x25519 = self._halves()
-        return HpkePublicKey(mlkem.public_key().public_bytes_raw() + x25519.public_key().public_bytes_raw())
+        mlkem_public = mlkem.public_key().public_bytes_raw()
+        x25519_public = x25519.public_key().public_bytes_raw()
+        return HpkePublicKey(mlkem_public + x25519_public)
 
     def open(self, wrapped: bytes, info: bytes) -> bytes:
         """Decrypt what was wrapped to this key under the same `info`.
@@ -196,6 +198,7 @@ class Keyring:
             associated_data = _keyring_binding(self.manifest, self.hub, self.epoch, dek_id)
 
             try:
+                # The key is decrypted into a `bytearray`, because `bytes` cannot be wiped.
                 dek = bytearray(len(ciphertext) - _TAG_BYTES)
                 cipher.decrypt_into(nonce, ciphertext, associated_data, dek)
             except (InvalidTag, ValueError) as error:
@@ -231,7 +234,8 @@ class Keyring:
         except InputError as error:
             raise MalformedError("not a keyring", found=str(error)) from error
 
-        wrapped = tuple(_parse_wrapped_key(item) for item in items(document["keys"], what="keys"))
+        key_items = items(document["keys"], what="keys")
+        wrapped = tuple(_parse_wrapped_key(item) for item in key_items)
         hub = text(document["hub"], what="hub")
         epoch = integer(document["epoch"], what="epoch")
 

@@ -24,7 +24,7 @@ from mythos.units import Digest, Instant
 
 @dataclass(frozen=True, slots=True)
 class LeaseClock:
-    """A signed time, and a CLOCK_BOOTTIME reading taken before it was signed."""
+    """A time that an approver signed, and the CLOCK_BOOTTIME reading from which the time since is counted."""
 
     signed: Instant
     boot: float
@@ -37,6 +37,7 @@ class LeaseClock:
     def seen(self, signed: Instant, boot: float) -> LeaseClock:
         """Return the clock after a newly signed time was seen. It moves forward to that time, never back."""
         if signed > self.now(boot):
+            # The new clock is ahead of the old one, so it is still an upper bound.
             return LeaseClock(signed, boot)
         return self
 
@@ -144,7 +145,8 @@ class Lease:
         if new_term not in terms:  # The approver missed the release, and renews for the first time.
             terms.append(new_term)
 
-        return replace(self, terms=tuple(terms), clock=self.clock.seen(renewal.signed_at, boot))
+        clock = self.clock.seen(renewal.signed_at, boot)
+        return replace(self, terms=tuple(terms), clock=clock)
 
     def renewed_by_any(self, tokens: Iterable[bytes], boot: float) -> Lease:
         """Return the lease after every valid renewal, so that one bad answer cannot block a quorum.

@@ -23,12 +23,13 @@ def allocate(size: int) -> memoryview:
 
     # A huge page begins at a multiple of its size, so the mapping gets room to move the start there.
     padding = _HUGE_PAGE if huge_bytes else 0
-    memory = mmap.mmap(-1, max(size, 1) + padding, flags=_PRIVATE)
+    mapped_bytes = max(size, 1) + padding  # A mapping cannot be empty.
+    memory = mmap.mmap(-1, mapped_bytes, flags=_PRIVATE)
 
     start = 0
     if huge_bytes:
         address = ctypes.addressof(ctypes.c_char.from_buffer(memory))
-        start = -address % _HUGE_PAGE
+        start = -address % _HUGE_PAGE  # This is the distance to the next multiple.
 
     _advise(memory, mmap.MADV_DONTDUMP)
     _advise(memory, mmap.MADV_HUGEPAGE, start, huge_bytes)
@@ -46,6 +47,8 @@ def _advise(memory: mmap.mmap, advice: int, *start_and_length: int) -> None:
 def wipe(memory: bytearray | memoryview) -> None:
     """Overwrite memory with zeroes. CPython may hold copies, so the process is the real boundary."""
     view = memoryview(memory).cast("B")
+
+    # Wiping goes in chunks, so that it needs no second buffer of the same size.
     zeroes = bytes(min(len(view), _WIPE_CHUNK))
 
     for start in range(0, len(view), _WIPE_CHUNK):

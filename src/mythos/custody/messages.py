@@ -151,6 +151,7 @@ class Renewers(Record):
         enough_until = _reached_by(self.organisations, organisation_terms.values())
         required_terms = [organisation_terms.get(name, NEVER) for name in self.required]
 
+        # `_FOREVER` only gives `min` a second argument when no organisation is required.
         return min(enough_until, *required_terms, _FOREVER)
 
 
@@ -183,7 +184,10 @@ def without_evidence(data: bytes) -> tuple[bytes, bytes]:
 
 
 def deposit_info(request: Digest, approver: str, epoch: int) -> bytes:
-    """Return the HPKE `info` of a deposited share: `share_binding`, the approver and the key's epoch."""
+    """Return the HPKE `info` of a deposited share: `share_binding`, the approver and the key's epoch.
+
+    Decryption needs the same `info`, so a share cannot be passed off as one of another request or approver.
+    """
     return canonical({"request": str(request), "approver": approver, "epoch": epoch})
 
 
@@ -199,7 +203,11 @@ LIMIT: Final = 1 << 20
 
 
 def release_about(grant: Digest, engine_key: str, nonce: str) -> Json:
-    """Return the data that evidence for a release is bound to."""
+    """Return the data that evidence for a release is bound to.
+
+    It names the engine's key, so nobody can use a real machine's evidence to get shares for a key of their
+    own.
+    """
     return {"act": "release", "grant": str(grant), "engineKey": engine_key, "nonce": nonce}
 
 

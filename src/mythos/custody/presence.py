@@ -88,4 +88,6 @@ def _conflict(present: PresenceMessage, new: PresenceMessage, replicas: int) -> 
     if present.session == new.session:
         return False  # They are the same running hub.
 
+    # Two hubs on one machine may share a grant under different names, but never a number among several
+    # replicas.
     return replicas > 1 or present.instance == new.instance

@@ -81,6 +81,8 @@ class SealedReader:
         check_commitment(dek, file.associated_data, header, file.key_commitment, file.path)
 
         self._cipher = SegmentCipher(dek, file.associated_data, header, self._layout)
+
+        # A file that is smaller than a segment needs no buffer for a whole one.
         self._scratch = scratch or ThreadBuffers(min(file.segment_bytes, file.sealed_bytes))
 
     def read(self, offset: int, length: int) -> bytes:
@@ -123,6 +125,7 @@ class SealedReader:
         _, segment_length = self._layout.plain(index)
         plain = scratch.plain[:segment_length]
 
+        # Reads usually follow each other, so the last one may have decrypted these bytes already.
         if scratch.cached == (self.file, index) and start >= scratch.cached_from:
             target[:] = plain[start:end]
             return
@@ -137,7 +140,11 @@ class SealedReader:
         scratch.cached_from = end
 
     def _decrypt(self, descriptor: int, index: int, *targets: memoryview) -> None:
-        """Decrypt and authenticate a whole segment into consecutive buffers."""
+        """Decrypt and authenticate a whole segment into consecutive buffers.
+
+        The buffers hold unauthenticated bytes until this returns, so the caller must discard them if it
+        raises.
+        """
         position, _ = self._layout.cipher(index)
         decryptor = self._cipher.decryptor(index)
         buffer = self._scratch.sealed
@@ -164,8 +171,10 @@ class SealedReader:
     @contextmanager
     def _open(self) -> Generator[int]:
         """Open the sealed file for one read. A model can have more shards than a process may keep open."""
+        # If the host has swapped the file, a link is refused, and a named pipe cannot block the call.
+        flags = os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_NONBLOCK
         try:
-            descriptor = os.open(self._path, os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_NONBLOCK)
+            descriptor = os.open(self._path, flags)
         except OSError as error:
             raise SealError(
                 f"{self.file.path}: no sealed file", found=error.strerror or str(error), code="seal_missing"
@@ -375,5 +384,5 @@ def open_into(sealed: Path, file: SealedFile, dek: bytes | bytearray, buffer: me
     try:
         SealedReader(sealed, file, dek).read_into(0, buffer)
     except BaseException:
-        wipe(buffer)
+        wipe(buffer)  # `read_into` wipes too, but the reader can fail before that is called.
         raise

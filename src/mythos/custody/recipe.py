@@ -42,6 +42,7 @@ def recipe_problem(recipe: Recipe) -> str | None:
     if recipe.server not in SERVERS:
         return f"needs a server of {', '.join(SERVERS)}"
 
+    # Approvers read these texts before they sign, and a control character could hide a part of one.
     shown_texts = (*recipe.command, *recipe.environment.values(), *recipe.files, recipe.model)
     if not all(text.isprintable() for text in shown_texts):
         return "holds a character that cannot be shown"
@@ -55,7 +56,11 @@ def _problem_with_files(recipe: Recipe) -> str | None:
     if not all(_is_plain_absolute_path(path) for path in (program, *recipe.files)):
         return "needs absolute paths for its program and files"
 
+    # `recipe.digest` covers only `recipe.files`, so the program must be one of them or lie below one.
     is_pinned = recipe.image or any(f"{program}/".startswith(f"{path}/") for path in recipe.files)
+
+    # The server is started through `env`, which would take a path with `=` for a variable and run the next
+    # word of the command instead.
     if not is_pinned or "=" in program:
         return "needs a program among its files"
 
@@ -84,5 +89,6 @@ def _problem_with_resources(recipe: Recipe) -> str | None:
 
 def _is_plain_absolute_path(path: str) -> bool:
     """Tell whether a path lies below `/`, and has no final slash and no empty, `.` or `..` component."""
+    # `normpath` leaves `/` and a leading `//` as they are, so this pattern refuses them.
     is_below_root = re.match("/[^/]", path) is not None
     return is_below_root and posixpath.normpath(path) == path

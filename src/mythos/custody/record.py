@@ -115,6 +115,7 @@ class Record:
     early: tuple[Entry, ...] = ()
     _roots: tuple[tuple[TrustRoot, frozenset[str]], ...] = field(default=(), kw_only=True, repr=False)
     _repeats: Repeats = field(default_factory=Repeats, kw_only=True, repr=False, compare=False)
+    # `time` is the lower bound on when a quorum cosigned, and this is the upper (`WitnessedTime.latest`).
     _cosigned_by: Instant = field(default=Instant(0), kw_only=True, repr=False)
     _parsed: _Cache = field(default_factory=_Cache, kw_only=True, repr=False, compare=False)
 
@@ -245,8 +246,10 @@ class Record:
     def hear(self, entries: Iterable[tuple[int, bytes]]) -> Record:
         """Add the revocations among entries that are not cosigned yet; ignore the other entries.
 
+        A revocation counts before it is witnessed, so that stalling the witnesses cannot prolong a grant.
+
         Args:
-            entries: by their index, starting at this record's size.
+            entries: each with its index, which decides the trust root under which it is judged.
         """
         pending_by_leaf = {entry.leaf: entry for entry in self.early}
 
@@ -268,7 +271,11 @@ class Record:
         return replace(self, early=tuple(pending_by_leaf.values()))
 
     def recall(self, revocations: Iterable[bytes]) -> Record:
-        """Add revocations that were accepted earlier, each under the newest trust root that has its key."""
+        """Add revocations that were accepted earlier, each under the newest trust root that has its key.
+
+        They come from this party's disk, and must go on counting after a restart or a change of the signer's
+        key.
+        """
         # Protocol 6.4: if the current root no longer admits one, it is judged under the last root that does.
         # A root is last in force at the index of its successor, so these indices try all roots, newest first.
         later_root_indices = [index for index, _ in self.trusts[1:]]
@@ -351,7 +358,10 @@ class Record:
         return None
 
     def opens(self, grant: Digest, approver: str | None = None) -> set[Digest]:
-        """Return the requests for which an approver, or by default any, logged a release under a grant."""
+        """Return the requests for which an approver, or by default any, logged a release under a grant.
+
+        A logged release need not have been answered, so these can be more than the protocol's *openings*.
+        """
         requests: set[Digest] = set()
         for entry, release in self.all(Release):
             is_by_approver = approver is None or approver in entry.signers
@@ -388,6 +398,7 @@ class Record:
                 continue
 
             # Protocol 6.3, Unreadable statements: of these only `request` remains, which can end a grant.
+            # So such a grant still replaces the one that it names, and such an approval counts for nothing.
             body = entry.statement.predicate
             if entry.index in unreadable_indices:
                 body = {"request": body.get("request")}
@@ -401,7 +412,10 @@ class Record:
             )
 
     def status(self, grant: Digest, told: Mapping[str, Instant] | None = None) -> GrantStatus | None:
-        """Return `GrantHistory.status` at this record's witnessed time, or None for an unknown grant."""
+        """Say whether a grant has ended, and when its last lease can end. None for an unknown grant.
+
+        `told` says when release services, by key name, accepted a revocation that was sent to them directly.
+        """
         if self.act(grant, Grant) is None:
             return None
 
@@ -431,7 +445,11 @@ class Record:
     def unanswered(
         self, request: GrantRequest, approvals: Collection[Approval]
     ) -> tuple[Entry, Revocation] | None:
-        """Return a revocation of this request, or a hub-wide one that some approver was not shown."""
+        """Return a revocation of this request, or a hub-wide one that some approver was not shown.
+
+        An approval lists the revocations that its signer was shown. Only by listing a hub-wide one can it
+        allow a new grant of these weights to that hub.
+        """
         shown_to_each: list[list[str]] = []
         for approval in approvals:
             shown_to_each.append([str(leaf) for leaf in approval.revocations or ()])
@@ -470,6 +488,7 @@ class Record:
             if entry in self._repeats or not repeats_among_pending.judge(entry).trusted:
                 continue
 
+            # The log never accepts a replaced key, so such a revocation would otherwise stay pending.
             is_key_rotated = entry.signers[0] not in self.keys
             if is_key_rotated and self._effect_of(entry) in logged_effects:
                 continue
@@ -479,7 +498,10 @@ class Record:
         return pending
 
     def revoked_without_witness(self) -> Digest | None:
-        """Return a grant that a pending revocation ends, and no revocation that the log holds."""
+        """Return a grant that a pending revocation ends, and no revocation that the log holds.
+
+        An index of the log would show that grant as not revoked, so an approver signs none meanwhile.
+        """
         if not self.unlogged():
             return None
 
@@ -491,7 +513,10 @@ class Record:
         return None
 
     def _effect_of(self, entry: Entry) -> tuple[Digest, bool, str]:
-        """Return what a revocation ends, whether it binds the hub, and the organisation that signed it."""
+        """Return what a revocation ends, whether it binds the hub, and the organisation that signed it.
+
+        `unlogged` takes two revocations that agree in these for the same, even if different keys signed them.
+        """
         revocation = self._predicate(entry, Revocation)
         return revocation.grant, revocation.binds_hub, self.organisation_at(entry)
 
@@ -530,7 +555,10 @@ class Record:
 
     @property
     def signed_roots(self) -> Sequence[tuple[TrustRoot, frozenset[str]]]:
-        """Every trust root that came into force, with the organisations that signed it."""
+        """Every trust root that came into force, with the organisations that signed it.
+
+        A root can widen the hardware that an approval allows only if the approver's organisation signed it.
+        """
         return self._roots
 
     @property
@@ -558,7 +586,10 @@ class Record:
         return tuple(str(trust.keys[key_id]) for key_id in own_ids)
 
     def successor(self, key: VerifyKey) -> VerifyKey | None:
-        """Return the current version of a key: itself, its replacement, or None."""
+        """Return the current version of a key: itself, its replacement, or None.
+
+        A grant names the hub's key as it was in the request, and must outlast a rotation of that key.
+        """
         # Protocol 5.2: the successor is the key itself if the current root lists it.
         if self.key(key.id) == key:
             return key
@@ -574,7 +605,8 @@ class Record:
             if not key_id:
                 return None
 
-        # The same ID, with a key that differs, is no replacement.
+        # The same ID, with a key that differs, is no replacement. An ID has only four bytes of the key's
+        # hash, so another key can be made to have it.
         if key_id == key.id:
             return None
         return self.key(key_id)
@@ -609,7 +641,11 @@ def root_digest(predicate: Json) -> Digest:
 
 
 def _require_log(note: Note, head: Checkpoint, policy: Policy, trust: Trust | None) -> Trust:
-    """Refuse a checkpoint that the trust root's log did not sign."""
+    """Refuse a checkpoint that the trust root's log did not sign.
+
+    The policy is this party's own, and may list several keys of the log. The trust root says which of them is
+    in force, so the checkpoint must satisfy both.
+    """
     if trust is None or not note.verified(policy.logs) or not note.verified([trust.log]):
         raise NotTrustedError(
             "the checkpoint is not signed by the trusted log", found=head.origin, advice=REPLACED

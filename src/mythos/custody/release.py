@@ -131,6 +131,7 @@ def decide_release(
         return refused
 
     # Protocol 10, step 9: the engine's key is well formed, and encrypting to it succeeds. Both calls raise.
+    # Trying it now keeps a useless key from getting a logged release.
     engine_key = HpkePublicKey.parse(request.engine_key)
     engine_key.wrap(b"", info=b"")
 
@@ -233,6 +234,7 @@ def require_from_hub(data: bytes, granted: Granted, requested_at: Instant, now: 
         return refused
 
     # Protocol 10, Comes from the hub, step b: that signature verifies. `verify` raises if it is wrong.
+    # It returns no signer if the key is of a type that does not sign messages.
     if envelope.verify([hub_key]) != (hub_key.id,):
         return refused
 
@@ -284,6 +286,8 @@ def _verify_evidence(
         return None
 
     platforms = platforms_of(granted.leaf, record)
+
+    # An inspected machine must stand in the hub's country or, if none is stated, in one the route allows.
     countries = {request.hub.country} if request.hub.country else hub_places(request)
 
     examiner = examiner or Examiner()

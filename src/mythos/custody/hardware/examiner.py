@@ -47,7 +47,7 @@ class Examiner:
     _key: bytes = field(default_factory=lambda: secrets.token_bytes(32), repr=False)
 
     def nonce(self, now: Instant) -> str:
-        """Return a new nonce in hex."""
+        """Return a new nonce in hex. A host puts it into its evidence to prove that the evidence is fresh."""
         seconds = now.micros // _MICROS_PER_SECOND
         payload = seconds.to_bytes(_TIME_BYTES, "big") + os.urandom(_RANDOM_BYTES)
         return (payload + self._mac(payload)).hex()
@@ -99,7 +99,10 @@ class Examiner:
         )
 
     def _read_files(self, pattern: str) -> list[bytes]:
-        """Return the contents of the approver's own revocation files that match a pattern."""
+        """Return the contents of the approver's own revocation files that match a pattern.
+
+        The host chooses which lists it sends, and could send one from before its certificate was revoked.
+        """
         if self.lists is None:
             return []
         return [path.read_bytes() for path in sorted(self.lists.glob(pattern))]
