@@ -58,6 +58,6 @@ class _Moved(MetaPathFinder, Loader):
 
 
 def install() -> None:
-    """Install the finder for the old names."""
+    """Install the finder once, so that code written for an earlier release can import the old names."""
     if not any(isinstance(finder, _Moved) for finder in sys.meta_path):
         sys.meta_path.append(_Moved())

@@ -36,7 +36,7 @@ def start(
     bare: bool = False,
     **options: Any,
 ) -> subprocess.Popen[bytes]:
-    """Start a child.
+    """Start a child without this process's streams and most of its environment, which may hold secrets.
 
     Args:
         command: the program and its arguments.
@@ -82,4 +82,5 @@ def end(process: subprocess.Popen[bytes]) -> None:
 
 def _inherited_environment(inherit: Iterable[str]) -> dict[str, str]:
     """Return this process's values of the named variables, and its paths for programs and libraries."""
-    return {name: os.environ[name] for name in (*_SEARCH_PATHS, *inherit) if name in os.environ}
+    names = (*_SEARCH_PATHS, *inherit)
+    return {name: os.environ[name] for name in names if name in os.environ}

@@ -76,7 +76,7 @@ def migrate(execute: Execute, path: Path, steps: Sequence[str]) -> None:
         execute: runs one statement.
         path: its file, for messages.
         steps: SQL that turns format i into i + 1. Format 0 is an empty file, or one from a release that did
-            not record formats yet.
+            not record formats yet. A step is split at every semicolon, so no statement may contain one.
 
     Raises:
         FormatError: a newer release made it; it is unchanged.
@@ -116,7 +116,7 @@ def newer(path: Path, known: int, found: object) -> FormatError:
 
 
 def is_database(path: Path) -> bool:
-    """Tell whether a file is an SQLite database."""
+    """Tell whether a file is an SQLite database, which a backup must copy with `copy_database`."""
     with path.open("rb") as file:
         return file.read(len(_MAGIC)) == _MAGIC
 
@@ -128,7 +128,7 @@ def copy_database(source: Path, target: Path) -> None:
         sqlite3.Error: damaged, or locked for too long.
         OSError: the copy cannot be written.
     """
-    target.touch(mode=0o600)
+    target.touch(mode=0o600)  # SQLite would create a file that others can read.
     source_uri = f"{source.absolute().as_uri()}?mode=ro"
 
     with (
@@ -144,6 +144,7 @@ def disk_is_full(error: BaseException, path: Path) -> bool:
     if "is full" in message or "disk quota" in message or "no space left" in message:
         return True
 
+    # On a full disk SQLite also fails with errors that do not say so, so the free space is examined too.
     try:
         return shutil.disk_usage(path.parent).free < _MIN_FREE_BYTES
     except OSError:

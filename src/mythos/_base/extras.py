@@ -72,6 +72,7 @@ def has_pip() -> bool:
 
 def is_small_wheel() -> bool:
     """Whether this is the wheel mythos-party, which has only the files that approvers and witnesses need."""
+    # This is one of the modules that only the full wheel has.
     return find_spec("mythos.cli.up") is None
 
 
@@ -80,15 +81,19 @@ def install_command(*extras: str) -> str:
 
     The command names this environment. Another environment's pip would try to download the package.
     """
+    # A lock file pins an extra's packages by hash. Only the extras that an approver may need have one,
+    # and the small wheel can take no others.
     locks = [_LOCKS / f"{extra}.txt" for extra in extras]
     if locks and all(lock.exists() for lock in locks):
-        requirements = " ".join(f"-r {shlex.quote(str(lock))}" for lock in locks)
+        quoted_paths = [shlex.quote(str(lock)) for lock in locks]
+        requirements = " ".join(f"-r {path}" for path in quoted_paths)
         packages = f"--no-deps --require-hashes {requirements}"
     elif is_small_wheel():
         return _FULL_WHEEL
     else:
         packages = f"'mythos-hub[{','.join(extras)}]'" if extras else "mythos-hub"
 
+    # An environment without pip is taken to be pipx's or uv's, since both leave it out.
     python = shlex.quote(sys.executable)
     if has_pip():
         return f"{python} -m pip install {packages}"
@@ -102,6 +107,7 @@ def explain(error: ImportError, prefer: str = "") -> MachineError | None:
     module = (error.name or "").partition(".")[0]
     extra = extra_for(error, prefer)
 
+    # An extra with a lock file can be added to either wheel. Any other needs the full one.
     if extra and (_LOCKS / f"{extra}.txt").exists():
         return missing(extra, "this command")
 

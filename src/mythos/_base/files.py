@@ -71,6 +71,8 @@ def sync_folder(path: Path) -> None:
 def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = True) -> None:
     """Replace `path` with `data` atomically. If `durable`, the result survives a power cut.
 
+    The temporary file is named after the process, so two of its threads must not write one path at once.
+
     Raises:
         OSError: the disk is full or the folder is not writable; `path` is then unchanged.
     """
@@ -95,6 +97,8 @@ def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = 
 
 def append(descriptor: int, data: bytes) -> None:
     """Append bytes to an open file and sync it. On failure nothing is appended.
+
+    The caller must be the only writer, because a failure cuts the file back to its earlier size.
 
     Raises:
         OSError: the disk is full; the file is as it was.
@@ -205,7 +209,8 @@ def write_private(path: Path, data: bytes) -> None:
 def file_versions(*files: Path) -> list[tuple[int, int, int]]:
     """Return a value that changes when one of the files is written or replaced; empty if one is missing."""
     try:
-        return [(status.st_ino, status.st_ctime_ns, status.st_size) for status in map(Path.stat, files)]
+        statuses = map(Path.stat, files)
+        return [(status.st_ino, status.st_ctime_ns, status.st_size) for status in statuses]
     except OSError:
         return []
 

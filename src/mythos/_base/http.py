@@ -70,6 +70,7 @@ def where(address: str) -> SplitResult:
         InputError: another kind of address.
     """
     # The parser raises `ValueError` for a malformed host, and for a port that is no number from 0 to 65535.
+    # Port 0 is refused too, since no server can be reached there.
     with suppress(ValueError):
         url = urlsplit(address)
         if url.scheme in {"http", "https"} and url.hostname and url.port != 0:
@@ -97,7 +98,8 @@ class _ProxiedConnection(http.client.HTTPConnection):
     def __init__(self, proxy: Proxy, url: SplitResult, timeout: float) -> None:
         super().__init__(proxy.host, proxy.port, timeout=timeout)
         self._proxy = proxy
-        self._origin = f"http://{authority(url.hostname or '', url.port)}"
+        host_and_port = authority(url.hostname or "", url.port)
+        self._origin = f"http://{host_and_port}"
 
     def putrequest(
         self, method: str, url: str, skip_host: bool = False, skip_accept_encoding: bool = False
@@ -197,6 +199,8 @@ class Peer:
     ) -> Reply:
         """Send a request, reconnecting once if the idle connection has gone stale.
 
+        The server may then get the request twice, so it must be safe to repeat.
+
         Raises:
             NetworkError: there was no response.
         """
@@ -211,6 +215,7 @@ class Peer:
                     return self._exchange(method, path, body, headers, timeout)
                 except (OSError, http.client.HTTPException) as error:
                     self._connection.close()
+                    # A connection that the server has closed fails at once. A timeout means a slow server.
                     may_be_stale = is_reused and not isinstance(error, TimeoutError)
                     if not may_be_stale:
                         raise unanswered(self.address, error, self._proxy) from error
@@ -220,6 +225,7 @@ class Peer:
     ) -> Reply:
         """Send one request on the kept-alive connection, and read the whole response."""
         link = self._connection
+        # `link.timeout` applies only to the next socket, so an open one is set as well.
         link.timeout = timeout
         if link.sock is not None:
             link.sock.settimeout(timeout)
@@ -278,7 +284,7 @@ class Peer:
             _LOG.debug("%s %s %s: %s after %.0f ms", method, party, route, outcome, milliseconds)
 
     def another(self) -> Self:
-        """Return a second connection to the same party, for long polls."""
+        """Return a second connection to the same party, so that a long poll does not block this one."""
         return type(self)(self.address, timeout=self._timeout, direct=self._proxy is None, tls=self._tls)
 
     def close(self) -> None:

@@ -91,6 +91,7 @@ class Response:
         if self._closed and self.status and _LENGTH_HEADERS.isdisjoint(self.headers):
             self.complete = True
         elif self._bytes_since_body > _BUFFER_BYTES:
+            # These bytes are headers or trailers, which would otherwise be kept without a limit.
             self._transport.abort()
 
         # Wake the reader, and let the server wait if the reader is behind.
@@ -109,18 +110,18 @@ class Response:
         self.headers[name.decode("latin-1").lower()] = value.decode("latin-1")
 
     def on_headers_complete(self) -> None:
-        """Take the status, unless it is an interim one."""
+        """Take the status, unless it is an interim one (1xx), which the real response follows."""
         status = self._parser.get_status_code()
         if status >= 200:
             self.status = status
 
     def on_body(self, body: bytes) -> None:
-        """Keep a piece for `read`."""
+        """Keep a piece for `read`, and restart the count by which `feed` limits all other bytes."""
         self._body += body
         self._bytes_since_body = 0
 
     def on_message_complete(self) -> None:
-        """End the body."""
+        """End the body. An interim response has set no status, and ends nothing."""
         if self.status:
             self.complete = True
             self.reusable = self._parser.should_keep_alive()
@@ -270,10 +271,14 @@ class AsyncPeer:
         return f"{method} {self._prefix}{path} HTTP/1.1\r\n{all_headers}content-length: {length}\r\n\r\n"
 
     async def _connect(self) -> _Connection:
-        """Return an idle connection that is still fresh, or else a new one."""
+        """Return an idle connection that is still fresh, or else a new one.
+
+        The server may be about to close one that has been idle for longer, and a request on it would fail.
+        """
         while self._idle:
             connection, idle_since = self._idle.pop()
-            if time.monotonic() - idle_since < _IDLE_SECONDS and not connection.transport.is_closing():
+            is_fresh = time.monotonic() - idle_since < _IDLE_SECONDS
+            if is_fresh and not connection.transport.is_closing():
                 return connection
             connection.transport.abort()
 
@@ -294,6 +299,7 @@ class AsyncPeer:
         if self._forwarded:
             return await loop.create_connection(_Connection, self._proxy.host, self._proxy.port)
 
+        # The block closes its socket in every case, so the event loop gets a duplicate to keep.
         tunnel = await asyncio.to_thread(self._proxy.tunnel, host, port, _CONNECT_SECONDS)
         with tunnel:
             return await loop.create_connection(

@@ -58,7 +58,10 @@ class LimitedProtocol(HttpToolsProtocol):
         self._stall_check = self.loop.call_later(_STALL_SECONDS, self._abort_if_stalled, 0)
 
     def _abort_if_stalled(self, unsent_before: int) -> None:
-        """Drop a client that does not read. Closing would wait for it to read what is buffered."""
+        """Drop a client that does not read. Closing would wait for it to read what is buffered.
+
+        `unsent_before` is the number of bytes that were buffered at the previous check.
+        """
         unsent = self.transport.get_write_buffer_size()
         if unsent > 0 and unsent == unsent_before:
             self.transport.abort()
@@ -67,7 +70,9 @@ class LimitedProtocol(HttpToolsProtocol):
 
     def data_received(self, data: bytes) -> None:
         """Parse bytes. Any bytes on an idle connection start the deadline for the next request's headers."""
-        self._unset_keepalive_if_required()
+        self._unset_keepalive_if_required()  # This stops uvicorn's timer for an idle connection.
+
+        # All bytes count as headers, until a callback sees their end or a body and resets the count.
         self._header_bytes += len(data)
 
         try:
@@ -79,6 +84,7 @@ class LimitedProtocol(HttpToolsProtocol):
         if self._header_bytes > _MAX_HEADER_BYTES:
             self.send_400_response("The request's headers are too large.")
         elif self._deadline is None and self.cycle.response_complete:
+            # `cycle` is uvicorn's latest request. There is one, since its headers ended the first deadline.
             self._start_deadline()
 
     def _parse(self, data: bytes) -> None:
@@ -94,6 +100,8 @@ class LimitedProtocol(HttpToolsProtocol):
     def _head_without_upgrade(self) -> bytes:
         """Decline an upgrade, which Java and `curl --http2` offer. The parser would skip the body."""
         header_lines = [b"%s: %s" % (name, value) for name, value in self.headers if name != b"upgrade"]
+
+        # The parser also reports CONNECT as an upgrade. Parsing that again would never end.
         if len(header_lines) == len(self.headers):
             raise httptools.HttpParserError("a tunnel was asked for")
 
@@ -113,6 +121,8 @@ class LimitedProtocol(HttpToolsProtocol):
         """Start or queue the request, unless it has to be parsed again."""
         self._unanswered = [cycle for cycle in self._unanswered if not cycle.response_complete]
         header_names = [name for name, _ in self.headers]
+
+        # Each queued request takes memory, and RFC 9112 section 3.2 forbids a second Host header.
         if len(self._unanswered) > _MAX_PIPELINED_REQUESTS or header_names.count(b"host") > 1:
             raise ValueError("too many requests or hosts")
 
@@ -121,6 +131,7 @@ class LimitedProtocol(HttpToolsProtocol):
         if len(self.url) + header_bytes > _MAX_HEADER_BYTES:
             raise ValueError("the headers are too large")
 
+        # `_parse` feeds this request again without its offer of an upgrade, and it starts then.
         if self.parser.should_upgrade():
             return
 
@@ -132,11 +143,11 @@ class LimitedProtocol(HttpToolsProtocol):
 
     def on_body(self, body: bytes) -> None:
         """Pass on a piece of the body, whose limits are the application's."""
-        self._header_bytes = 0
+        self._header_bytes = 0  # `data_received` has counted these bytes as headers.
         super().on_body(body)
 
     def on_message_complete(self) -> None:
-        """End the body."""
+        """End the body, unless the request offered an upgrade and so has not been started."""
         if self._in_body:
             self._in_body = False
             super().on_message_complete()
@@ -192,7 +203,7 @@ class HttpServer(uvicorn.Server):
             **options,
         )
         config.load()
-        config.ssl = tls
+        config.ssl = tls  # This must follow `load`, which would overwrite it.
 
         super().__init__(config)
         self.stopping = asyncio.Event()
@@ -205,7 +216,10 @@ class HttpServer(uvicorn.Server):
 
 
 def _raise_open_file_limit() -> None:
-    """Let this process open `_MAX_OPEN_FILES` files, as far as its hard limit allows."""
+    """Let this process open `_MAX_OPEN_FILES` files, as far as its hard limit allows.
+
+    Each connection takes one, and the usual soft limit of 1,024 is below `CONNECTIONS`.
+    """
     soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft_limit == resource.RLIM_INFINITY or soft_limit >= _MAX_OPEN_FILES:
         return
@@ -241,18 +255,23 @@ async def serving(
 
 def describe_error(error: BaseException) -> str:
     """Name an unexpected exception and its place. Its message is left out, because it may quote a request."""
-    places = [f"{frame.f_code.co_qualname}:{line}" for frame, line in traceback.walk_tb(error.__traceback__)]
+    frames = traceback.walk_tb(error.__traceback__)
+    places = [f"{frame.f_code.co_qualname}:{line}" for frame, line in frames]
     innermost = places[-1] if places else "?"
     return f"{type(error).__name__} at {innermost}"
 
 
 def _guarded(app: ASGIApp) -> ASGIApp:
-    """Wrap an application, so that an unexpected exception is logged without its message."""
+    """Wrap an application, so that an unexpected exception is logged without its message.
+
+    The message may quote a request, such as a tenant's prompt.
+    """
 
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
         try:
             await app(scope, receive, send)
         except Exception as error:
+            # The other kind of call is the lifespan, and uvicorn must learn that a start has failed.
             if scope["type"] != "http":
                 raise
             _LOG.error("a request broke: %s", describe_error(error))  # uvicorn would log its message

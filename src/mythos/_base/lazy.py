@@ -37,17 +37,20 @@ def lazy_imports(package: str, *, extra: str = "") -> tuple[Callable[[str], obje
     """
 
     def load(name: str) -> object:
+        """Import a public name of the package, or else its public submodule of that name."""
         module_name = _modules_by_name(package).get(name)
         if module_name:
             module = _import(module_name, extra, purpose=f"{package}.{name}")
             return getattr(module, name)
 
-        if name.isidentifier() and not name.startswith("_") and find_spec(f"{package}.{name}"):
+        is_public_name = name.isidentifier() and not name.startswith("_")
+        if is_public_name and find_spec(f"{package}.{name}"):
             return importlib.import_module(f"{package}.{name}")
 
         raise AttributeError(f"module {package!r} has no attribute {name!r}")
 
     def names() -> list[str]:
+        """List the package's names. `help()` loads each, so those that need a missing extra are left out."""
         from mythos._base.extras import is_installed
 
         loaded = vars(sys.modules[package])
@@ -66,6 +69,7 @@ def _modules_by_name(package: str) -> dict[str, str]:
     loader: Any = sys.modules[package].__loader__
     source = ast.parse(loader.get_source(package))
 
+    # Every `if` at the top level is taken for `if TYPE_CHECKING:`.
     if_blocks = [statement for statement in source.body if isinstance(statement, ast.If)]
     modules: dict[str, str] = {}
     for block in if_blocks:
@@ -91,5 +95,5 @@ def _import(module: str, extra: str, *, purpose: str) -> object:
         missing = _MissingExtraError(
             f"{purpose} needs {library}", advice=f"Run: {install_command(needed_extra)}"
         )
-        missing.name = error.name
+        missing.name = error.name  # Whoever catches a `ModuleNotFoundError` reads the module from here.
         raise missing from error

@@ -31,6 +31,7 @@ def call(name: str, *arguments: object) -> int:
     Raises:
         OSError: the kernel refused.
     """
+    # `syscall` reads each argument as a long, but ctypes would pass a Python integer as a 32-bit int.
     number = ctypes.c_long(numbers()[name])
     c_arguments = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
 

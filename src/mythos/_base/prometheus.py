@@ -28,6 +28,7 @@ def exposition(gauges: Iterable[Gauge]) -> str:
     lines: list[str] = []
     for name, family in families.items():
         lines += [f"# HELP {name} {family[0].help}", f"# TYPE {name} gauge"]
+        # A float holds 15 significant digits. The default of 6 would round times and byte counts.
         lines += [f"{name}{_labels(gauge.labels)} {gauge.value:.15g}" for gauge in family]
 
     return "".join(f"{line}\n" for line in lines)

@@ -116,6 +116,7 @@ def notice() -> str:
     descriptions: list[str] = []
     for scheme in ("http", "https"):
         try:
+            # An address without a host stands for any that `NO_PROXY` does not name.
             proxy = proxy_for(urlsplit(f"{scheme}://"))
         except InputError as error:
             return str(error)
@@ -145,7 +146,10 @@ def _is_exempt(url: SplitResult) -> bool:
     """Match `NO_PROXY`: `*`, a domain with all below it, an address or a network; each may have a port."""
     host = (url.hostname or "").rstrip(".")
     default_port = 443 if url.scheme == "https" else 80
-    spellings = (host, authority(host, None), authority(host, url.port or default_port))
+    port = url.port or default_port
+
+    # An exception may name the host as it is, in its form for a Host header, or in that form with the port.
+    spellings = (host, authority(host, None), authority(host, port))
 
     for exception in _proxy_variable("no").lower().replace(",", " ").split():
         if exception == "*" or _is_in_network(host, exception):

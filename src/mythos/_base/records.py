@@ -51,7 +51,7 @@ def misread(expected: str, found: object) -> MisreadError:
 
 
 def exactly(kind: type[Any], expected: str) -> Read:
-    """Read a value of exactly this type."""
+    """Return a reader for exactly this type. `isinstance` would accept `True` as an integer."""
 
     def read(value: Any) -> Any:
         if type(value) is not kind:
@@ -77,7 +77,7 @@ class Reader:
         error: what is raised for a document that is wrong.
         name: maps a field's name to its key in the document. Default: remove a trailing `_`.
         alone: the field to fill if a record is written as a plain string instead of a mapping.
-        sparse: refuse a field that is written out with its default value.
+        sparse: refuse a field that is written out with its default value, so that a record has one spelling.
         unknown: the advice for an unknown field, in place of a spelling suggestion.
     """
 
@@ -135,6 +135,7 @@ class Reader:
         origin = get_origin(kind)
         arguments = get_args(kind)
         if origin in {Union, types.UnionType}:
+            # The only union that a document may hold is `X | None`.
             present_type = next(argument for argument in arguments if argument is not types.NoneType)
             return _optional_reader(self.reads(present_type))
         if origin is Literal:
@@ -205,7 +206,7 @@ class _RecordReader:
         arguments: dict[str, Any] = {}
         for key, item in document.items():
             field = self._fields.get(key)
-            if field is None:
+            if field is None:  # This is an unknown key of an `OPEN` class.
                 continue
 
             try:
@@ -237,7 +238,8 @@ class _RecordReader:
         elif self._unknown_advice:
             advice = self._unknown_advice
         else:
-            similar = get_close_matches(str(unknown[0])[:80], self._fields, n=1)
+            misspelt_key = str(unknown[0])[:80]
+            similar = get_close_matches(misspelt_key, self._fields, n=1)
             advice = f"Did you mean {similar[0]}?" if similar else "Remove the unknown key."
 
         return MisreadError(

@@ -22,10 +22,12 @@ def cores(root: Path = Path("/")) -> int:
 
     for quota, period in _cpu_quotas(root):
         if _is_positive_number(quota) and _is_positive_number(period):
-            limits.append(math.ceil(int(quota) / int(period)))
+            allowed_cores = int(quota) / int(period)
+            limits.append(math.ceil(allowed_cores))
 
     # OpenMP takes a list, with one number for each level of nesting.
-    threads = os.environ.get("OMP_NUM_THREADS", "").partition(",")[0].strip()
+    threads_by_level = os.environ.get("OMP_NUM_THREADS", "")
+    threads = threads_by_level.partition(",")[0].strip()
     if _is_positive_number(threads):
         limits.append(int(threads))
 
@@ -63,7 +65,10 @@ def memory_limits(root: Path = Path("/")) -> list[int]:
 
 
 def memory_kills() -> int:
-    """Count the processes that the kernel has killed for memory since boot."""
+    """Count the processes that the kernel has killed for memory since boot.
+
+    If the count rose while a child ran, a lack of memory is the likely reason why it was killed.
+    """
     for line in read_setting(Path("/proc/vmstat")).splitlines():
         name, _, count = line.partition(" ")
         if name == "oom_kill" and count.isdecimal():
@@ -80,11 +85,14 @@ def read_setting(path: Path) -> str:
 
 
 def _control_groups(root: Path, controller: str) -> list[Path]:
-    """List the folders of this process's control group for a controller, and of that group's ancestors."""
+    """List the folders of this process's control group for a controller, and of that group's ancestors.
+
+    An ancestor's limit binds this process too. `root` is `/` except in tests.
+    """
     hierarchy = root / "sys/fs/cgroup" / controller
     folders: list[Path] = []
 
-    # Each line has the form NUMBER:CONTROLLERS:PATH.
+    # Each line has the form NUMBER:CONTROLLERS:PATH. In version 2 the middle part is empty.
     for line in read_setting(root / "proc/self/cgroup").splitlines():
         _, _, after_number = line.partition(":")
         controllers, _, group_path = after_number.partition(":")
@@ -111,11 +119,11 @@ def _meminfo() -> dict[str, int]:
 
 
 def free_memory() -> Bytes:
-    """Return the memory that is free, within a container's limit; 0 where the kernel does not say."""
+    """Return the machine's free memory, or a container's whole limit if that is less; 0 if it is unknown."""
     available = _meminfo().get("MemAvailable", 0)
     return Bytes(min([available, *memory_limits()]))
 
 
 def swap() -> Bytes:
-    """Return the size of this machine's swap."""
+    """Return the size of this machine's swap, to which the kernel could write decrypted weights."""
     return Bytes(_meminfo().get("SwapTotal", 0))

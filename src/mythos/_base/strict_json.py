@@ -80,7 +80,10 @@ def _decoder(
 
 
 def _without_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """Build a JSON object, and raise `ValueError` if a key appears twice."""
+    """Build a JSON object, and raise `ValueError` if a key appears twice.
+
+    Parsers disagree about which of the two counts, so two parties could read one document differently.
+    """
     members = dict(pairs)
     if len(members) < len(pairs):
         seen: set[str] = set()
@@ -98,6 +101,7 @@ def _refuse_constant(constant: str) -> NoReturn:
 
 def _is_too_deep(value: Any) -> bool:
     """Tell whether lists and objects are nested more than `DEPTH` levels deep, without using recursion."""
+    # Each round goes one level down. The value is wrapped in a list, so that the first round finds it.
     containers: list[Any] = [[value]]
     for _ in range(DEPTH + 1):
         containers = _containers_within(containers)

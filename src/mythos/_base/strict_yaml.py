@@ -45,7 +45,8 @@ def loads(text: str | bytes, *, where: str = "YAML", limit: int = LIMIT, anchors
     except UnicodeDecodeError as error:
         raise FormatError(f"{where} is not UTF-8", found=f"byte {error.start}") from error
     except yaml.YAMLError as error:
-        raise FormatError(f"{where} is not YAML", found=" ".join(str(error).split())[:300]) from error
+        on_one_line = " ".join(str(error).split())
+        raise FormatError(f"{where} is not YAML", found=on_one_line[:300]) from error
     except RecursionError as error:
         raise FormatError(f"{where} is nested too deeply", expected=f"at most {DEPTH} levels") from error
 
@@ -59,12 +60,13 @@ class _StrictLoader(yaml.SafeLoader):
         """Scan an opening bracket, unless too many are open already."""
         # The scanner's time is quadratic in open brackets, so they are refused before `_Reader` sees them.
         if self.flow_level > DEPTH:
-            raise RecursionError
+            raise RecursionError  # `loads` reports this as a document that is nested too deeply.
         super().fetch_flow_collection_start(TokenClass)  # pyright: ignore[reportUnknownMemberType]
 
     def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:
         """Build the next node, unless it uses a feature of YAML that this loader refuses."""
         event: Any = cast("Any", self.peek_event())  # pyright: ignore[reportUnknownMemberType]
+        # An alias also has the attribute `anchor`, so refusing anchors refuses aliases too.
         if any(getattr(event, name, None) for name in self.refused):
             raise ComposerError(None, None, "aliases, anchors and tags are not allowed", event.start_mark)
         return super().compose_node(parent, index)  # pyright: ignore[reportUnknownMemberType]
@@ -77,7 +79,10 @@ class _LoaderWithAnchors(_StrictLoader):
 
 
 class _Reader:
-    """Turns nodes into values, and counts them: an alias counts each time it is used."""
+    """Turns nodes into values, and counts them: an alias counts each time it is used.
+
+    Nested aliases could otherwise expand a small document until it fills the memory.
+    """
 
     def __init__(self, where: str) -> None:
         self._where = where

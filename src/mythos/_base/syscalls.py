@@ -15,6 +15,7 @@ UNIFIED: Final = 424
 """From this number on, a call has the same number on both architectures."""
 
 AUDIT_ARCHITECTURE: Final = {"x86_64": 0xC000003E, "aarch64": 0xC00000B7}
+"""The value by which the kernel tells a seccomp filter the architecture of a call (`AUDIT_ARCH_*`)."""
 
 # name: (x86_64, aarch64); None where the architecture never had the call
 _NUMBERS: Final[dict[str, tuple[int | None, int | None]]] = {
@@ -134,6 +135,8 @@ _NUMBERS: Final[dict[str, tuple[int | None, int | None]]] = {
 
 def numbers(machine: str | None = None) -> dict[str, int]:
     """Return the number of each call that this machine has, by the call's name.
+
+    Seccomp filters and raw system calls need these numbers, which differ between architectures.
 
     Raises:
         MachineError: neither x86-64 nor 64-bit Arm.

@@ -27,6 +27,9 @@ _FILES: Final = ("tls.crt", "tls.key", "ca.crt")
 class FolderContext(ssl.SSLContext):
     """A context that makes each connection with the files that are in its folder at that moment.
 
+    So a renewed certificate or a changed trust root takes effect without a restart. The context itself
+    holds no certificates: it hands each connection to an ordinary context, which `current` returns.
+
     Attributes:
         password: asked only if the folder's key is encrypted.
         issuers: returns the trust root's issuer of each host, in DER.
@@ -39,6 +42,7 @@ class FolderContext(ssl.SSLContext):
     renew: Callable[[Path], None] | None = None
 
     def __init__(self, _protocol: int) -> None:
+        """Begin with nothing loaded. `SSLContext.__new__` has already taken the protocol."""
         # For each folder and host, this has the version of what was loaded, and the resulting context.
         self._loaded: dict[tuple[Path | None, str | None], tuple[object, ssl.SSLContext]] = {}
 
@@ -70,6 +74,7 @@ class FolderContext(ssl.SSLContext):
         cache_key = (folder, host if issuers else None)
 
         file_versions = [_file_version(folder / name) for name in _FILES] if folder else []
+        # `SSL_CERT_FILE` belongs to the version, because it replaces the system's authorities for a client.
         version = (os.environ.get("SSL_CERT_FILE"), issuers, file_versions)
         loaded_version, context = self._loaded.get(cache_key, (None, None))
         if context is not None and loaded_version == version:
@@ -151,6 +156,7 @@ def _load_context(
             context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # An issuer need not be a root.
 
         # A server must have somebody to trust, and a certificate. For a client both are optional.
+        # With `lexists`, a broken symbolic link is an error and does not pass for an absent file.
         needs_authorities = server and not issuers
         if needs_authorities or os.path.lexists(authorities_file):
             context.load_verify_locations(authorities_file)

@@ -39,6 +39,7 @@ def reading(function: Callable[..., None]) -> Callable[..., None]:
 
     @functools.wraps(function)
     def wrapper(*, home: Home, log: str | None, **options: Any) -> None:
+        # A `Party` needs a name, but it opens that party's keys only when they are used.
         with Party(home, "owner", log) as reader:
             function(reader, **options)
 

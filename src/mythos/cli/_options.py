@@ -80,7 +80,8 @@ def as_option(default: str, *, any_role: bool = False) -> Callable[[_F], _F]:
     """Add `--as PARTY`; the function receives `party: str`, and must also take `home`.
 
     Unless the option is typed, a data directory that lacks the keys of `default` acts as the party that it
-    holds in that role. The owner has no such substitute, except in a command that is for `any_role`.
+    holds in that role, so an organisation need not name itself in every command. The owner has no such
+    substitute, except in a command that is for `any_role`.
     """
     is_fixed = default == "owner" and not any_role
 

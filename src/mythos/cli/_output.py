@@ -40,6 +40,8 @@ def emit(document: Any, line: str = "") -> None:
     """Print the result: `document` under `--json`, else the human-readable `line`."""
     if wants_json():
         encoding = sys.stdout.encoding or "utf-8"  # None when a test or a drill captures the output
+
+        # Any other encoding may lack some characters, so they are then written as JSON escapes.
         is_utf8 = encoding.lower() in {"utf-8", "utf8"}
         sys.stdout.write(json.dumps(document, ensure_ascii=not is_utf8) + "\n")
     elif line:

@@ -48,9 +48,10 @@ def serve(home: Home, party: str, log: str | None, mirrors: Sequence[str], addre
         address = address or find_peers(home).listen_address(service_name)
         say(f"release service of {approver.key.id}: {address}")
 
+        # If this data directory completed the first trust root and has not published it yet, do so now.
         release_service.publish_first_root(share_holder)
 
-        # Read a long log now, while no hub is waiting for an answer.
+        # Read a long log now, while no hub is waiting for an answer. The service starts even if that fails.
         with contextlib.suppress(MythosError):
             approver.follower.update()
 

@@ -128,6 +128,7 @@ def _check_limits(request: GrantRequest) -> Refused | None:
         return Refused("window", "the request ends before it begins", f"request.notAfter {request.not_after}")
 
     # Protocol 7.2, step 8: there is a lease, an opening, and a nonce that is long enough.
+    # The nonce is written in hex, so 32 characters are the 16 bytes that the refusal names.
     if not request.lease_seconds or not request.max_opens or len(request.nonce) < MIN_NONCE_CHARACTERS:
         reason = "the request needs a lease, at least one opening, and a nonce of at least 16 bytes"
         return Refused("limits", reason, "request")
@@ -152,6 +153,7 @@ def _check_disclosure(request: GrantRequest) -> Refused | None:
     if any(part not in WITHHELD for part in request.withheld):
         return Refused("limits", f"only {' and '.join(WITHHELD)} can be withheld", "request.withheld")
 
+    # The daily limit is divided among the replicas and rounded down. None means that there is no limit.
     if parent_part(request) == 0:
         return Refused("limits", "each replica needs a token a day", "request.parentTokensPerDay")
 
@@ -163,7 +165,10 @@ def _check_disclosure(request: GrantRequest) -> Refused | None:
 
 
 def _check_recipe(request: GrantRequest) -> Refused | None:
-    """Refuse a recipe that is unsound, or that comes with another purpose than serving."""
+    """Refuse a recipe that is unsound, or that comes with another purpose than serving.
+
+    A recipe describes the inference server that gets the weights in place of Mythos's own engine.
+    """
     if request.recipe is None:
         return None
 
@@ -203,6 +208,7 @@ def _check_hub(request: GrantRequest, record: Record) -> Refused | None:
     requested_key = VerifyKey.parse(hub.key)
 
     # Protocol 7.2, step 15: the hub's key exists and belongs to its organisation, and an export has a target.
+    # The key may have been replaced since the request was written, so its successor counts.
     current_key = record.successor(requested_key)
     if current_key is None:
         return Refused("other_hub", f"the hub {hub.name!r} is not in the trust root", requested_key.id)
@@ -226,7 +232,11 @@ def _export_target(request: GrantRequest) -> str:
 
 
 def _check_determination(request: GrantRequest, record: Record) -> Refused | None:
-    """Refuse a request whose legal determination is missing, is about something else, or objects."""
+    """Refuse a request whose legal determination is missing, is about something else, or objects.
+
+    A determination is the logged result of applying the law to a route, which is a list of legs from one
+    country to another. An objection is cited with the provisions that apply or are still open.
+    """
     leaf = str(request.determination)
 
     # Protocol 7.2, step 16: the log holds the determination.
@@ -274,6 +284,7 @@ def route_objection(law: Determination) -> tuple[str, str] | None:
         return "needs_review", f"this needs legal review: {', '.join(law.review)}"
 
     # Protocol 7.2, Objection, step 4: the weights reach a country for which their export was not examined.
+    # A determination without `coverage` does not record what was examined, and the protocol exempts it.
     unexamined = _unexamined_destinations(law)
     if unexamined and law.coverage is not None:
         return "needs_review", f"moving the weights to {', '.join(sorted(unexamined))} was not examined"
@@ -298,12 +309,19 @@ def _unexamined_destinations(determination: Determination) -> set[str]:
 
 
 def lifts_objection(request: GrantRequest, determination: Determination) -> bool:
-    """Tell whether a request overrides a determination's objection. Nothing overrides an embargo."""
+    """Tell whether a request overrides a determination's objection. Nothing overrides an embargo.
+
+    With an override, a named person takes responsibility for the objection, and every approver signs it.
+    """
     return is_named_override(request.override) and not determination.embargoes
 
 
 def _check_attestation(request: GrantRequest, record: Record) -> Refused | None:
-    """Refuse a request whose attestation requirement is unclear or cannot be met."""
+    """Refuse a request whose attestation requirement is unclear or cannot be met.
+
+    `hardware` lists the platforms of which the host must prove to be one. `software_only` states that the
+    host proves nothing, so that approvers agree to that expressly.
+    """
     # Protocol 7.2, step 19: version 3 has `hardware` or `softwareOnly`, and earlier ones have neither.
     fields_present = int(bool(request.hardware)) + int(request.software_only)
     fields_expected = 1 if request.version >= VERSION_WITH_ATTESTATION else 0
@@ -328,7 +346,10 @@ def _check_attestation(request: GrantRequest, record: Record) -> Refused | None:
 
 
 def _check_country(request: GrantRequest, record: Record) -> Refused | None:
-    """Refuse if the stated country of the hub, or of an export's target hub, is not on the route."""
+    """Refuse if the stated country of the hub, or of an export's target hub, is not on the route.
+
+    The legal determination covers only that route. A hub for which the trust root states no country passes.
+    """
     hub_key = record.successor(VerifyKey.parse(request.hub.key))
     hub_country = _country_of(hub_key, record)
 
@@ -364,7 +385,10 @@ def _country_of(key: VerifyKey | None, record: Record) -> str | None:
 
 
 def hub_places(request: GrantRequest) -> frozenset[str]:
-    """Return the countries allowed for the hub: the weights' destination, or else the answers' origin."""
+    """Return the countries allowed for the hub: the weights' destination, or else the answers' origin.
+
+    A hub runs where the weights are. If no leg of the route moves them, that is where the answers come from.
+    """
     destinations = frozenset(leg.to for leg in request.legs if leg.act not in ANSWER_ONLY_ACTS)
     if destinations:
         return destinations
@@ -395,7 +419,7 @@ def check_country_and_release(
 
     newest = newest_seal(request, record, before=before)
     logged = record.act(request.seal, Seal)
-    if newest is None or logged is None:
+    if newest is None or logged is None:  # `check_request` refuses a seal that the log lacks.
         return None
     _, requested = logged
 
@@ -413,7 +437,11 @@ def check_country_and_release(
 
 
 def newest_seal(request: GrantRequest, record: Record, *, before: int | None = None) -> Seal | None:
-    """Return the seal of this model's newest release, matching the model by name or by weights."""
+    """Return the seal of this model's newest release, matching the model by name or by weights.
+
+    Either is enough, so the same weights under another name still count as this model. With `before`, only
+    seals below that log index count. The result is None if the log lacks the request's own seal.
+    """
     logged = record.act(request.seal, Seal)
     if logged is None:
         return None
@@ -431,7 +459,10 @@ def newest_seal(request: GrantRequest, record: Record, *, before: int | None = N
 
 
 def is_before(entry: Entry, index: int | None) -> bool:
-    """Tell whether an entry was logged before an index. None stands for the end of the log."""
+    """Tell whether an entry was logged before an index. None stands for the end of the log.
+
+    An approval or a grant is judged by what the log held before it, so later entries must be left out.
+    """
     return index is None or entry.index < index
 
 
@@ -442,26 +473,38 @@ def is_named_override(override: str | None) -> bool:
 
 
 def head_seconds(request: GrantRequest) -> int:
-    """Return the maximum age of the witnessed checkpoint for a lease renewal."""
+    """Return the maximum age of the witnessed checkpoint for a lease renewal.
+
+    A service with an older view of the log may have missed a revocation, so it must not renew.
+    """
     return HEAD_SECONDS if request.head_seconds is None else request.head_seconds
 
 
 def parent_part(request: GrantRequest) -> int | None:
-    """Return the tokens that one replica may give one ultimate parent company in a day, or None."""
+    """Return the tokens that one replica may give one ultimate parent company in a day, or None.
+
+    The limit is shared by all tenants with that parent, and None means that the request sets none. Each
+    replica gets a fixed part, so that replicas need not coordinate.
+    """
     if request.parent_tokens_per_day is None:
         return None
+    # `max` only keeps an unchecked request without replicas from dividing by zero.
     return request.parent_tokens_per_day // max(request.replicas, 1)
 
 
 def egress_part(request: GrantRequest) -> int:
     """Return the bytes that one replica may send in a day. With fixed parts, replicas need not coordinate."""
+    # `max` only keeps an unchecked request without replicas from dividing by zero.
     return request.egress_bytes_per_day // max(request.replicas, 1)
 
 
 def require_in_force(
     not_before: Instant, not_after: Instant, now: Instant, what: str, cite: str
 ) -> Refused | None:
-    """Refuse outside a window that includes its start and excludes its end."""
+    """Refuse outside a window that includes its start and excludes its end.
+
+    `what` names the request or the approval whose window it is, and `cite` is passed on to the refusal.
+    """
     if now < not_before:
         return Refused("not_yet_valid", f"{what} begins at {not_before}", cite)
     if now >= not_after:
