@@ -43,6 +43,7 @@ _SEED_BYTES: Final = 32
 _ROOT_BYTES: Final = 32
 _TIME_BYTES: Final = 8
 
+# Ed25519 has keys of 32 bytes and signatures of 64. ML-DSA-44 has 1,312 and 2,420.
 _PUBLIC_KEY_BYTES: Final = {NOTE: 32, COSIGNATURE: 32, COSIGNATURE_44: 1312}
 _SIGNATURE_BYTES: Final = {NOTE: 64, COSIGNATURE: _TIME_BYTES + 64, COSIGNATURE_44: _TIME_BYTES + 2420}
 
@@ -70,13 +71,14 @@ def decode64(text: str, *, what: str = "base64") -> bytes:
         raise MalformedError(f"{what} is not base64", found=repr(text[:60])) from error
 
     # Protocol 2: encoding the decoded bytes again must give the same text.
+    # Otherwise one signed entry could be written in several ways, each with another hash.
     if encode64(data) != text:
         raise MalformedError(f"{what} is not canonical base64", expected=encode64(data)[:60], found=text[:60])
     return data
 
 
 def decimal(text: str, *, what: str = "number") -> int:
-    """Read an ASCII decimal below 2**63 without leading zeroes."""
+    """Read an ASCII decimal without leading zeroes. It is below 2**63, to fit a signed 64-bit integer."""
     if _DECIMAL.match(text) is None or int(text) >= _NUMBER_LIMIT:
         raise MalformedError(f"{what} is not a canonical decimal", found=repr(text[:40]))
     return int(text)
@@ -90,7 +92,10 @@ def check_name(name: str) -> str:
 
 
 def _is_forbidden_in_name(character: str) -> bool:
-    """Tell whether this is white space, a control character or a plus sign (protocol 3)."""
+    """Tell whether this is white space, a control character or a plus sign (protocol 3).
+
+    Spaces and newlines separate the parts of a note, and plus signs those of a key's text.
+    """
     return character.isspace() or character < " " or character == "+"
 
 
@@ -138,6 +143,7 @@ class VerifyKey:
     @classmethod
     def parse(cls, vkey: str) -> Self:
         """Read `NAME+HASH+BASE64` (signed-note, section "Verifier keys")."""
+        # The base64 may itself contain plus signs, so only the first two separate.
         parts = vkey.split("+", 2)
         if len(parts) != 3:
             raise MalformedError("not a verifier key", expected="NAME+HASH+BASE64", found=repr(vkey[:80]))
@@ -173,7 +179,8 @@ class VerifyKey:
         return True
 
     def __str__(self) -> str:
-        return f"{self.id}+{encode64(bytes([self.kind]) + self.public)}"
+        type_and_key = bytes([self.kind]) + self.public
+        return f"{self.id}+{encode64(type_and_key)}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,6 +211,7 @@ class SigningKey:
     @classmethod
     def parse(cls, text: str) -> Self:
         """Read `PRIVATE+KEY+NAME+HASH+BASE64`, as Go's sumdb/note writes it."""
+        # The base64 may itself contain plus signs, so only the first four separate.
         parts = text.strip().split("+", 4)
         if len(parts) != 5 or parts[:2] != ["PRIVATE", "KEY"]:
             raise MalformedError("not a signing key", expected="PRIVATE+KEY+NAME+HASH+BASE64")
@@ -263,7 +271,7 @@ class Signature:
 
     @property
     def time(self) -> int:
-        """The POSIX time of a cosignature, in seconds."""
+        """The POSIX time of a cosignature, in seconds. It is meaningless for a signature of another type."""
         return int.from_bytes(self.data[:_TIME_BYTES], "big")
 
     def holds(self, key: VerifyKey, text: str) -> bool:
@@ -335,7 +343,10 @@ class Note:
         return tuple(valid)
 
     def with_signatures(self, more: Sequence[Signature]) -> Note:
-        """Return the same text with further lines. A new line replaces an earlier one of the same key."""
+        """Return the same text with further lines. A new line replaces an earlier one of the same key.
+
+        This gathers the signatures that several parties made separately. It verifies none of them.
+        """
         lines_by_key = {(line.name, line.key_id): line for line in (*self.signatures, *more)}
         return Note(self.text, tuple(lines_by_key.values()))
 
@@ -426,9 +437,11 @@ def _mldsa_cosigned_message(name: str, text: str, seconds: int) -> bytes:
     checkpoint = Checkpoint.parse(text)
     origin = checkpoint.origin.encode()
     cosigner = name.encode()
+    # The message gives the length of each name in one byte.
     if len(origin) > _MAX_NAME_LENGTH or len(cosigner) > _MAX_NAME_LENGTH:
         raise MalformedError("a name is too long for an ML-DSA-44 cosignature", expected="at most 255 bytes")
 
+    # The message describes a range of leaves, which for a whole tree runs from 0 to its size.
     first_leaf = 0
     parts = [
         b"subtree/v1\n\0",

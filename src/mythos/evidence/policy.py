@@ -61,7 +61,7 @@ class Repeats:
         return not self._signatures.isdisjoint(_verified_signatures(entry))
 
     def copy(self) -> Repeats:
-        """Return an independent copy."""
+        """Return an independent copy, with which to judge entries whose checkpoint may yet be refused."""
         return Repeats(self._signatures)
 
     def judge(self, entry: Entry) -> Entry:
@@ -78,7 +78,11 @@ class Repeats:
 
 
 def _verified_signatures(entry: Entry) -> list[tuple[str, bytes]]:
-    """Return the signatures that were verified. Anybody can add a retired root key's line to a trust root."""
+    """Return the signatures that were verified.
+
+    Anybody can add a retired root key's line to a trust root, where it is not verified. If it counted, a line
+    that was copied from another entry would make one of the two a repeat.
+    """
     return [(keyid, signature) for keyid, signature in entry.envelope.signatures if keyid in entry.signers]
 
 
@@ -96,6 +100,7 @@ def admitted(policy: Policy, entries: Iterable[tuple[int, bytes]]) -> Iterator[E
             entry, trust = admit(policy, trust, index, data)
         except EvidenceError:
             # Protocol 6.3: an entry that fails is ignored, with two exceptions.
+            # They are that no root is in force yet, and that the entry is a next root that cannot be read.
             if is_newer_root(trust, data):
                 raise
             continue
@@ -153,7 +158,8 @@ def admit(policy: Policy, trust: Trust | None, index: int, data: bytes) -> tuple
     # Protocol 6.3: a trust root is judged by section 5.3. If it is only announced, the old one stays.
     if statement.predicate_type in {TRUST_ROOT, TRUST_ROOT_2}:
         in_force, signers = rotate(trust, envelope, statement, policy.roots, policy.threshold)
-        return Entry(index, data, envelope, statement, signers, trusted=in_force is not trust), in_force
+        came_into_force = in_force is not trust
+        return Entry(index, data, envelope, statement, signers, trusted=came_into_force), in_force
 
     # Protocol 6.3, Admitting an entry, step 2: there is a root, it lists every signer, and all verify.
     if trust is None:
@@ -169,9 +175,10 @@ def admit(policy: Policy, trust: Trust | None, index: int, data: bytes) -> tuple
 
     # Protocol 6.3, Admitting an entry, step 4: the signers may sign this kind.
     if not trust.may(signers, act):
+        authorised_roles = [name for name, role in sorted(trust.roles.items()) if act in role.acts]
         raise NotTrustedError(
             f"the signers are not authorised to sign {act}",
-            expected=" or ".join(name for name, role in sorted(trust.roles.items()) if act in role.acts),
+            expected=" or ".join(authorised_roles),
             found=", ".join(signers),
             advice="Sign with a key of that role, or add the key to it in a new trust root.",
         )
@@ -184,6 +191,7 @@ def _verify_all_signers(envelope: Envelope, trust: Trust) -> tuple[str, ...]:
     listed_keys = [trust.keys[keyid] for keyid in envelope.signers if keyid in trust.keys]
     signers = envelope.verify(listed_keys)
 
+    # `verify` passes over unknown signers, but an entry of the log must not have any.
     if signers != envelope.signers:
         unknown = sorted(set(envelope.signers) - set(signers))
         raise NotTrustedError("the trust root names no such key", found=", ".join(unknown)[:200])

@@ -113,6 +113,7 @@ class _PolicyReader:
             "groups": self.groups,
             "quorum": self.quorum,
             "roots": tuple(self.roots),
+            # Only a policy without root keys has no threshold, and it accepts no trust root at all.
             "threshold": self.threshold or 0,
             "addresses": self.addresses,
         }
@@ -168,7 +169,10 @@ class _PolicyReader:
     def _read_key(
         self, vkey: str, others: Collection[VerifyKey], url: list[str], *, cosigner: bool = False
     ) -> VerifyKey:
-        """Parse a key that must differ from the `others` of its kind, and note its URL if it has one."""
+        """Parse a key that must differ from the `others` of its kind, and note its URL if it has one.
+
+        A key that was listed twice could count twice towards a quorum or a threshold.
+        """
         key = read_key(vkey, cosigner=cosigner)
         if any(other.public == key.public for other in others):
             raise MalformedError("a public key appears twice", found=key.id)
@@ -182,6 +186,7 @@ class _PolicyReader:
         self._require_unused(name)
 
         for member in members:
+            # `none` is reserved for `quorum none`. A member that is named twice could count twice.
             if member == "none" or member in self.members:
                 raise MalformedError("a name can be a member of only one group, once", found=member)
             self._require_defined(member)

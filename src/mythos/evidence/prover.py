@@ -79,7 +79,11 @@ class ProofBuilder:
         return path
 
     def joint(self, indices: Sequence[int], size: int) -> list[bytes]:
-        """Return one proof for several leaves of the tree of `size`: the hashes of what lies between them."""
+        """Return one proof for several leaves of the tree of `size`: the hashes of what lies between them.
+
+        These are the largest subtrees without any of the leaves, from left to right. A dossier carries this
+        proof in place of an audit path for each entry.
+        """
         self._check_size(size)
         ordered = sorted(set(indices))
         if not all(0 <= index < size for index in ordered):
@@ -121,13 +125,18 @@ class ProofBuilder:
             raise InputError("no such tree size", expected=f"at most {self.size}", found=str(size))
 
     def _range_hash(self, start: int, end: int) -> bytes:
-        """Return the hash of the leaves `start` to `end`. `start` is aligned to their largest subtree."""
+        """Return the root hash of the subtree over the leaves `start` to `end` - 1.
+
+        The range must be one that RFC 6962's splitting of a tree gives. If its width is a power of two, it is
+        then a complete subtree, whose hash is stored.
+        """
         width = end - start
         is_power_of_two = width & (width - 1) == 0
         if is_power_of_two:
             level = width.bit_length() - 1
             return self._node(level, start >> level)
 
+        # Leaves are only appended, so the hash of a range never changes.
         cached = self._incomplete_subtrees.get((start, end))
         if cached is not None:
             return cached
@@ -167,6 +176,7 @@ class Tree(ProofBuilder):
             children = levels[level]
             parents = levels[level + 1]
 
+            # These are offsets in bytes. The byte 0x01 marks an inner node, as in `node_hash`.
             first_new_pair = 2 * len(parents)
             last_pair = len(children) - pair_bytes
             for start in range(first_new_pair, last_pair + 1, pair_bytes):
@@ -177,7 +187,10 @@ class Tree(ProofBuilder):
         self.size = len(levels[0]) // SIZE
 
     def subtree(self, level: int, start: int, end: int) -> bytes:
-        """Return the joined hashes of the complete subtrees of 2**level leaves, `start` to `end` - 1."""
+        """Return the joined hashes of the complete subtrees of 2**level leaves, `start` to `end` - 1.
+
+        This is what a tile of C2SP tlog-tiles holds.
+        """
         if level >= len(self._levels):
             return b""
         return bytes(self._levels[level][start * SIZE : end * SIZE])
@@ -198,7 +211,11 @@ def consistency_proof(leaf_hashes: Sequence[bytes], size1: int, size2: int | Non
 
 
 def prove_keys(index: Index, keys: Iterable[str] = ()) -> IndexProof:
-    """Prove what is listed under these keys: by the key itself, or by its neighbours if it is absent."""
+    """Prove what is listed under these keys: by the key itself, or by its neighbours if it is absent.
+
+    The index is a Merkle tree over its sorted keys, so two adjacent leaves prove that no key lies between
+    them. With this proof a dossier shows that it leaves out no entry (protocol 14).
+    """
     rows = sorted(index.listed.items())
     listed_keys = [key for key, _ in rows]
 
@@ -208,9 +225,11 @@ def prove_keys(index: Index, keys: Iterable[str] = ()) -> IndexProof:
         if key in index.listed:
             needed_places.add(place)
         else:
-            needed_places.update(neighbour for neighbour in (place - 1, place) if 0 <= neighbour < len(rows))
+            neighbours = (place - 1, place)
+            needed_places.update(neighbour for neighbour in neighbours if 0 <= neighbour < len(rows))
 
     places = sorted(needed_places)
     tree = Tree(index_leaf(key, summary) for key, summary in rows)
     shown = {place: rows[place] for place in places}
-    return IndexProof(len(rows), shown, tuple(tree.joint(places, len(rows))))
+    hashes_between = tree.joint(places, len(rows))
+    return IndexProof(len(rows), shown, tuple(hashes_between))

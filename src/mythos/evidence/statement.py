@@ -50,11 +50,15 @@ def predicate_type(name: str, version: int = 1) -> str:
 
 
 def act_name(kind: str) -> str | None:
-    """Return the act's name in a predicate type, or `None` unless this release knows that version."""
+    """Return the act's name in a predicate type, or `None` unless this release knows that version.
+
+    An act is a kind of statement, such as `grant`. Version 1 counts as known for any name.
+    """
     name, _, _ = kind.removeprefix(PREDICATE_BASE).rpartition("/v")
     if "/" in name:
         return None
 
+    # Writing the type anew and comparing it also refuses a missing prefix, and a spelling such as `v01`.
     newest_version = _NEWEST_VERSIONS.get(name, 1)
     for version in range(1, newest_version + 1):
         if kind == predicate_type(name, version):
@@ -136,7 +140,10 @@ def _parse_subject(value: Any) -> Subject:
 
 
 def pae(payload_type: str, payload: bytes) -> bytes:
-    """Return the bytes that are signed: DSSE's pre-authentication encoding, `DSSEv1 LEN TYPE LEN PAYLOAD`."""
+    """Return the bytes that are signed: DSSE's pre-authentication encoding, `DSSEv1 LEN TYPE LEN PAYLOAD`.
+
+    The signature thus covers the type too, and the lengths leave no doubt where the payload begins.
+    """
     type_bytes = payload_type.encode()
     return b"DSSEv1 %d %b %d %b" % (len(type_bytes), type_bytes, len(payload), payload)
 
@@ -163,7 +170,8 @@ class Envelope:
             raise InputError("a witness key cannot sign statements", found=key.id)
 
         signatures = [(keyid, signature) for keyid, signature in self.signatures if keyid != key.id]
-        signatures.append((key.id, key.sign(pae(self.payload_type, self.payload))))
+        message = pae(self.payload_type, self.payload)
+        signatures.append((key.id, key.sign(message)))
         return Envelope(self.payload, tuple(sorted(signatures)), self.payload_type)
 
     def to_bytes(self) -> bytes:
@@ -229,6 +237,7 @@ class Envelope:
         signers: list[str] = []
 
         for keyid, signature in self.signatures:
+            # Protocol 3: a witness's key signs only cosignatures, so here it counts as unknown.
             key = known_keys.get(keyid)
             if key is None or key.kind != NOTE:
                 continue
@@ -252,6 +261,9 @@ def _parse_signature(value: Any) -> tuple[str, bytes]:
 def commit(salt: bytes, label: str, data: bytes) -> bytes:
     """Return SHA-256(salt || label || 0x00 || data), which hides the data and binds both data and label.
 
+    The log can hold this commitment in place of private data, and whoever gets the salt and the data can
+    check it. The salt's fixed length and the zero byte leave only one way to split the input.
+
     Raises:
         InputError: the salt is not 32 bytes, or the label is empty or holds a zero byte.
     """
@@ -261,7 +273,10 @@ def commit(salt: bytes, label: str, data: bytes) -> bytes:
 
 
 def check_size(data: bytes) -> bytes:
-    """Return `data` if it fits into an entry of the log, and otherwise raise `QuotaError`."""
+    """Return `data` if it fits into an entry of the log, and otherwise raise `QuotaError`.
+
+    The limit comes from the log's bundles, which give each entry's length in two bytes (protocol 6.1).
+    """
     if len(data) > MAX_ENTRY:
         raise QuotaError(
             "the entry is too large",

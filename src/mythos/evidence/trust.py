@@ -70,6 +70,10 @@ _SHARED: Final = 2
 class Trust:
     """A trust root in force: the reader's view of a `trust-root` predicate.
 
+    An *act* is a kind of statement, such as `grant`. In *format* 1 a threshold counts keys, and in format 2
+    organisations too. The *rules* 2 add vetoes, more cases that need consent, and a stricter witness quorum
+    for the offline verifier (protocol 5.2).
+
     Attributes:
         stated: every key as the predicate states it, by its id.
         witnessing: the organisation of every witness, by key id; empty in format 1.
@@ -155,7 +159,10 @@ class Trust:
         )
 
     def _check_veto(self, veto: Collection[str], rules: int) -> None:
-        """Refuse a veto without the rules 2, or for an organisation that has no approver (protocol 5.2)."""
+        """Refuse a veto without the rules 2, or for an organisation that has no approver (protocol 5.2).
+
+        Every grant needs the approval of such an organisation, so without an approver none could be made.
+        """
         if veto and rules < RULES:
             raise MalformedError(f"a veto needs the rules {RULES}", advice="Run: mythos trust upgrade")
 
@@ -190,6 +197,7 @@ class Trust:
     def may(self, signers: Collection[str], act: str) -> bool:
         """Tell whether these keys together reach a role that may sign this act."""
         # Protocol 5.2, may sign: in format 2, a role that has `approval` counts as having `revocation` too.
+        # This only admits the entry. Section 7.3 decides whether an approver's revocation ends a grant.
         sufficient_acts = {act}
         if act == "revocation" and self.has_format_2:
             sufficient_acts.add("approval")
@@ -199,11 +207,18 @@ class Trust:
         )
 
     def knows(self, act: str) -> bool:
-        """Tell whether any role may sign this act."""
+        """Tell whether any role may sign this act.
+
+        If none may, a reader keeps an entry of that kind as not trusted, and does not refuse it.
+        """
         return any(act in role.acts for role in self.roles.values())
 
     def reached(self, role: Role, signers: Collection[str], *, by_organisation: bool = False) -> bool:
-        """Tell whether these keys meet the role's threshold. `by_organisation` forces format 2's rule."""
+        """Tell whether these keys meet the role's threshold.
+
+        `by_organisation` applies the rule of format 2 to a root of format 1 too. That is needed when a root
+        of format 2 replaces it (protocol 5.3).
+        """
         # Protocol 5.2, reach: at least `threshold` of the signers are among the role's keys.
         signers_in_role = role.keys.intersection(signers)
         if len(signers_in_role) < role.threshold:
@@ -260,6 +275,7 @@ class Trust:
 
         # Protocol 5.2, covering the handover: with m earlier organisations of which k are still counted, at
         # least min(k, m - q(m) + 2) of those cosigned.
+        # An earlier quorum leaves out at most m - q(m), so two more than that share two with every one.
         cosigning = self._cosigning(witnesses, rules)
         for earlier in self.handover:
             still_counted = earlier & self.counted
@@ -277,6 +293,7 @@ class Trust:
             return True
 
         # Protocol 5.2, witness quorum: the set has two members, or all if the root has fewer.
+        # Witnesses that only the reader's policy names are not among them.
         own_witnesses = {key for key in witnesses if key.id in self.witnessing}
         if len(own_witnesses) < min(len(self.witnesses), _MIN_COSIGNERS):
             return False
@@ -300,12 +317,18 @@ class Trust:
         return self.counted - with_an_absent_witness
 
     def needs_witness_of(self, organisation: str) -> bool:
-        """Tell whether no checkpoint has a quorum without this organisation's witness."""
+        """Tell whether no checkpoint has a quorum without this organisation's witness.
+
+        That protects the organisation: no service accepts a history that its witness has not cosigned.
+        """
         others = [key for key in self.witnesses if self.witnessing.get(key.id) != organisation]
         return not self.cosigned(others)
 
     def settled(self) -> Trust:
-        """Return this root as it is once its handover has ended."""
+        """Return this root as it is once its handover has ended.
+
+        A handover needs further witnesses only for a while, so two roots' quorums are compared without it.
+        """
         return replace(self, handover=frozenset())
 
     # --- Whose consent the next root needs
@@ -330,7 +353,10 @@ class Trust:
         return tuple(sorted(affected - self.agreeing(signers)))
 
     def _changes(self, after: Trust, organisation: str) -> bool:
-        """Tell whether `after` changes an organisation's keys or takes one of its rights."""
+        """Tell whether `after` changes an organisation's keys or takes one of its rights.
+
+        Either needs its consent or a notice period, so that the others cannot suddenly sign in its name.
+        """
         # Protocol 5.3, step a: its keys, its witnesses or its hosts differ.
         if self._keys_of(organisation) != after._keys_of(organisation):
             return True
@@ -375,14 +401,21 @@ class Trust:
         return frozenset(name for name in organisations if self.speakers(name).intersection(signers))
 
     def _keys_of(self, organisation: str) -> tuple[dict[str, Json], set[VerifyKey], set[bytes]]:
-        """Return the signing keys, witness keys and hosts (with their TLS issuers) of an organisation."""
+        """Return the signing keys, witness keys and hosts (with their TLS issuers) of an organisation.
+
+        The result serves to compare two roots. Hosts are in canonical JSON, so that a set can hold them.
+        """
         keys = {keyid: key for keyid, key in self.stated.items() if self.organisations[keyid] == organisation}
         witnesses = {key for key in self.witnesses if self.witnessing.get(key.id) == organisation}
         hosts = {canonical(host) for host in self.hosts if host["organisation"] == organisation}
         return keys, witnesses, hosts
 
     def _rights(self, organisation: str) -> set[tuple[str, str, str]]:
-        """Return what each of an organisation's keys may sign in each role, and those roles' thresholds."""
+        """Return what each of an organisation's keys may sign in each role, and those roles' thresholds.
+
+        An item that the next root lacks is a lost right, which needs the organisation's consent. So any
+        change of a threshold, up or down, needs that of every organisation in the role (protocol 5.3).
+        """
         rights: set[tuple[str, str, str]] = set()
 
         for role_name, role in self.roles.items():
@@ -402,7 +435,11 @@ class Trust:
 
 
 def _quorum(counted: int, rules: int) -> int:
-    """Return how many of the counted organisations must cosign: 2 of 2, 3 of 3, 3 of 4, or 4 of 5."""
+    """Return how many of the counted organisations must cosign: 2 of 2, 3 of 3, 3 of 4, or 4 of 5.
+
+    Any two quorums then share two organisations. One may run the log, and the other then refuses to cosign a
+    fork. The rules 1 ask only for a simple majority, and for at least two where there are two.
+    """
     # Two sets of q among n share at least 2q - n members. This is the smallest q that gives `shared`.
     shared = 1 if rules < RULES else _SHARED
     overlapping = (counted + shared + 1) // 2
@@ -415,6 +452,7 @@ def successor(before: Trust, after: Trust, keyid: str) -> str | None:
 
     A key is replaced when one trust root drops it and adds one of the same name and organisation.
     """
+    # A key that `before` does not list is unchanged, so a caller can go through all roots from the first.
     if keyid in after.keys or keyid not in before.keys:
         return keyid
 

@@ -41,13 +41,17 @@ def check_field_names(root: Json, *, format_2: bool) -> None:
     names = list[str](_COMMON_FIELDS)
     if format_2:
         names += _FORMAT_2_FIELDS
+        # `fields` demands exactly the names that it gets, so it gets an optional one only if that is there.
         names += [name for name in _OPTIONAL_FORMAT_2_FIELDS if name in root]
 
     fields(root, *names, what="the trust root")
 
 
 def check_time_and_verifier(root: Json) -> None:
-    """Refuse a root whose `issuedAt` is not a time, or whose `verifier` is present and not a digest."""
+    """Refuse a root whose `issuedAt` is not a time, or whose `verifier` is not null, empty or a digest.
+
+    `verifier` names the offline verifier that the root's signers reviewed.
+    """
     try:
         Instant.parse(text(root["issuedAt"], what="issuedAt"))
 
@@ -60,7 +64,10 @@ def check_time_and_verifier(root: Json) -> None:
 
 
 def read_key(value: Any, *, cosigner: bool = False) -> VerifyKey:
-    """Parse a verifier key, which must be a witness's key if `cosigner` is true, and otherwise must not."""
+    """Parse a verifier key, which must be a witness's key if `cosigner` is true, and otherwise must not.
+
+    A witness's key signs only cosignatures, and no other key makes one (protocol 3).
+    """
     key = VerifyKey.parse(text(value, what="a key"))
     if key.cosigns != cosigner:
         raise MalformedError(
@@ -88,7 +95,8 @@ def parse_keys(value: Any, *, format_2: bool) -> dict[str, VerifyKey]:
         keys[keyid] = key
 
     # Protocol 5.2: no public key appears twice, since it would count twice towards a threshold.
-    if len({key.public for key in keys.values()}) != len(keys):
+    public_keys = {key.public for key in keys.values()}
+    if len(public_keys) != len(keys):
         raise MalformedError("a public key appears under two names")
     return keys
 
@@ -97,8 +105,9 @@ def parse_witnesses(value: Any) -> tuple[VerifyKey, ...]:
     """Parse the field `witnesses`."""
     witnesses = tuple(read_key(item, cosigner=True) for item in items(value, what="witnesses"))
 
-    # Protocol 5.2: no public key appears twice among the witnesses.
-    if len({key.public for key in witnesses}) != len(witnesses):
+    # Protocol 5.2: no public key appears twice among the witnesses, where it would count twice.
+    public_keys = {key.public for key in witnesses}
+    if len(public_keys) != len(witnesses):
         raise MalformedError("a witness key appears twice")
     return witnesses
 
@@ -123,7 +132,10 @@ def parse_role(name: str, value: Any, keyids: Collection[str]) -> Role:
 
 
 def parse_witness_organisations(value: Any, witnesses: Collection[VerifyKey]) -> dict[str, str]:
-    """Parse the field `witnessOrganisations`, which must name the organisation of exactly every witness."""
+    """Parse the field `witnessOrganisations`, which must name the organisation of exactly every witness.
+
+    A witness quorum counts organisations, so that one party cannot form it with several witnesses.
+    """
     organisations = mapping(value, what="witnessOrganisations")
     if organisations.keys() != {key.id for key in witnesses}:
         raise MalformedError("a witness has no organisation", found=", ".join(sorted(organisations))[:200])
@@ -151,7 +163,7 @@ def parse_names(value: Any, *, what: str) -> tuple[str, ...]:
 
 
 def parse_veto(value: Any) -> tuple[str, ...]:
-    """Parse the field `veto`."""
+    """Parse the field `veto`: the organisations that every grant needs, and that may revoke any grant."""
     veto = list(parse_names(value, what="veto"))
 
     # Protocol 5.2: the veto is sorted by code point, and names no organisation twice.
@@ -177,7 +189,8 @@ def parse_hosts(value: Any) -> tuple[Json, ...]:
         hosts[name] = host
 
         # Protocol 5.2, `Host`: each service has a valid port, on at most one host.
-        for service, port in mapping(host["ports"], what=f"the ports of {name}").items():
+        ports = mapping(host["ports"], what=f"the ports of {name}")
+        for service, port in ports.items():
             if integer(port, what=f"a port of {name}") not in _PORTS:
                 raise MalformedError(f"{name} has an invalid port", expected="1 to 65535", found=str(port))
             if service in services:

@@ -44,7 +44,10 @@ _INSPECTION_PATTERNS: Final = {
 
 
 def check_platforms(value: Any) -> None:
-    """Check the field `platforms` of a trust root, and raise `MalformedError` at the first fault."""
+    """Check the field `platforms` of a trust root, and raise `MalformedError` at the first fault.
+
+    A platform describes the attested machines that may decrypt weights under a grant that names it.
+    """
     chip_countries: dict[str, str] = {}
 
     for name, platform in mapping(value, what="platforms").items():
@@ -59,7 +62,11 @@ def check_platforms(value: Any) -> None:
 
 
 def _check_platform(what: str, value: Any) -> None:
-    """Refuse a platform that no machine could match, or that every machine would."""
+    """Refuse a platform that no machine could match, or that every machine would.
+
+    Each of `images` gives the measurement registers of an allowed guest image. `least` has the minimum
+    firmware versions, and `tolerated` the Intel TCB statuses that are accepted besides `UpToDate`.
+    """
     optional_fields = ["gpus", "tolerated"]
     if "machines" in mapping(value, what=what):
         optional_fields += _FIELDS_WITH_MACHINES
@@ -78,7 +85,8 @@ def _check_platform(what: str, value: Any) -> None:
         integer(version, what="a version")
 
     integer(platform.get("gpus", 0), what="gpus")
-    tolerated = {text(status, what="tolerated") for status in items(platform.get("tolerated", []), what=what)}
+    stated_statuses = items(platform.get("tolerated", []), what=what)
+    tolerated = {text(status, what="tolerated") for status in stated_statuses}
     kind = text(platform["kind"], what="kind")
 
     if (
@@ -103,7 +111,9 @@ def _check_machine_rules(what: str, platform: Json) -> None:
     for rule in (*protections, *weaknesses):
         require_pattern(rule, _RULE_PATTERN, f"a rule of {what}")
 
-    for part, version in mapping(platform.get("leastGpu", {}), what=what).items():
+    # One pattern checks both the part's name and its dotted version, as in `driver 550.90`.
+    least_gpu_versions = mapping(platform.get("leastGpu", {}), what=what)
+    for part, version in least_gpu_versions.items():
         require_pattern(f"{part} {version}", _GPU_VERSION_PATTERN, f"a version of {what}")
 
 
@@ -111,6 +121,8 @@ def _check_machines(what: str, value: Any, chip_countries: dict[str, str]) -> No
     """Refuse a list of machines that is empty, malformed or ambiguous.
 
     `chip_countries` says where the chips of earlier platforms were inspected. This platform's are added.
+    Several platforms may list one chip, but not in different countries, since a grant depends on where the
+    machine is.
     """
     listed_chips: set[str] = set()
 
@@ -144,7 +156,10 @@ def _chips_of(what: str, machine: Json) -> list[str]:
 
 
 def _inspected_country(what: str, machine: Json) -> str | None:
-    """Check a machine's inspection and return its country, or return None if it has none."""
+    """Check a machine's inspection and return its country, or return None if it has none.
+
+    An inspection records who found the machine at which site, and when. Attestation proves no location.
+    """
     if "inspection" not in machine:
         return None
 
@@ -155,7 +170,12 @@ def _inspected_country(what: str, machine: Json) -> str | None:
 
 
 def _check_pod(what: str, value: Any) -> None:
-    """Check that a pod has exactly its fields, with text and digests where they belong."""
+    """Check that a pod has exactly its fields, with text and digests where they belong.
+
+    A pod is a confidential guest that may decrypt a hub's state (protocol 13, `Pod`). Its optional
+    `registers` are the two Intel TDX registers, of one SHA-384 hash each, that measure its disk.
+    """
+    # This is a copy, because `registers` is taken out before the required fields are checked.
     pod = dict(mapping(value, what=what))
 
     if "registers" in pod:
@@ -165,7 +185,8 @@ def _check_pod(what: str, value: Any) -> None:
                 raise MalformedError(f"{what} has a register that is not 48 bytes in hex")
 
     fields(pod, "containers", "country", "hub", "initData", "recipe", what=what)
-    for item in (*items(pod["containers"], what=what), pod["country"], pod["hub"]):
+    containers = items(pod["containers"], what=what)
+    for item in (*containers, pod["country"], pod["hub"]):
         text(item, what=what)
 
     for name in ("initData", "recipe"):

@@ -74,7 +74,8 @@ def rotate(
     trusted_keys = list(after.keys.values())
     if before is not None:
         trusted_keys += before.keys.values()
-    unknown_signers = set(envelope.signers) - {key.id for key in (*trusted_keys, *roots)}
+    known_keyids = {key.id for key in (*trusted_keys, *roots)}
+    unknown_signers = set(envelope.signers) - known_keyids
     if unknown_signers:
         raise NotTrustedError("an unknown key signed the trust root", found=", ".join(unknown_signers)[:200])
 
@@ -89,7 +90,10 @@ def rotate(
 
 
 def _check_first_root(envelope: Envelope, roots: Collection[VerifyKey], threshold: int) -> None:
-    """Check that the keys which the reader's policy names signed the log's first trust root."""
+    """Check that the keys which the reader's policy names signed the log's first trust root.
+
+    No earlier root vouches for the first, so all trust in the log starts from these keys.
+    """
     # Protocol 5.3, step 3: the policy has `root` keys, and `threshold` of them signed.
     if not roots:
         raise NotTrustedError("the policy names no root key", advice="Add `root VKEY` and `threshold K`.")
@@ -118,7 +122,10 @@ def _check_succession(before: Trust, after: Trust, envelope: Envelope) -> None:
 
 
 def _require_root_role(trust: Trust, envelope: Envelope, who: str, *, by_organisation: bool) -> None:
-    """Require the envelope's signers to reach the role `root` of a trust root, which `who` describes."""
+    """Require the envelope's signers to reach the role `root` of a trust root, which `who` describes.
+
+    Too few keys and too few organisations have different error codes, so they are checked one by one.
+    """
     role = trust.roles[ROOT_ROLE]
     role_keys = {keyid: trust.keys[keyid] for keyid in role.keys}
     signers = _require_threshold(envelope, role_keys, role.threshold, who)
@@ -148,7 +155,11 @@ def _require_threshold(
 
 
 def _is_agreed(before: Trust, after: Trust, signers: Collection[str], statement: Statement) -> bool:
-    """Tell whether a root comes into force, by consent or by notice. Otherwise it is only an announcement."""
+    """Tell whether a root comes into force, by consent or by notice. Otherwise it is only an announcement.
+
+    An announcement is logged while the old root stays in force, so that those who did not sign can see the
+    change coming. A notice is the proof that it then stood in the log for the notice period.
+    """
     missing = before.unsigned(after, signers)
 
     # Protocol 5.3, case 1: an affected organisation with a veto did not consent.
@@ -182,6 +193,7 @@ def _is_agreed(before: Trust, after: Trust, signers: Collection[str], statement:
 
     # Protocol 5.3, case 5: with a valid notice, it is in force.
     waited = _seconds_since_announcement(before, statement.predicate)
+    # The longer period counts, so a root cannot shorten its own wait. Format 1 has no notice period.
     needed = max(before.notice or 0, after.notice or 0)
     if not before.has_format_2 or waited < needed:
         raise NotTrustedError(
@@ -203,6 +215,7 @@ def _seconds_since_announcement(before: Trust, root: Json) -> int:
 
     # Protocol 5.3, `Notice`: the time runs from the second earliest of `since` to the second latest of
     # `until`. Witnesses cosign the same checkpoint at different times, so the difference can be negative.
+    # Leaving out the earliest and the latest keeps one organisation's false clock from adding to the time.
     _, until_times = cosigning_times(before, notice["until"])
     start = since_times[_MIN_NOTICE_COSIGNERS - 1]
     end = until_times[-_MIN_NOTICE_COSIGNERS]
@@ -210,7 +223,11 @@ def _seconds_since_announcement(before: Trust, root: Json) -> int:
 
 
 def _rebuild_announcement(root: Json, stated_signatures: Any) -> bytes:
-    """Return the entry that announced a root: the same root without its notice, under these signatures."""
+    """Return the entry that announced a root: the same root without its notice, under these signatures.
+
+    The notice need not carry that entry, because canonical JSON gives exactly its bytes again. The caller
+    proves that they are in the log, and so that this very root was announced.
+    """
     lines = [
         fields(item, "keyid", "sig", what="a signature") for item in items(stated_signatures, what="notice")
     ]
@@ -231,6 +248,7 @@ def cosigning_times(trust: Trust, signed_checkpoint: Any) -> tuple[Checkpoint, l
     if checkpoint.origin != trust.origin or not note.verified([trust.log]):
         raise NotTrustedError("the notice contains a checkpoint of another log", found=checkpoint.origin)
 
+    # Each organisation gets one time, however many witnesses it has. Format 1 names no organisation for them.
     latest_times: dict[str, int] = {}
     for cosignature in note.verified(trust.witnesses):
         organisation = trust.witnessing.get(cosignature.id)
@@ -254,7 +272,8 @@ def refuse_weakening(before: Trust, after: Trust, signers: Collection[str]) -> N
         NotTrustedError: the newest rules demand another signature.
     """
     # Protocol 6.1: the log refuses a root of format 2 for which c to h of section 5.3 would add a name.
-    passed_over = set(before.unsigned(after, signers, rules=RULES)) - set(after.without)
+    missing = before.unsigned(after, signers, rules=RULES)
+    passed_over = set(missing) - set(after.without)
     if passed_over and after.has_format_2:
         raise NotTrustedError(
             "the trust root takes a protection from an organisation without its signature",

@@ -110,7 +110,11 @@ def read_evidence(path: Path) -> bytes:
 
 
 def canonical_receipt(data: bytes) -> bytes:
-    """Return a receipt in canonical form, however it was indented or encoded. Other data is unchanged."""
+    """Return a receipt in canonical form, however it was indented or encoded. Other data is unchanged.
+
+    Programs often parse a receipt and save it again, which changes its bytes. Nothing is refused here:
+    `verify` reports what is wrong with data that comes back unchanged.
+    """
     if len(data) > _MAX_RECEIPT:
         return data
 

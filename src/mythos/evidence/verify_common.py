@@ -97,7 +97,8 @@ def check_signatures(report: Report, note: Note, checkpoint: Checkpoint, policy:
 
     # Where two witnesses share an ID, the one in the reader's policy takes precedence.
     keys_by_id = {key.id: key for key in (*trust.witnesses, *policy.witnesses.values(), trust.log)}
-    signatures = {keys_by_id[line.id]: line for line in note.verified(keys_by_id.values())}
+    valid_lines = note.verified(keys_by_id.values())
+    signatures = {keys_by_id[line.id]: line for line in valid_lines}
 
     # Protocol 6.3, step 7: that key signed the checkpoint.
     if trust.log not in signatures:
@@ -149,7 +150,10 @@ def _check_cosignatures(
 
 
 def grant_statuses(report: Report) -> list[GrantStatus]:
-    """Return the status of every grant among the report's trusted entries, at the witnesses' time."""
+    """Return the status of every grant among the report's trusted entries, at the witnesses' time.
+
+    Evidence about a revoked grant verifies too, so the report must say which grants have ended.
+    """
     acts: list[GrantAct] = []
     trust_roots: list[tuple[int, Trust]] = []
 

@@ -63,6 +63,7 @@ def check_dossier(
     report: Report, dossier: Json, policy: Policy | None, now: int, supplied: Collection[str]
 ) -> None:
     """Make every check of a dossier, and write the results into the report."""
+    # A dossier of format 1 holds the whole log. One of format 2 holds only some entries, with proofs.
     is_excerpt = dossier["formatVersion"] == 2
     field_names = _FORMAT_2_FIELDS if is_excerpt else _FORMAT_1_FIELDS
     fields(dossier, *field_names, what="the dossier")
@@ -83,6 +84,7 @@ def check_dossier(
             check_whole_log(entries, checkpoint)
 
     # The right parties signed the entries and the checkpoint.
+    # If the two lists differ in length, that is a problem of the report already.
     indexed_entries = list(zip(indices, entries, strict=False))
     admit_entries(report, policy, indexed_entries)
     with report.checking("checkpoint"):
@@ -95,6 +97,7 @@ def check_dossier(
     _check_attachments(report, dossier)
 
     if report.verified:
+        # These keys of the index include the digests of the model and of all weights derived from it.
         model_keys = keys_about(dossier["weights"], entries)
         report.grants = [grant for grant in grant_statuses(report) if str(grant.terms.weights) in model_keys]
 
@@ -113,7 +116,11 @@ def _check_inclusion(
 
 
 def _check_complete(report: Report, dossier: Json, checkpoint: Checkpoint, entries: dict[int, bytes]) -> None:
-    """Check that no entry about the model is missing, by comparing the entries with the signed index."""
+    """Check that no entry about the model is missing, by comparing the entries with the signed index.
+
+    An inclusion proof cannot show that nothing was left out, such as a revocation. So approvers sign an index
+    of the whole log, which lists entries under keys such as the digests that they name (protocol 14).
+    """
     signed_index = _verified_index(report, dossier["index"], checkpoint)
 
     dossier_index = Index()
@@ -156,7 +163,11 @@ def _verified_index(report: Report, value: Any, checkpoint: Checkpoint) -> Index
 
 
 def _require_same_entries(key: str, in_log: KeySummary, in_dossier: KeySummary) -> None:
-    """Require the dossier to hold all entries under an index key, or the newest if they are only counted."""
+    """Require the dossier to hold all entries under an index key, or the newest if they are only counted.
+
+    Routine statements such as a hub's traffic are only counted (`index.COUNTED`). `acts` is the number of
+    entries under the key, and `last` is the log index of the newest.
+    """
     agree = in_log.last == in_dossier.last if is_counted(key) else in_log == in_dossier
     if not agree:
         raise InconsistentError(
@@ -168,8 +179,13 @@ def _require_same_entries(key: str, in_log: KeySummary, in_dossier: KeySummary) 
 
 
 def _check_attachments(report: Report, dossier: Json) -> None:
-    """Check that trusted statements name the dossier's weights, and each of its documents and openings."""
+    """Check that trusted statements name the dossier's weights, and each of its documents and openings.
+
+    Nobody signs these parts of a dossier, so each is genuine only if a signed statement holds its digest. An
+    opening is the salt and the data behind a commitment, which is a salted hash in the log.
+    """
     trusted_entries = [entry for entry in report.entries if entry.trusted]
+    # A statement names a digest if its 64 hex digits stand anywhere in the payload.
     named_digests: set[bytes] = set()
     for entry in trusted_entries:
         named_digests.update(_HEX_DIGEST.findall(entry.envelope.payload))
@@ -187,7 +203,10 @@ def _check_attachments(report: Report, dossier: Json) -> None:
 
 
 def _check_weights(weights: Any, trusted_entries: list[Entry], named_digests: set[bytes]) -> None:
-    """Check that the weights are the subject of a trusted statement."""
+    """Check that the weights are the subject of a trusted statement.
+
+    Being named is not enough, since statements also name the digests of documents and of other entries.
+    """
     digest = _require_named(weights, "weights", named_digests)
 
     for entry in trusted_entries:
@@ -216,7 +235,10 @@ def _check_opening(value: Any, named_digests: set[bytes]) -> None:
 
 
 def _require_named(digest: Any, what: str, named_digests: set[bytes]) -> bytes:
-    """Return the bytes of a digest `sha256:HEX`, whose hex digits must be among `named_digests`."""
+    """Return the bytes of a digest `sha256:HEX`, whose hex digits must be among `named_digests`.
+
+    Those are the digests in the dossier's trusted statements. Nobody vouches for any other.
+    """
     algorithm, _, hex_digits = text(digest, what=what).partition(":")
     if algorithm != "sha256" or hex_digits.encode() not in named_digests:
         raise NotIncludedError(f"no statement names this {what}", found=repr(digest)[:90])

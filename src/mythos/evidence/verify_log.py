@@ -40,7 +40,10 @@ _MAX_TILE_BYTES: Final = TILE * (MAX_ENTRY + 2)
 
 
 def verify_directory(folder: Path, policy: Policy | None, now: int, supplied: Collection[str]) -> Report:
-    """Check a log directory up to its newest checkpoint, or up to the witnessed one if that has no quorum."""
+    """Check a log directory up to its newest checkpoint, or up to the witnessed one if that has no quorum.
+
+    A running log publishes a checkpoint before its witnesses have cosigned it, so that is no fault.
+    """
 
     def verify_up_to(checkpoint_file: Path) -> Report:
         report = Report("log")
@@ -85,7 +88,11 @@ def read_entries(folder: Path, size: int) -> list[bytes]:
 
 
 def check_tiles(folder: Path, tree: Tree) -> None:
-    """Check that every tile holds the hashes of the tree that was computed from the entries."""
+    """Check that every tile holds the hashes of the tree that was computed from the entries.
+
+    A tile is a file of up to 256 hashes from every eighth level of the tree (C2SP tlog-tiles). Clients build
+    proofs from tiles, so a log with the right entries and a wrong tile is still damaged.
+    """
     for level in range(_TILE_LEVELS):
         tree_level = level * _TILE_HEIGHT
         level_size = tree.size >> tree_level

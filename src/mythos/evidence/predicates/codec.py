@@ -69,14 +69,19 @@ class Predicate(Record):
     NAME: ClassVar[str]
 
     def type_version(self) -> int:
-        """Return the version of the predicate type that this instance needs."""
+        """Return the version of the predicate type that this instance needs.
+
+        A predicate that has several formats overrides this, and decides by the fields that are set.
+        """
         return 1
 
     def statement(self, *subjects: Subject) -> Statement:
         """Make a statement about `subjects`. If none is given, the predicate itself is the subject."""
         body = self.to_dict()
         if not subjects:
-            subjects = (Subject(self.NAME, Digest.of(canonical(body))),)
+            # Protocol 4: a statement has at least one subject.
+            body_digest = Digest.of(canonical(body))
+            subjects = (Subject(self.NAME, body_digest),)
         return Statement(subjects, predicate_type(self.NAME, self.type_version()), body)
 
     @classmethod
@@ -160,7 +165,10 @@ def _read_integer(value: Any) -> int:
 
 
 def _decimal(kind: type[Any]) -> Callable[[Any], Any]:
-    """Return a reader for a whole number that is written as decimal text, without leading zeros."""
+    """Return a reader for a whole number that is written as decimal text, without leading zeros.
+
+    Such a number may be too large for canonical JSON, whose numbers are below 2**53.
+    """
 
     def read(value: Any) -> Any:
         text = _read_text(value)
@@ -173,7 +181,10 @@ def _decimal(kind: type[Any]) -> Callable[[Any], Any]:
 
 
 def _canonical_text(parse: Callable[[str], Any], expected: str) -> Callable[[Any], Any]:
-    """Return a reader that accepts only a value's canonical text."""
+    """Return a reader that accepts only a value's canonical text.
+
+    A record must have one spelling, because it is signed and referred to by its digest.
+    """
 
     def read(value: Any) -> Any:
         text = _read_text(value)

@@ -11,6 +11,7 @@ from mythos.units import Digest, Instant
 
 MAX_REPLICAS: Final = 256
 WITHHELD: Final = {"reasoning": "raw reasoning", "logprobs": "log probabilities"}
+"""What a request may tell the hub to withhold from its answers, and the words for it in a message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +181,11 @@ class Share(Record):
 
 @dataclass(frozen=True, slots=True)
 class Grant(Predicate):
-    """The owner grants a request: its approvals, gathered, and the shares that were handed out."""
+    """The owner grants a request: its approvals, gathered, and the shares that were handed out.
+
+    `key_epoch` counts the keys of the seal. It is 0 if an engine made the shares when it sealed derived
+    weights.
+    """
 
     NAME: ClassVar[str] = "grant"
 
@@ -213,6 +218,7 @@ class Release(Predicate):
     """An approver handed its share to an engine, until a time.
 
     `platform` is the attested platform, and `evidence` the attestation's digest. A software host has neither.
+    `open` is the number of earlier openings, plus 1.
     """
 
     NAME: ClassVar[str] = "release"

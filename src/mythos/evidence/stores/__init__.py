@@ -29,14 +29,18 @@ STORED: Final = b'{"stored": '
 
 
 def read_key(path: Path, *, unlock: bool = False) -> SigningKey:
-    """Load a signing key. Its store is unlocked at the first signature, or at once with `unlock`."""
+    """Load a signing key. Its store is unlocked at the first signature, or at once with `unlock`.
+
+    A store keeps the key under a passphrase or in a PKCS#11 token, and the file then only names it. A process
+    whose keys are plain files never imports the code of the stores.
+    """
     data = read_private(path)
     if data.startswith(STORED):
         from mythos.evidence.stores.keystore import stored_key
 
         return stored_key(path, data, unlock=unlock)
 
-    # A damaged plain key has the released error code `malformed`.
+    # Earlier releases report a damaged plain key with the error code `malformed`, so that code stays.
     with undamaged(path, MalformedError):
         return SigningKey.parse(data.decode())
 
@@ -52,7 +56,11 @@ def read_secret(path: Path) -> bytes:
 
 
 def secret_of(key: SigningKey) -> bytes:
-    """Return 32 bytes that only the holder of a key knows."""
+    """Return 32 bytes that only the holder of a key knows.
+
+    The hub derives its tenants' pseudonyms and its cache salts from them. A key in a store may not reveal
+    its seed, so it has a `secret` that it derives from a signature.
+    """
     return getattr(key, "secret", None) or key.seed
 
 
@@ -60,6 +68,7 @@ def is_signing_key(path: Path) -> bool:
     """Tell whether a file holds or names a signing key. Other secrets have the suffix `.key` too."""
     data = read_private(path)
     if data.startswith(STORED):
+        # Only a signing key's file has this field, which says where the store has the key.
         return b'"handle"' in data
     return data.startswith(b"PRIVATE+KEY+")
 
