@@ -26,7 +26,10 @@ class Channel:
         self._unread_frames: list[Frame] = []
 
     def send(self, frame: Frame, *, fresh: bool = False) -> None:
-        """Send a frame to the front; `fresh` marks the first frame for a new front."""
+        """Send a frame to the front; `fresh` marks the first frame for a new front.
+
+        A killed front may have read half a frame, so its successor discards everything before that mark.
+        """
         data = encode(frame)
         if fresh:
             data = FRESH + data
@@ -47,7 +50,10 @@ class Channel:
         return report
 
     def expect(self, seconds: float) -> None:
-        """Treat the front as gone once it has been silent for this long. Zero means no limit."""
+        """Treat the front as gone once it has been silent for this long. Zero means no limit.
+
+        `receive` then returns None and the engine exits, so that it does not hold weights that no front uses.
+        """
         microseconds = int(seconds % 1 * 1e6)
         timeout = _TIMEVAL.pack(int(seconds), microseconds)
         self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeout)

@@ -102,7 +102,10 @@ def confine_before_library() -> None:
 
 
 def hide_memory() -> None:
-    """Keep other processes of this user out of this one's memory, and let the lease's SIGALRM end it."""
+    """Keep other processes of this user out of this one's memory, and let the lease's SIGALRM end it.
+
+    A process inherits ignored and blocked signals from its parent, and either would disable that alarm.
+    """
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
     seccomp.prctl(_PR_SET_DUMPABLE, 0)
@@ -113,6 +116,7 @@ def server_filter(*, grouped: bool) -> bytes:
 
     Args:
         grouped: keep all its processes in one process group: `setsid` and `setpgid` succeed without effect.
+            A cell without a PID namespace needs that, so that ending the group ends them all.
     """
     rules = seccomp.deny_unless_among("socket", argument=0, values=_SERVER_FAMILIES, error=errno.EAFNOSUPPORT)
     rules += seccomp.deny_if("clone", argument=0, test=IF_ANY_BIT, value=_DENIED_CLONE_FLAGS)
@@ -197,18 +201,22 @@ def close_gaps(*, truncation: bool, signals: bool) -> None:
 
 
 def confinement() -> dict[str, int]:
-    """Return this process's confinement as the kernel reports it; seccomp mode 2 means filtered."""
+    """Return this process's confinement as the kernel reports it, for the reply to an `audit` frame."""
     libc = ctypes.CDLL(None, use_errno=True)
     return {
         "dumpable": libc.prctl(_PR_GET_DUMPABLE, 0, 0, 0, 0),
         "noNewPrivileges": libc.prctl(_PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0),
-        "seccomp": libc.prctl(_PR_GET_SECCOMP, 0, 0, 0, 0),
-        "coreLimit": resource.getrlimit(resource.RLIMIT_CORE)[1],
+        "seccomp": libc.prctl(_PR_GET_SECCOMP, 0, 0, 0, 0),  # 2 means that a filter is loaded
+        "coreLimit": resource.getrlimit(resource.RLIMIT_CORE)[1],  # the hard limit
     }
 
 
 def _initial_rules(socket_family: int, allowed_call: str = "") -> Rules:
-    """Return the rules for a process that holds keys. It may create sockets of one family alone."""
+    """Return the rules for a process that holds keys. It may create sockets of one family alone.
+
+    They keep it from opening a file for writing, starting a program or sharing its memory, since each could
+    carry secrets out. `allowed_call` is taken off the lists of denied calls.
+    """
     rules: Rules = []
     for call, flags_argument in _open_calls():
         rules += seccomp.deny_if(
@@ -218,6 +226,8 @@ def _initial_rules(socket_family: int, allowed_call: str = "") -> Rules:
 
     # A child would inherit the weights but not the lease's timer, so only threads may be made.
     rules += seccomp.deny_unless("clone", argument=0, test=IF_ANY_BIT, value=_CLONE_THREAD)
+
+    # With `tgkill` it may signal only its own threads.
     rules += seccomp.deny_unless("tgkill", argument=0, test=IF_EQUAL, value=os.getpid())
 
     # The process cannot open its memory to others again, or raise its limit on core dumps.

@@ -91,6 +91,7 @@ class Penalties:
 
         for token, count in Counter(self._recent).items():
             logit = float(adjusted[token])
+            # Dividing a negative logit would raise it, so that is multiplied instead, as in llama.cpp.
             logit = logit * self._repeat if logit <= 0 else logit / self._repeat
             adjusted[token] = logit - count * self._frequency - self._presence
 
@@ -102,14 +103,21 @@ class Penalties:
 
 
 def noise_seed(body: Mapping[str, Any], drawn: bytes) -> bytes:
-    """Return the seed of an answer's noise: from the request's `seed` if it has one, or else `drawn`."""
+    """Return the seed of an answer's noise: from the request's `seed` if it has one, or else `drawn`.
+
+    A client's `seed` takes precedence, so that the client can get the same answer again.
+    """
     if "seed" not in body:
         return drawn
     return hashlib.sha256(b"mythos-seed %d" % body["seed"]).digest()
 
 
 class GumbelNoise:
-    """The Gumbel noise of one answer, position by position."""
+    """The Gumbel noise of one answer, position by position.
+
+    Taking the highest logit after adding this noise is a draw from the model's distribution. The noise
+    depends only on the seed and the tokens so far, so an auditor can repeat every draw.
+    """
 
     def __init__(self, seed: bytes) -> None:
         self._prefix = hmac.new(seed, digestmod="sha256")
@@ -122,6 +130,7 @@ class GumbelNoise:
         draws = int(ids.max()) // 2 + 1
         words = Philox(key=key).random_raw(draws).view("<u4")
 
+        # The half keeps the value above 0 and below 1, where both logarithms are finite.
         uniform = (words[ids] + 0.5) / 2**32
         gumbel = -np.log(-np.log(uniform))
         return gumbel.astype(np.float32)
@@ -172,9 +181,11 @@ def ranked(logits: Logits, count: int) -> Ids:
         return np.argsort(-logits, kind="stable")
 
     # The `count`-th largest group maximum is a lower bound, and cheaper than a partition of all logits.
+    # More groups make the bound tighter. The factor 8 affects only the speed, and not the result.
     groups = min(8 * count, len(logits))
     grouped_length = len(logits) // groups * groups
-    maxima = logits[:grouped_length].reshape(-1, groups).max(axis=0)
+    group_in_each_column = logits[:grouped_length].reshape(-1, groups)
+    maxima = group_in_each_column.max(axis=0)
     lower_bound = np.partition(maxima, -count)[-count]
 
     # A grammar may leave fewer than `count` tokens possible.
@@ -186,7 +197,11 @@ def ranked(logits: Logits, count: int) -> Ids:
 
 
 def mass_before(descending: Logits) -> NDArray[np.float64]:
-    """Return for each of these logits the probability of all that come before it."""
+    """Return for each of these logits the probability of all that come before it.
+
+    Top-p keeps a token while this is below its limit. The highest logit is subtracted so that no exponential
+    overflows.
+    """
     weights = np.exp(descending.astype(np.float64) - float(descending[0]))
     total = np.cumsum(weights)
     return (total - weights) / total[-1]
@@ -198,7 +213,9 @@ def count_passing(descending: Logits, sampling: Sampling) -> int:
     if sampling.top_p < 1:
         keep &= mass_before(descending) < sampling.top_p
     if sampling.min_p > 0:
-        keep &= descending >= descending[0] + np.float32(math.log(sampling.min_p))
+        # At this logit a token is `min_p` times as likely as the likeliest.
+        lowest_logit = descending[0] + np.float32(math.log(sampling.min_p))
+        keep &= descending >= lowest_logit
     return max(1, int(keep.sum()))
 
 

@@ -43,7 +43,7 @@ from mythos.weights.adapter import ADAPTER, LINEAGE, Lineage
 
 __all__ = ["SealedCustodian", "ServingCustodian"]
 
-_MAX_LEASE_SECONDS: Final = 1e9
+_MAX_LEASE_SECONDS: Final = 1e9  # about 32 years, the longest time to which the engine's timer is set
 _MIN_ORGANISATIONS: Final = 2
 
 
@@ -97,7 +97,11 @@ class SealedCustodian:
         return tuple(term.approver.id for term in self._current_lease().terms)
 
     def organisations_in(self, root: Json) -> set[str]:
-        """Return the organisations whose approvers in this trust root have signed a term of the lease."""
+        """Return the organisations whose approvers in this trust root have signed a term of the lease.
+
+        A term is the time until which one approver lets the lease run. Signers whom the root does not list as
+        approvers are not counted, because the front can sign with keys of its own.
+        """
         signers = {str(term.approver) for term in self._current_lease().terms}
 
         organisations: set[str] = set()
@@ -163,13 +167,17 @@ class SealedCustodian:
         with self._data_keys(frame, manifest) as data_keys:
             for file in manifest.files:
                 buffer = bytearray(file.plaintext_bytes)
-                open_into(file.within(folder), file, data_keys[file.dek_id], memoryview(buffer))
+                sealed_path = file.within(folder)
+                open_into(sealed_path, file, data_keys[file.dek_id], memoryview(buffer))
                 contents[file.path] = bytes(buffer)
 
         return manifest, contents, self._opened_fields(manifest, _plaintext_bytes(manifest))
 
     def open_files(self, frame: Frame, below: str = "model") -> tuple[dict[str, SealedReader], Frame]:
         """Return a reader for each sealed file, by its path under `below`, and the `opened` frame's fields.
+
+        A cell shows these files to its stock server. A reader decrypts on demand, and works on after the data
+        keys were wiped.
 
         Raises:
             CustodyError: shares, keyring or manifest are not what was granted, or a file is missing.
@@ -224,8 +232,12 @@ class SealedCustodian:
         )
 
     def new_release_key(self, frame: Frame) -> Frame:
-        """Make a new public key, for shares under another grant of the same sealed weights."""
-        del frame
+        """Make a new public key, for shares under another grant of the same sealed weights.
+
+        This answers `ask_anew`. The key of the opening cannot serve again, because it was discarded after
+        use.
+        """
+        del frame  # only `ServingCustodian` needs it, to tell the base from the adapter
         self._next_release = EngineRelease()
         return {"publicKey": self._next_release.public}
 
@@ -286,7 +298,10 @@ class SealedCustodian:
         return _require_time_left(self._current_lease())
 
     def held(self) -> Frame:
-        """Return the digest of the release request that the approvers answered."""
+        """Return the digest of the release request that the approvers answered.
+
+        A restarted front checks by it that the engine which it adopts holds the release that it will renew.
+        """
         return {"request": str(self._current_lease().release_request)}
 
     def _current_lease(self) -> Lease:
@@ -315,6 +330,7 @@ class ServingCustodian(SealedCustodian):
         super().__init__(recipe=recipe, arm=arm)
 
         def arm_for_the_earlier_end(adapter_seconds: float) -> None:
+            """Both leases share one timer, so opening the adapter must not move it past the base's end."""
             arm(min(adapter_seconds, self.remaining()))
 
         self._adapter = SealedCustodian(recipe=recipe, arm=arm_for_the_earlier_end)
@@ -345,6 +361,7 @@ class ServingCustodian(SealedCustodian):
         lineage.check_base(self.weights)
         self._open_adapters = [self._adapter]
 
+        # llama.cpp loads an adapter only from a file, and this one never reaches a disk.
         adapter_descriptor = memory_file("adapter")
         with os.fdopen(os.dup(adapter_descriptor), "wb") as file:
             file.write(adapter_files[ADAPTER])
@@ -399,10 +416,12 @@ class ServingCustodian(SealedCustodian):
         """Take the renewals of both leases; the earlier end counts."""
         status = super().renew(frame)
 
+        # The frame must have one list of renewals for each open adapter.
         adapter_renewals = frame.get("adapterRenewals", ())
         for adapter, renewals in zip(self._open_adapters, adapter_renewals, strict=True):
             adapter_status = adapter.renew({"renewals": renewals})
-            if Instant.parse(adapter_status["until"]) < Instant.parse(status["until"]):
+            adapter_end = Instant.parse(adapter_status["until"])
+            if adapter_end < Instant.parse(status["until"]):
                 status = adapter_status
         return status
 
@@ -436,7 +455,10 @@ def _require_time_left(lease: Lease) -> float:
 
 
 def _fingerprint(data_keys: Mapping[str, bytearray]) -> bytes:
-    """Hash the data keys, so that they can be recognised after they were wiped."""
+    """Hash the data keys, so that they can be recognised after they were wiped.
+
+    `switch_grant` decrypts no file, so this hash is its only proof that new shares are real.
+    """
     hasher = hashlib.sha256(b"mythos data keys")
     for key_id, key in sorted(data_keys.items()):
         hasher.update(canonical([key_id]))

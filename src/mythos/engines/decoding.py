@@ -107,6 +107,8 @@ class DecodingState:
         grammar_mask = np.frombuffer(self._matcher.compute_logit_bias(), np.uint8)
         self._check(self._matcher)
 
+        # The reasoning is over, so its markers are excluded. llguidance is told of only one end token, so all
+        # of them are set here: they are allowed if the answer is complete.
         allowed = grammar_mask[:size] != 0
         allowed[list(self._marker_texts)] = False
         allowed[end_tokens] = self._matcher.is_accepting()
@@ -120,7 +122,7 @@ class DecodingState:
             return self.flush()
 
         if self._matcher is not None and self._reader.state == "answer":
-            if self._forced_header:
+            if self._forced_header:  # it is no part of the answer, so neither grammar nor reader sees it
                 self._forced_header.popleft()
                 return None
             self._matcher.consume_token(token)
@@ -170,6 +172,7 @@ class DecodingState:
 
     def _scores(self, logits: Logits, token: int, alternatives: int) -> dict[str, Any]:
         """Compute the model's own log probabilities, before bias, penalties and temperature."""
+        # The likeliest token is needed below, even if no alternatives are wanted.
         likeliest: Sequence[int] = ranked(logits, max(alternatives, 1)).tolist()
 
         # The highest logit is taken out of the sum, so that no exponential overflows.
@@ -182,7 +185,9 @@ class DecodingState:
             logprob = max(float(logits[token]) - log_sum, _LOWEST_LOGPROB)
             return {"token": data.decode(errors="replace"), "bytes": list(data), "logprob": logprob}
 
-        return entry(token) | {"top_logprobs": [entry(other) for other in likeliest[:alternatives]]}
+        chosen = entry(token)
+        others = [entry(other) for other in likeliest[:alternatives]]
+        return chosen | {"top_logprobs": others}
 
 
 class TokenStream:

@@ -244,7 +244,8 @@ def encode(frame: Mapping[str, Any]) -> bytes:
     Raises:
         EngineError: larger than `LIMIT`, or text that UTF-8 cannot carry.
     """
-    # msgspec is much faster, but writes NaN as null. A request is large, and its numbers are checked.
+    # msgspec is much faster, but silently writes NaN as null. So it is used only for a request, which is
+    # large and whose numbers the front has checked. In any other frame a NaN is an error.
     is_request = frame.get("kind") == "generate"
     try:
         body = msgspec.json.encode(frame) if is_request else _to_json(frame).encode()
@@ -259,7 +260,10 @@ def encode(frame: Mapping[str, Any]) -> bytes:
 
 
 def join_deltas(pieces: list[Frame]) -> Frame:
-    """Merge consecutive `delta` frames of one answer. Their texts and their lists are joined."""
+    """Merge consecutive `delta` frames of one answer. Their texts and their lists are joined.
+
+    One frame for several tokens costs less to send and to handle. Any other field keeps its latest value.
+    """
     joined: Frame = {}
     for delta in pieces:
         joined.update(delta)
@@ -307,6 +311,7 @@ class Decoder:
         search_from = max(0, len(self._buffer) - len(FRESH) + 1)
         self._buffer += data
 
+        # The marker means that the other side starts afresh, so whatever precedes the last one is discarded.
         marker_at = self._buffer.rfind(FRESH, search_from)
         if marker_at >= 0:
             del self._buffer[: marker_at + len(FRESH)]

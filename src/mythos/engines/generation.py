@@ -22,7 +22,10 @@ JOINER: Final = "\u2060"
 
 
 def set_environment() -> None:
-    """Set what the OpenMP runtime reads once, when llama.cpp is loaded."""
+    """Set what the OpenMP runtime reads once, when llama.cpp is loaded.
+
+    Its threads then sleep while they wait. By default they spin, which starves a machine with shared cores.
+    """
     os.environ.update(_OPENMP)
 
 
@@ -111,9 +114,13 @@ class Generator(Protocol):
 
 
 class ControlTokens:
-    """The special tokens and turn markers ("control words") that structure a conversation."""
+    """The special tokens and turn markers ("control words") that structure a conversation.
+
+    A client's text must not be read as one of them, or it could forge a turn of the system or the model.
+    """
 
     def __init__(self, words: Iterable[str]) -> None:
+        # A word of one character has no inside into which `escape` could put the joiner.
         self._words = sorted(word for word in words if len(word) > 1)
 
         # Only a word's first character is consumed, so words that overlap are all found, as in `[e~[e~[`.
@@ -136,7 +143,10 @@ class ControlTokens:
         return patterns
 
     def may_occur_in(self, data: bytes) -> bool:
-        """Tell quickly whether JSON that msgspec wrote may hold a control word."""
+        """Tell quickly whether JSON that msgspec wrote may hold a control word.
+
+        If it holds none, the caller need not escape each text of a request and serialise it again.
+        """
         return any(first_byte in data and pattern.search(data) for first_byte, pattern in self._json_patterns)
 
     def escape(self, text: str) -> str:

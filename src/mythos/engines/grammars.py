@@ -54,14 +54,16 @@ def answer_grammar(body: Mapping[str, Any]) -> str | None:
     schema = body.get("json_schema", {"type": "object"})
     grammar = body.get("grammar") or schema_grammar(schema)
 
-    # Forcing would allow a single spelling of fixed text, which depends on llguidance's version.
+    # By default llguidance forces one way to split fixed text into tokens. That way depends on its version,
+    # so an auditor might not be able to repeat it.
     return f'{grammar}\n%llguidance {{"no_forcing": true}}\n'
 
 
 def unenforceable(body: Mapping[str, Any], cause: str) -> InputError:
     """Make the error for a request whose grammar llguidance rejects."""
     what = "the schemas of 'tools'" if "grammar" in body else "this schema"
-    return InputError(f"No answer can be held to {what}: {_without_source(cause)[:400]}")
+    short_cause = _without_source(cause)[:400]
+    return InputError(f"No answer can be held to {what}: {short_cause}")
 
 
 def enforceable(schema: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
@@ -104,6 +106,8 @@ def _unenforceable_keywords(node: dict[str, Any]) -> list[str]:
         if not constraints:
             continue
 
+        # Bounds are tried on the schema's own kind of number, since an integer may fail where a number does
+        # not.
         is_integer = type_name == "number" and node.get("type") == "integer"
         trial = {"type": "integer" if is_integer else type_name, **constraints}
         if not _compiles(json.dumps(trial)):
@@ -118,7 +122,11 @@ def _compiles(schema: str) -> bool:
 
 
 def _is_plain(schema: Any) -> bool:
-    """Tell whether each object of a schema is described in one place, by the usual keywords alone."""
+    """Tell whether each object of a schema is described in one place, by the usual keywords alone.
+
+    Only then can `schema_grammar` forbid undescribed properties without contradicting another part of the
+    schema, such as a `required` name or an alternative that adds properties.
+    """
     if not isinstance(schema, dict):
         return isinstance(schema, bool)
 
@@ -138,6 +146,7 @@ def _is_plain(schema: Any) -> bool:
     if properties and alternatives:
         return False
 
+    # An absent subschema counts as `true`, the schema that allows everything.
     children = [node.get("items", True), node.get("additionalProperties", True), *alternatives]
     for name in ("properties", "$defs", "definitions"):
         children += node.get(name, {}).values()
@@ -170,12 +179,14 @@ def _typed(schema: Any, close: bool) -> Any:
         if isinstance(node[keyword], dict):
             node[keyword] = {name: _typed(child, close) for name, child in node[keyword].items()}
 
+    # The target of a `$ref` may describe further properties.
     if close and node.get("properties") and "$ref" not in node:
         node.setdefault("additionalProperties", False)
 
-    # A type that the schema states itself overrides the implied one.
-    if "const" in node or "enum" in node:
+    if "const" in node or "enum" in node:  # its values are listed, so it needs no type
         return node
+
+    # A type that the schema states itself overrides the implied one.
     if "properties" in node:
         return {"type": "object"} | node
     if "items" in node or "prefixItems" in node:

@@ -125,6 +125,7 @@ def _restrict(*allowed: tuple[Iterable[str | Path], int]) -> int:
     if version == 0:
         return 0
 
+    # The kernel refuses a ruleset or a rule that names a right which it does not know.
     right_count = max(count for since, count in _RIGHT_COUNTS.items() if version >= since)
     supported_rights = (1 << right_count) - 1
 
@@ -144,7 +145,10 @@ def _restrict(*allowed: tuple[Iterable[str | Path], int]) -> int:
 
 
 def _create_ruleset(version: int, denied_rights: int) -> int:
-    """Create an empty ruleset, and return its descriptor. A kernel gets only the fields that it knows."""
+    """Create an empty ruleset, and return its descriptor. A kernel gets only the fields that it knows.
+
+    Once it is in force, each of `denied_rights` is denied wherever no rule allows it.
+    """
     attributes = struct.pack("=Q", denied_rights)
     if version >= _NETWORK_SINCE:
         attributes += struct.pack("=Q", 0)  # the network is left to seccomp
@@ -158,7 +162,10 @@ def _create_ruleset(version: int, denied_rights: int) -> int:
 
 
 def of_databases() -> list[Path]:
-    """List the files in which libpq finds services, passwords and certificates."""
+    """List the files in which libpq finds services, passwords and certificates.
+
+    A query's process is allowed to read them, so that it can fetch tables from PostgreSQL.
+    """
     paths = [Path.home() / name for name in (".pg_service.conf", ".pgpass", ".postgresql")]
     paths.append(Path("/etc/postgresql-common"))
 
@@ -179,7 +186,11 @@ def alone() -> None:
 
 
 def _drop_privileges() -> None:
-    """Drop all capabilities except reading other users' files, which Landlock still limits."""
+    """Drop all capabilities except reading other users' files, which Landlock still limits.
+
+    A process that root started would otherwise keep root's powers. This also sets `no_new_privs`, without
+    which the kernel lets no unprivileged process use Landlock or seccomp.
+    """
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.prctl(_PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0:
         raise _refusal()
@@ -191,7 +202,8 @@ def _drop_privileges() -> None:
 
     _effective, permitted, *_ = _CAPABILITY_SETS.unpack(present_sets.raw)
     retained = permitted & _CAP_DAC_READ_SEARCH
-    if libc.capset(header, _CAPABILITY_SETS.pack(retained, retained, 0, 0, 0, 0)) != 0:
+    new_sets = _CAPABILITY_SETS.pack(retained, retained, 0, 0, 0, 0)  # as effective and as permitted
+    if libc.capset(header, new_sets) != 0:
         raise _refusal()
 
 
@@ -204,7 +216,7 @@ def _allow(ruleset: int, path: str | Path, rights: int) -> None:
 
     try:
         if not stat.S_ISDIR(os.fstat(descriptor).st_mode):
-            rights &= _RIGHTS_OF_FILES
+            rights &= _RIGHTS_OF_FILES  # the kernel refuses a folder's rights in a rule for a file
 
         rule = struct.pack("=Qi", rights, descriptor)
         if _syscall(_ADD_RULE, ruleset, _PATH_BENEATH, rule, 0) < 0:
@@ -216,6 +228,7 @@ def _allow(ruleset: int, path: str | Path, rights: int) -> None:
 def _syscall(number: int, *arguments: int | bytes | None) -> int:
     """Make a system call for which the C library has no function. A negative result is a failure."""
     libc = ctypes.CDLL(None, use_errno=True)
+    # syscall(2) reads each argument as a long, but ctypes would pass a Python integer as a C int.
     c_arguments = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
     return int(libc.syscall(ctypes.c_long(number), *c_arguments))
 

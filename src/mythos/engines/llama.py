@@ -143,14 +143,14 @@ class Llama:
 
     @staticmethod
     def configure(params: Any) -> None:
-        """Let a subclass change the library's parameters before it starts."""
+        """Do nothing. A test replaces this to change the library's parameters before it starts."""
 
     def generate(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
         """Generate one answer, as `Generator.generate` describes."""
         if kind == "embed":
             return self._embed(body["input"], emit)
 
-        if not self._seeded:
+        if not self._seeded:  # only a model that was loaded for audits computes logits that can be repeated
             body = {name: value for name, value in body.items() if name != "contract_seed"}
 
         try:
@@ -159,11 +159,15 @@ class Llama:
             return Failure("invalid_request", error.message[:_MAX_MESSAGE_CHARACTERS])
 
     def _generate_text(self, kind: str, body: dict[str, Any], emit: Emit) -> Finish | Failure:
-        """Make the prompt, and choose the sampler: ours for a seed or a grammar, and else the library's."""
+        """Make the prompt, choose the sampler, and generate.
+
+        The library's sampler is the default. `ContractSampler` takes an answer that an auditor must be able
+        to repeat (`contract_seed`), and one under a grammar, which has to wait for the end of the reasoning.
+        """
         prompt = Prompt("") if kind == "text" else self._template.render(body)
 
         if self._sampler is None:
-            # The library tokenises the text, and writes the start token itself.
+            # `start` could not make ours. The library tokenises the text, and writes the start token itself.
             start_token = self._template.named.get("bos_token", "")
             library_prompt = body.get("prompt", prompt.text.removeprefix(start_token))
             return self._sample(kind, prompt, library_prompt, body, emit)
@@ -186,6 +190,7 @@ class Llama:
         """Generate with the library's own sampler."""
         request = {name: value for name, value in body.items() if name in _SAMPLING_FIELDS}
         request["prompt"] = library_prompt
+        # The library leaves other control tokens out of its text, but `AnswerReader` has to see these.
         request["preserved_tokens"] = list(prompt.words)
 
         alternatives = top_logprobs(body)
@@ -219,6 +224,7 @@ class Llama:
         contents = [message["content"] for message in body.get("messages", ())]
         conversation = "\n".join(contents) if contents else str(body["prompt"])
 
+        # Progress and timings put the token counts into the chunks, so that a cancelled answer has them too.
         request = request | {"stream": True, "return_progress": True, "timings_per_token": True}
         try:
             with self._slots.take(tenant, conversation) as (slot, may_reuse_cache):
@@ -232,6 +238,7 @@ class Llama:
 
     def _embed(self, inputs: list[Any], emit: Emit) -> Finish | Failure:
         """Emit one line with a vector for each input, which is a text or a list of tokens."""
+        # Control words in a client's text are escaped, so that the tokenizer reads them as plain text.
         escape = self._template.control.escape
 
         prompt_tokens = 0
@@ -326,7 +333,9 @@ class _ChunkCollector:
         logprobs: dict[str, Any] = choice["logprobs"] or {}
         scores: list[Any] = []
         for score in logprobs.get("content", ()):
-            scores.append(score | {"top_logprobs": score["top_logprobs"][: self._alternatives]})
+            # The library was asked for one alternative even if the client wants none.
+            wanted_alternatives = score["top_logprobs"][: self._alternatives]
+            scores.append(score | {"top_logprobs": wanted_alternatives})
 
         is_last = self._finish_reason is not None
         return self._reader.feed(choice["text"], self._generated_tokens, scores, final=is_last)
@@ -355,7 +364,10 @@ class _ChunkCollector:
 
 
 def _load_mode(library: Any, weights: int) -> Any:
-    """Choose whether the library copies the weights into huge pages, or maps their file."""
+    """Choose whether the library copies the weights into huge pages, or maps their file.
+
+    A copy is faster to compute with, but needs memory for the weights twice while it is made.
+    """
     if benefits_from_huge_pages(os.fstat(weights).st_size):
         return library.llama_load_mode.LLAMA_LOAD_MODE_NONE
     return library.llama_load_mode.LLAMA_LOAD_MODE_MMAP
@@ -381,24 +393,28 @@ def _apply_options(params: Any, options: LoadOptions) -> None:
     params.n_batch = options.batch
     params.n_ubatch = options.batch
     params.embedding = options.embeds
-    if options.seeded:
+    if options.seeded:  # with these types the logits do not depend on the batch, so an auditor gets the same
         params.cache_type_k, params.cache_type_v = native.CACHE_TYPES
 
     params.chat_template = "chatml"  # never used, but it would refuse a template that it cannot parse
-    params.cache_ram_mib = 0
+    params.cache_ram_mib = 0  # prompts are cached only in the slots, where `Slots` keeps tenants apart
     params.fit_params = False
     params.warmup = False
 
 
 def _trained_context(path: Path) -> int:
-    """Return the context length that the model was trained for."""
+    """Return the context length that the model was trained for, which limits a text to be embedded."""
     metadata = read_gguf(path).metadata
     architecture = metadata.get("general.architecture")
     return int(metadata.get(f"{architecture}.context_length", LoadOptions.batch))
 
 
 def _shut_listeners() -> None:
-    """Shut every listening socket of this process: here that is the library's own server."""
+    """Shut every listening socket of this process: here that is the library's own server.
+
+    The library does not say which descriptor that is, so all low numbers are tried. Requests then reach the
+    model only through the engine's own frames.
+    """
     for number in range(_SEARCHED_DESCRIPTORS):
         with contextlib.suppress(OSError):
             if not stat.S_ISSOCK(os.fstat(number).st_mode):

@@ -171,10 +171,14 @@ class SamplerHook:
         self._library = _library()
         self._handles = itertools.count()
         self._choosers: dict[int, Callable[[Logits], int]] = {}
-        self._callback = ctypes.CFUNCTYPE(None, c_void_p, POINTER(_Candidates))(self._apply)
+
+        # The library keeps only the callback's address, so this attribute has to keep it alive.
+        callback_type = ctypes.CFUNCTYPE(None, c_void_p, POINTER(_Candidates))
+        self._callback = callback_type(self._apply)
 
         # For the test in `_install`, Python chooses the least likely token, which Mirostat never would.
         with self.choosing(lambda logits: int(logits.argmin())) as fields:
+            # The two numbers are llama.cpp's defaults for Mirostat's target entropy and learning rate.
             sampler = self._library.llama_sampler_init_mirostat_v2(fields["seed"], 5.0, 0.1)
             try:
                 self._install(sampler)
@@ -183,11 +187,13 @@ class SamplerHook:
 
     def _install(self, sampler: int) -> None:
         """Replace `apply` in the interface that all Mirostat samplers share, with a test before and after."""
+        # A sampler's struct begins with the pointer to its interface.
         interface_address = c_void_p.from_address(sampler).value or 0
         if not _writable(interface_address):
             raise _unsupported("a read-only sampler interface")
 
         interface = _Interface.from_address(interface_address)
+        # If the layout is as described here, Mirostat has no `accept`, has an `apply`, and picks as expected.
         if interface.accept or not interface.apply or self._probe(sampler) != _LIKELIEST_TOKEN:
             raise _unsupported("another layout of the sampler structs")
 
@@ -198,8 +204,12 @@ class SamplerHook:
             raise _unsupported("a sampler that cannot be replaced")
 
     def _probe(self, sampler: int) -> int | None:
-        """Return which of three tokens the sampler picks, when their logits lie far apart."""
-        tokens = np.array([(0, 0, 0), (_LIKELIEST_TOKEN, 50, 0), (_LEAST_LIKELY_TOKEN, -50, 0)], _TOKEN_DATA)
+        """Return which of three tokens the sampler picks, when their logits lie far apart.
+
+        `_install` learns from this whether Mirostat or Python chooses. None means that no token was selected.
+        """
+        rows = [(0, 0, 0), (_LIKELIEST_TOKEN, 50, 0), (_LEAST_LIKELY_TOKEN, -50, 0)]  # id, logit, probability
+        tokens = np.array(rows, _TOKEN_DATA)
         candidates = _Candidates(data=tokens.ctypes.data, size=len(tokens), selected=-1)
         self._library.llama_sampler_apply(sampler, candidates)
 
@@ -209,7 +219,11 @@ class SamplerHook:
 
     @contextlib.contextmanager
     def choosing(self, chooser: Callable[[Logits], int]) -> Generator[dict[str, Any]]:
-        """Yield the request fields that make the server call `chooser` for each token, on its own thread."""
+        """Yield the request fields that make the server call `chooser` for each token, on its own thread.
+
+        They select Mirostat 2, whose `apply` this class has replaced. Its 32-bit seed carries the handle by
+        which `_apply` finds the chooser, and a temperature of 1 leaves the logits unchanged.
+        """
         handle = next(self._handles) % 2**31
         self._choosers[handle] = chooser
         try:
@@ -227,6 +241,7 @@ class SamplerHook:
         if chooser is None:
             return
 
+        # The candidates are all tokens in the order of their ids, so the chosen id is also its index.
         array_type = ctypes.c_char * (candidates.size * _TOKEN_DATA.itemsize)
         tokens = np.frombuffer(array_type.from_address(candidates.data), _TOKEN_DATA)
         candidates.selected = chooser(tokens["logit"].copy())
@@ -269,7 +284,10 @@ class Vocabulary:
         }
 
     def _require_every_byte(self) -> None:
-        """The library throws at a character that it cannot spell, which through ctypes ends the process."""
+        """Refuse a SentencePiece tokenizer that lacks a token for one of the 256 bytes.
+
+        The library throws at a character that it cannot spell, which through ctypes ends the process.
+        """
         byte_tokens = 0
         for token in range(self.size):
             if self._library.llama_vocab_get_attr(self._pointer, token) & _BYTE_ATTRIBUTE:
@@ -349,7 +367,7 @@ class _Tokens(SimpleNamespace):
 
 
 class Model:
-    """A GGUF model that computes logits for given tokens. Not thread-safe; close it after use."""
+    """A GGUF model that computes logits for an auditor. Not thread-safe; close it after use."""
 
     def __init__(self, path: Path, context: int, threads: int) -> None:
         library = _library()
@@ -399,7 +417,10 @@ class Model:
                 yield np.ctypeslib.as_array(row, (self.size,)).copy()
 
     def _reuse(self, prefix: list[int]) -> int:
-        """Keep the part of the KV cache that `prefix` begins with, and return its length."""
+        """Keep the part of the KV cache that `prefix` begins with, and return its length.
+
+        Those tokens need not be computed again. The cache holds a single sequence, whose number is 0.
+        """
         kept = 0
         for token, cached_token in zip(prefix, self._cached, strict=False):
             if token != cached_token:
@@ -409,7 +430,7 @@ class Model:
         # Recurrent and sliding-window models cannot go back to an earlier position.
         memory = self._library.llama_get_memory(self._context)
         has_beginning = self._library.llama_memory_seq_pos_min(memory, 0) == 0
-        was_cut = has_beginning and self._library.llama_memory_seq_rm(memory, 0, kept, -1)
+        was_cut = has_beginning and self._library.llama_memory_seq_rm(memory, 0, kept, -1)  # -1: the end
         if not was_cut:
             self._library.llama_memory_clear(memory, 0)
             kept = 0
@@ -419,7 +440,11 @@ class Model:
 
 
 def _context_params(context: int, threads: int) -> _Params:
-    """Fill in llama_context_params. A field that holds its known default is taken to be in its place."""
+    """Fill in llama_context_params, whose fields are addressed by position.
+
+    Each must hold its known default first. Otherwise the struct has another layout, and a wrong field would
+    be overwritten.
+    """
     key_type, value_type = CACHE_TYPES
     values = {
         "n_ctx": context,

@@ -95,7 +95,10 @@ class OpenAIClient:
                 yield frame
 
     async def measure_load(self) -> EngineLoad | None:
-        """Read the server's load from its metrics; None if it does not answer now."""
+        """Read the server's load from its metrics; None if it does not answer now.
+
+        An empty `EngineLoad` means that this server offers no metrics.
+        """
         if self._root is None:
             return EngineLoad()
 
@@ -111,6 +114,8 @@ class OpenAIClient:
         waiting = _samples(_WAITING_GAUGES, metrics)
         running = _samples(_RUNNING_GAUGES, metrics)
         cache = _samples(_CACHE_GAUGES, metrics)
+
+        # Each data-parallel rank reports its own values. Requests add up, and the cache's use is averaged.
         return EngineLoad(
             waiting=round(sum(waiting)) if waiting else None,
             running=round(sum(running)) if running else None,
@@ -119,7 +124,7 @@ class OpenAIClient:
 
     def _request(self, api: str, body: Body) -> Json:
         """Translate a checked request into the JSON that this vendor's server takes."""
-        if self.mute_reasoning and api != "text":
+        if self.mute_reasoning and api != "text":  # the switch is the chat template's, and a text has none
             body = body | {"thinking": False}
         return request_body(api, body, self._model, self._vendor, self._salt_key)
 
@@ -129,7 +134,7 @@ class OpenAIClient:
             request = await self._within_context(request) or request
 
         try:
-            while True:
+            while True:  # it repeats only with a lower `max_tokens`, after the server has refused a higher
                 async with self._api.stream("POST", path_of(api), self._encode(request)) as response:
                     if response.status == HTTPStatus.OK:
                         yield {"kind": "started"}
@@ -151,7 +156,8 @@ class OpenAIClient:
         except OSError as error:
             last_frame = self._failure(type(error).__name__)
         except StreamError as error:
-            last_frame = refusal(error.status, error.body, request) or self._failure(error.message)
+            refused = refusal(error.status, error.body, request)
+            last_frame = refused or self._failure(error.message)
         except NetworkError as error:
             last_frame = self._failure(error.message)
 
@@ -167,11 +173,12 @@ class OpenAIClient:
     async def _read(
         self, response: Response, _request: Json, decoder: StreamDecoder, /
     ) -> list[DeltaFrame] | None:
-        """Decode the next piece of a response; None at its end."""
+        """Decode the next piece of a response; None at its end. Only `Relay`'s override needs the request."""
         data = await response.read()
         return decoder.feed(data) if data else None
 
     def _encode(self, request: Json) -> bytes:
+        """Serialise a request. A cell's `Relay` overrides this to escape control words."""
         return msgspec.json.encode(request)
 
     def _failure(self, cause: str) -> FailedFrame:
@@ -187,7 +194,7 @@ class OpenAIClient:
 
     async def _within_context(self, request: Json) -> Json | None:
         """Lower `max_tokens` to what the context has left, as other engines do; None if that is no help."""
-        if self._vendor != "vllm":
+        if self._vendor != "vllm":  # `_prompt_size` learns the size of the context from no other server
             return None
 
         size = await self._prompt_size(request)
@@ -206,6 +213,7 @@ class OpenAIClient:
             if self._vendor == "vllm":
                 return await self._vllm_prompt_size(request)
 
+            # llama-server's tokenizer gets only the rendered text, so its count would leave out images.
             has_media = any(isinstance(turn.get("content"), list) for turn in request.get("messages", ()))
             if self._vendor == "llamacpp" and not has_media:
                 tokens = await self._llama_prompt(request)

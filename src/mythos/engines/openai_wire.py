@@ -166,13 +166,13 @@ def _with_both_reasoning_names(message: Json) -> Json:
 
 def _continuation(messages: list[Json]) -> Json:
     """Make the server continue a final assistant turn, as llama-server and the built-in engines do."""
-    if len(messages) < 2:
+    if len(messages) < 2:  # the built-in engines do not continue a lone turn either
         return {}
 
     last_turn = messages[-1]
     if last_turn.get("role") != "assistant" or "tool_calls" in last_turn:
         return {}
-    if not last_turn.get("content"):
+    if not last_turn.get("content"):  # there is nothing to continue, so the server begins the turn itself
         return {"messages": messages[:-1]}
     return {"continue_final_message": True, "add_generation_prompt": False}
 
@@ -215,7 +215,10 @@ def refusal(
 
 
 def _invalid_request(error_body: bytes, request: Mapping[str, Any]) -> FailedFrame:
-    """Say which of the request's own fields the server's error names, and repeat nothing else of it."""
+    """Say which of the request's own fields the server's error names, and repeat nothing else of it.
+
+    The error's text may hold the server's addresses, its key or another tenant's prompt.
+    """
     text = error_body[:_SEARCHED_ERROR_BYTES].decode(errors="replace")
     words = set(re.findall(r"\w+", text.lower()))
 
@@ -308,7 +311,11 @@ class _Call:
     closed: bool = False
 
     def is_whole(self) -> bool:
-        """Tell whether the arguments so far are a complete JSON object."""
+        """Tell whether the arguments so far are a complete JSON object.
+
+        A stream does not mark the end of a call, so this is how the decoder recognises it.
+        """
+        # This cheap test avoids parsing all the arguments again after every piece.
         if not self.arguments or not self.arguments[-1].rstrip().endswith("}"):
             return False
 
@@ -420,6 +427,7 @@ class StreamDecoder:
 
         if scores:
             frame["logprobs"] = scores
+        # The prompt's count is sent early for an answer that gets cancelled. At the end, `done` carries it.
         if self._prompt_count and self._finish_reason is None:
             frame = cast("DeltaFrame", frame | self._prompt_count)
             self._prompt_count = {}
@@ -520,7 +528,10 @@ class StreamDecoder:
         self._generated += len(waiting) - length_before  # a server sends its own count only at the end
 
     def _note_prompt_count(self, usage: Json) -> None:
-        """Keep the first count of the prompt, with its cached part only if the server has stated that."""
+        """Keep the first count of the prompt, with its cached part only if the server has stated that.
+
+        `feed` passes it on at once, so that the prompt is counted even if the client leaves before the end.
+        """
         if self._has_prompt_count or not self._usage or not self._usage["promptTokens"]:
             return
 
@@ -539,7 +550,7 @@ class StreamDecoder:
         call_id = _text(piece.get("id") or "")
         name = _text(function.get("name") or "")
         arguments = function.get("arguments")
-        if isinstance(arguments, dict):
+        if isinstance(arguments, dict):  # some servers send the object itself instead of its JSON
             arguments = json.dumps(arguments, ensure_ascii=False)
 
         call = self._continued_call(index, call_id, name, arguments)
@@ -554,6 +565,7 @@ class StreamDecoder:
             call.about.setdefault("id", call_id)
             self._calls_by_id[call_id] = call
         if piece.get("extra_content"):  # Gemini's signature, without which it refuses the next turn
+            # Writing it once refuses NaN and infinity here, which a frame could not carry later.
             serialised = json.dumps(piece["extra_content"], allow_nan=False)
             call.about["extra_content"] = strict_json.loads(serialised, duplicates=True)
 
@@ -591,6 +603,7 @@ class StreamDecoder:
             is_repetition = not arguments or (call_id and arguments == "".join(call.arguments))
             return call if is_repetition else None
 
+        # A call with neither arguments nor an id is taken to be complete, so its name begins another.
         has_begun = call.arguments or call.about.get("id")
         return call if has_begun else None
 
@@ -693,7 +706,8 @@ def _scores(logprobs: Any) -> Iterator[Json]:
     for position, token in enumerate(logprobs.get("tokens") or ()):
         others: Json = logprobs["top_logprobs"][position] if logprobs.get("top_logprobs") else {}
         alternatives = [_score(other, logprob) for other, logprob in others.items()]
-        yield _score(token, logprobs["token_logprobs"][position]) | {"top_logprobs": alternatives}
+        chosen = _score(token, logprobs["token_logprobs"][position])
+        yield chosen | {"top_logprobs": alternatives}
 
 
 def _chat_score(entry: Any) -> Json:
