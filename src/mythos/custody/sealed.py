@@ -178,6 +178,7 @@ class SealManifest:
 
         _check_files(manifest)
 
+        # `digest` hashes `to_bytes()`, so the file must hold nothing that parsing has dropped or rewritten.
         if manifest.to_bytes() != data:
             raise SealError(f"{MANIFEST} is not in canonical form", advice="Seal again.")
 
@@ -212,7 +213,7 @@ class SealManifest:
 
 
 def _check_files(manifest: SealManifest) -> None:
-    """Require the same files as the weights have, and different data keys for the first ones."""
+    """Require the same files as the weights have, and different data keys for the first `DATA_KEYS` files."""
     sealed_paths = [file.path for file in manifest.files]
     plain_paths = [resource.name for resource in manifest.weights.resources]
     if sealed_paths != plain_paths:
@@ -260,7 +261,7 @@ def binding(
 
 def segment_hash(segment: bytes | memoryview) -> bytes:
     """Return the RFC 6962 leaf hash of a ciphertext segment, without copying the segment."""
-    hasher = hashlib.sha256(b"\x00")
+    hasher = hashlib.sha256(b"\x00")  # the prefix that tells a leaf from an inner node
     hasher.update(segment)
     return hasher.digest()
 
@@ -321,7 +322,7 @@ def _file_to_dict(file: SealedFile) -> Json:
 
 
 def _file_for_log(file: SealedFile) -> predicates.SealedFile:
-    """Return a file as the `seal` statement lists it."""
+    """Return a file as the log's `seal` statement lists it, which has fewer fields than seal.json."""
     return predicates.SealedFile(
         path=file.path,
         plaintext_bytes=int(file.plaintext_bytes),
@@ -336,7 +337,7 @@ def read_manifest(folder: Path) -> SealManifest:
     path = folder / MANIFEST
     try:
         with open(path, "rb") as file:
-            data = file.read(LIMIT + 1)
+            data = file.read(LIMIT + 1)  # the extra byte lets `parse` see that a file is too large
     except OSError as error:
         raise SealError(
             f"{folder} is not a sealed folder",

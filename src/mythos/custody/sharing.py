@@ -103,7 +103,10 @@ def _check_organisations(
 
 
 def _check_members(organisations: Sequence[Organisation]) -> None:
-    """Require that each organisation is 1 of 1 or at least 2 of n, and that no member appears twice."""
+    """Require that each organisation is 1 of 1 or at least 2 of n, and that no member appears twice.
+
+    SLIP-39 does not allow 1 of several, and `split` returns only one share for each member.
+    """
     all_members: list[str] = []
     for organisation in organisations:
         size = len(organisation.members)
@@ -126,6 +129,8 @@ def _split_secret(
 ) -> dict[str, str]:
     """Split a secret with SLIP-39, one group for each organisation, and return each member's mnemonic."""
     group_shapes = [(organisation.threshold, len(organisation.members)) for organisation in organisations]
+
+    # The exponent sets the cost of stretching a passphrase. There is none, so the lowest is enough.
     groups = shamir_mnemonic.generate_mnemonics(needed, group_shapes, bytes(secret), iteration_exponent=0)
 
     mnemonics: dict[str, str] = {}
@@ -180,8 +185,15 @@ def _rebuild_key(share_lines: Sequence[Sequence[str]]) -> bytearray:
 
 
 def _mask_count(share_lines: Sequence[Sequence[str]]) -> int:
-    """Return the number of masks, which all shares must state alike. A share of one line has no masks."""
-    stated_counts = {lines[1] if len(lines) == _LINES_WITH_MASKS else "0" for lines in share_lines}
+    """Return the number of masks, which all shares must state alike. A share of one line has no masks.
+
+    Without this number, a missing mask would go unnoticed and yield a wrong key.
+    """
+    stated_counts: set[str] = set()
+    for lines in share_lines:
+        has_masks = len(lines) == _LINES_WITH_MASKS
+        stated_counts.add(lines[1] if has_masks else "0")
+
     if len(stated_counts) != 1:
         raise ValueError("the shares state different numbers of masks")
 
@@ -199,7 +211,7 @@ def _recover_masks(mask_lines: Iterable[str]) -> list[bytearray]:
     masks: list[bytearray] = []
     for mnemonics in mnemonics_by_mask.values():
         groups = shamir_mnemonic.decode_mnemonics(mnemonics)
-        with contextlib.suppress(_TooFewSharesError):
+        with contextlib.suppress(_TooFewSharesError):  # the caller reports how many masks are missing
             masks.append(_recover_secret(groups))
 
     return masks
@@ -207,7 +219,7 @@ def _recover_masks(mask_lines: Iterable[str]) -> list[bytearray]:
 
 def _recover_secret(groups: Mapping[int, ShareGroup]) -> bytearray:
     """Recover the secret of one SLIP-39 split from its shares, given by the index of their group."""
-    any_group = next(iter(groups.values()))
+    any_group = next(iter(groups.values()))  # every share states the same threshold of groups
     needed = any_group.common_parameters().group_threshold
 
     complete = sorted(index for index, group in groups.items() if group.is_complete())

@@ -59,6 +59,7 @@ class Layout:
     segment: int = SEGMENT
 
     def __post_init__(self) -> None:
+        """Refuse sizes that no sealed file can have. A nonce has only four bytes for a segment's index."""
         has_room_for_plaintext = self.segment > HEADER + TAG
         if not has_room_for_plaintext or self.plaintext < 0 or self.segments > _MAX_SEGMENTS:
             raise InputError(
@@ -110,12 +111,12 @@ class Layout:
 
 
 def new_header(random: Callable[[int], bytes]) -> bytes:
-    """Return a header with a fresh salt and nonce prefix."""
+    """Return a header: its own length in one byte, then a fresh salt and nonce prefix."""
     return bytes([HEADER]) + random(SALT) + random(PREFIX)
 
 
 def check_header(header: Buffer, where: str) -> None:
-    """Refuse a header of another length or format."""
+    """Refuse a header that does not have Tink's length, or does not state that length in its first byte."""
     if len(header) != HEADER or header[0] != HEADER:
         raise SealError(
             f"{where}: not a sealed file",
@@ -126,7 +127,10 @@ def check_header(header: Buffer, where: str) -> None:
 
 
 def commitment(dek: Buffer, associated_data: bytes, header: Buffer) -> Digest:
-    """Return the key commitment for the manifest, which only this key matches."""
+    """Return the key commitment for the manifest, which only this key matches.
+
+    The commitment is public. Its label makes it independent of the file's AES key, which is derived alike.
+    """
     return Digest(_derive_key(dek, header, _COMMITMENT_LABEL + associated_data))
 
 

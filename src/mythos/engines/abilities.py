@@ -69,6 +69,7 @@ async def find_abilities(
 
     takes_tools = not with_tool.refused and with_tool.prompt_tokens != plain.prompt_tokens
 
+    # If `thinking` changes the prompt's length, the chat template has a switch for reasoning.
     lengths = {thinking_on.prompt_tokens, thinking_off.prompt_tokens}
     has_switch = None not in lengths and len(lengths) == 2
     reasons = _offers_reasoning(thinking_on, has_switch=has_switch, reasoning_parser=reasoning_parser)
@@ -78,7 +79,11 @@ async def find_abilities(
 
 
 def _offers_reasoning(thinking_on: _Reply, *, has_switch: bool, reasoning_parser: bool | None) -> bool:
-    """Judge from the reply to `thinking` whether the server keeps reasoning apart from the answer."""
+    """Judge from the reply to `thinking` whether the server keeps reasoning apart from the answer.
+
+    `has_switch` says that the chat template can turn reasoning on and off. `reasoning_parser` says whether
+    the server was started with one, and is None if that is not known.
+    """
     if reasoning_parser or any(kind == "reasoning" for kind, _ in thinking_on.pieces):
         return True
 

@@ -41,8 +41,8 @@ class Answers:
             cancelled.set()
 
     def cancel_all(self) -> None:
-        """Stop every answer that has not ended."""
-        for cancelled in list(self._cancellations.values()):
+        """Stop every answer that has not ended, because the front that waited for them is gone."""
+        for cancelled in list(self._cancellations.values()):  # a copy, since ending answers remove theirs
             cancelled.set()
 
     def generate(self, model: Generator, frame: Frame, cancelled: threading.Event) -> None:
@@ -102,6 +102,7 @@ class _Sender:
         self._channel.send(join_deltas(self._unsent))
         self._unsent = []
 
+        # Periods are counted on the clock, not from this frame, so that all answers wake the front together.
         period = time.monotonic() // _GATHER_SECONDS
         self._next_period_at = (period + 1) * _GATHER_SECONDS
 

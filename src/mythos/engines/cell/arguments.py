@@ -45,9 +45,9 @@ def option_name(word: str) -> str:
 
 
 def option_value(words: Sequence[str], option: str) -> str | None:
-    """Return the last value of an option; None if it is not given."""
+    """Return the last value of an option, written as `--a=1` or as `--a 1`; None if it is not given."""
     value = None
-    for word, next_word in itertools.pairwise([*words, ""]):
+    for word, next_word in itertools.pairwise([*words, ""]):  # the "" gives the last word a pair too
         if option_name(word) == option:
             _name, equals_sign, attached_value = word.partition("=")
             value = attached_value if equals_sign else next_word

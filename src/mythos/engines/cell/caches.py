@@ -21,7 +21,10 @@ CACHE_VARIABLE: Final = "MYTHOS_CACHE"
 
 
 def check_cache(folder: str, image: str) -> None:
-    """Refuse a cache that is not a folder, or that a link could move out of the recipe's pinned files."""
+    """Refuse a cache that is not a folder, or that a link could move out of the recipe's pinned files.
+
+    `image` is the root of the recipe's image, inside which `folder` then lies, or "" if there is none.
+    """
     path = os.path.realpath(image) + folder if image else folder
     if os.path.realpath(path) != path or not Path(path).is_dir():
         raise InputError(
@@ -33,7 +36,10 @@ def check_cache(folder: str, image: str) -> None:
 
 
 def restore_cache(recipe: Recipe, home: Path, user: int | None) -> None:
-    """Fill the home folder of a server that has not started yet, if the recipe has a cache."""
+    """Fill the home folder of a server that has not started yet, if the recipe has a cache.
+
+    The server may run what is in the cache, so the recipe's digest must cover it. `user` is to own the copy.
+    """
     folder = recipe.environment.get(CACHE_VARIABLE)
     if folder is None:
         return
@@ -72,6 +78,7 @@ def copy_cache(source: Path, target: Path, user: int | None = None) -> None:
             copy_cache(path, copy, user)
         elif stat.S_ISREG(status.st_mode):
             shutil.copyfile(path, copy)
+            # Of a file's mode, the recipe's digest covers only whether its owner may execute it.
             copy.chmod(0o755 if status.st_mode & stat.S_IXUSR else 0o644)
         else:  # a socket, a pipe or a device
             continue

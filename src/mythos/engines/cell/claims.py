@@ -41,7 +41,7 @@ def require_claims(server: str, command: Collection[str]) -> None:
 def with_token_claims(request: Json, server: str) -> Json:
     """Add to a request what makes the server return token ids and log probabilities."""
     request = dict(request)
-    if "prompt" in request:
+    if "prompt" in request:  # in a text completion, `logprobs` is itself the number of alternatives
         request["logprobs"] = max(request.get("logprobs", 0), _RIVALS)
     else:
         request["logprobs"] = True
@@ -68,7 +68,7 @@ class ClaimDecoder(StreamDecoder):
         self._prompt: list[int] = []
 
     def feed(self, data: bytes) -> list[DeltaFrame]:
-        """Return the `delta` for these bytes, if any."""
+        """Return the `delta` for these bytes, if any, with the claims that `_read` found in them."""
         frames = super().feed(data)
         if not self._claims:
             return frames
@@ -85,7 +85,10 @@ class ClaimDecoder(StreamDecoder):
         return frames
 
     def feed_whole(self, data: bytes, prompt: list[int]) -> list[DeltaFrame]:
-        """Return the `delta` for an answer of llama-server's that was not streamed."""
+        """Return the `delta` for an answer of llama-server's that was not streamed.
+
+        That answer lacks the token ids of the prompt, so the caller passes them as `prompt`.
+        """
         try:
             reply = strict_json.loads(data)
             choice = reply["choices"][0]
@@ -120,6 +123,7 @@ class ClaimDecoder(StreamDecoder):
             scored_tokens = [entry.get("id") for entry in entries]
         self._claims += _claims(tokens, scored_tokens, chunk_scores)
 
+        # The server was asked for at least `_RIVALS` alternatives, which may be more than the client wants.
         if self._shown is None:
             return
         if self._shown >= _RIVALS:
@@ -140,7 +144,11 @@ def _claims(tokens: list[int], scored_tokens: list[int], scores: list[Json]) -> 
 
 
 def _claim(token: int, score: Json) -> Claim:
-    """Compare a token with its rival, which is the first possible alternative with another probability."""
+    """Compare a token with its rival, which is the first possible alternative with another probability.
+
+    The alternatives may include the token itself, which is recognised by its probability. The lead is in
+    thousandths of a nat.
+    """
     logprob = score["logprob"]
     for alternative in score["top_logprobs"]:
         is_rival = alternative["logprob"] > _IMPOSSIBLE and alternative["logprob"] != logprob

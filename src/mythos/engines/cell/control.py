@@ -37,7 +37,13 @@ _SPECIAL_KEYS: Final = (
 
 @dataclass(slots=True)
 class _Tokenizer:
-    """What the files of one model say about its tokens and its templates."""
+    """What the files of one model say about its tokens and its templates.
+
+    Attributes:
+        flagged: the tokens that the tokenizer marks as special.
+        unflagged: its other added tokens. Some models delimit turns with these, which the templates show.
+        templates: the sources of the chat templates.
+    """
 
     flagged: set[str] = field(default_factory=set[str])
     unflagged: set[str] = field(default_factory=set[str])
@@ -58,7 +64,8 @@ class _Tokenizer:
             self.unflagged.update(document.keys())
             return
 
-        added = [*document.get("added_tokens", ()), *document.get("added_tokens_decoder", {}).values()]
+        added: list[Any] = list(document.get("added_tokens", ()))  # as in tokenizer.json
+        added += document.get("added_tokens_decoder", {}).values()  # as in tokenizer_config.json
         for token in added:
             words = self.flagged if token.get("special") else self.unflagged
             words.update(_texts(token))
@@ -70,6 +77,8 @@ class _Tokenizer:
 
 def control_words(readers: Mapping[str, SealedReader]) -> ControlTokens:
     """Collect the special tokens and the turn markers of every tokenizer among a model's files.
+
+    The relay escapes these words in requests, so that the text of a message cannot open a turn of its own.
 
     Raises:
         FormatError: a tokenizer's file is malformed.

@@ -86,6 +86,7 @@ def prepare(recipe: Recipe, front: int, stage: Path, progress: Callable[[int, in
 
     level = _require_isolation(recipe, support, front, installed.changeable)
 
+    # The order matters: `enter_sandbox` needs a dumpable process, and `hide_memory` ends that.
     enter_sandbox(support, stage)
     confine.hide_memory()
     return RunnableRecipe(recipe, support, recipe_devices, level)
@@ -158,7 +159,7 @@ class _Cell:
 
         server = SandboxedServer(prepared.recipe, prepared.walls, prepared.devices, self._stage, folder)
         confine.confine_custodian()
-        self._trace["groups"].append(server.process.pid)
+        self._trace["groups"].append(server.process.pid)  # the front can then check that this group is gone
         self._report("starting the engine", min(folder.done, folder.total), folder.total)
 
         relay = Relay(prepared.recipe, server.port, server.model, control)
@@ -177,7 +178,7 @@ class _Cell:
                 memory_kills=memory_kills() - self._memory_kills_when_healthy,
                 recipe=prepared.recipe,
             )
-        watching.result()
+        watching.result()  # raises why the server was given up
 
     async def _show_weights(self, folder: PlaintextFolder) -> None:
         """Provide the plain files in another thread, and report its progress until it is done."""
@@ -206,10 +207,12 @@ class _Cell:
         while folder.failure is None:
             if await relay.healthy(patience):
                 healthy_at = time.monotonic()
+                # Only what the kernel kills for memory from now on can explain why the server ends.
                 self._memory_kills_when_healthy = memory_kills()
             elif time.monotonic() - healthy_at > patience:
                 raise EngineError(f"the engine has not been healthy for {patience} s", code="stalled")
 
+            # Even a short patience spans several checks.
             await asyncio.sleep(min(_HEALTH_INTERVAL_SECONDS, patience / 4))
 
     def _report(self, stage: str, done: int, total: int) -> None:
@@ -313,7 +316,10 @@ def run_custodian(
 
 
 def _require_adapter_as_in_recipe(open_frame: Frame, recipe: Recipe) -> None:
-    """Require that the front brings an adapter exactly if the recipe's command applies one."""
+    """Require that the front brings an adapter exactly if the recipe's command applies one.
+
+    Otherwise the server would answer from the base model in the adapter's name, or look for missing files.
+    """
     has_adapter = bool(open_frame.get("adapter"))
     applies_adapter = any("{adapter}" in word for word in recipe.command)
     if has_adapter != applies_adapter:

@@ -47,11 +47,14 @@ class Devices:
 
     @property
     def gpus(self) -> int:
-        """Count NVIDIA's GPUs among the nodes."""
+        """Count NVIDIA's GPUs among the nodes: /dev/nvidia0 is one, and /dev/nvidiactl is not."""
         return sum(path.removeprefix("/dev/nvidia").isdecimal() for path in self.nodes)
 
     def compat_folder(self, image: str) -> str | None:
-        """Return the folder of an image's own CUDA driver library, if that is newer than the host's."""
+        """Return the folder of an image's own CUDA driver library, if that is newer than the host's.
+
+        The server then loads it first, so that a newer CUDA runs on an older driver.
+        """
         libraries = list(Path(image + _COMPAT_FOLDER).glob("libcuda.so.*.*"))
         if self.driver_major is None or len(libraries) != 1:
             return None
@@ -84,7 +87,8 @@ def _read_cdi_file(path: Path) -> dict[str, list[Any]]:
 
         for device in spec["devices"]:
             device_edits = [spec.get("containerEdits"), device["containerEdits"]]
-            edits[f"{spec['kind']}={device['name']}"] = device_edits
+            full_name = f"{spec['kind']}={device['name']}"
+            edits[full_name] = device_edits
     except (OSError, ValueError, LookupError, TypeError) as error:
         raise FormatError(f"{path} is not a CDI file", found=repr(error)[:200]) from error
     return edits
@@ -154,8 +158,13 @@ def _apply_edit(devices: Devices, edit: Any) -> None:
 
 
 def _add_mount(devices: Devices, mount: Any) -> None:
-    """Add one mount of a CDI specification, if the host has its source. A file counts as the driver's."""
+    """Add one mount of a CDI specification, if the host has its source.
+
+    A file also goes into `driver`, whose folder is on the server's search paths for libraries and programs.
+    """
     host_path = Path(mount["hostPath"])
+
+    # In the sandbox, /var/run is a link to /run.
     sandbox_path = Path(re.sub("^/var/run/", "/run/", mount["containerPath"]))
 
     if host_path.is_file() or host_path.is_socket() or host_path.is_dir():
@@ -182,7 +191,10 @@ def _other_names(library: Path) -> Iterator[str]:
 
 
 def _imitate_hook(devices: Devices, command: str) -> None:
-    """Take from a hook's command line the links that it would create, and the driver's version."""
+    """Take from a hook's command line the links that it would create, and the driver's version.
+
+    CUDA depends on what NVIDIA's hooks do, but they are programs of the host, which a cell never runs.
+    """
     for target, link in re.findall(r"--link[ =](\S+)::(\S+)", command):
         host_path = devices.driver.get(Path(target).name)
         if host_path:

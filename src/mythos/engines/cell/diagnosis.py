@@ -93,7 +93,10 @@ def _options_named_in(printed: str, recipe: Recipe) -> list[str]:
 
 
 def _exceptions(output: str, recipe: Recipe | None) -> list[str]:
-    """Name the first exceptions in Python's tracebacks, each with the line of the server that raised it."""
+    """Name the first exceptions in Python's tracebacks, each with the line of the server that raised it.
+
+    The output may hold secrets, so only built-in exceptions and places in pinned files are named.
+    """
     descriptions: dict[str, None] = {}  # in their order, and each once
     place = ""
 
@@ -111,7 +114,10 @@ def _exceptions(output: str, recipe: Recipe | None) -> list[str]:
 
 
 def _is_pinned(path: str, recipe: Recipe) -> bool:
-    """Tell whether a path that the server printed is exactly that of a file which the recipe pins."""
+    """Tell whether a path that the server printed is exactly that of a file which the recipe pins.
+
+    The operator sees only such a path. Any other, even one with a needless `..`, could carry a secret.
+    """
     if not recipe.image and not any(Path(path).is_relative_to(top) for top in recipe.files):
         return False
     if os.path.normpath(path) != path:

@@ -94,7 +94,8 @@ def allowed(body: Mapping[str, Any]) -> Body:
     """Copy the allowed fields of a request.
 
     Raises:
-        ValueError: names a field that is not of its type.
+        RefusedFieldError: a field is not of its type, or asks for so many log probabilities that they could
+            reveal weights.
     """
     fields: dict[str, Any] = {}
     for name, field_type in _FIELDS.items():
@@ -116,7 +117,10 @@ def allowed(body: Mapping[str, Any]) -> Body:
 
 
 def encode_escaped(request: Frame, control: ControlTokens) -> bytes:
-    """Serialise a request, with the control words in its messages and tools turned into plain text."""
+    """Serialise a request, with the control words in its messages and tools turned into plain text.
+
+    Control words are the tokens that structure a conversation. With one, a message could forge another turn.
+    """
     data = msgspec.json.encode(request)
     if not control.may_occur_in(data):
         return data

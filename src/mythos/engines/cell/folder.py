@@ -86,7 +86,11 @@ class PlaintextFolder:
         return "memfd"
 
     def hold(self) -> None:
-        """Point the links at this process's descriptors. The server's first process calls this."""
+        """Point the folder's links at this process's descriptors, where there are no namespaces.
+
+        The server's first process calls this. It inherits the memory files, and its workers open them by path
+        through its folder in /proc.
+        """
         (self.place / "descriptors").symlink_to(f"/proc/{os.getpid()}/fd")
 
     def _require_free_memory(self) -> None:
@@ -103,7 +107,7 @@ class PlaintextFolder:
 
     def _show_in_tmpfs(self) -> None:
         """Decrypt all files into a new file system in memory, and then make it read-only."""
-        size = self.total + _HUGE_PAGE_BYTES * len(self._readers)
+        size = self.total + _HUGE_PAGE_BYTES * len(self._readers)  # each file's last page is rounded up
         is_kept_out_of_swap = walls.mount_memory(self.place, size, 0o755, huge=True)
         if not is_kept_out_of_swap:
             _require_no_swap()
@@ -152,7 +156,9 @@ class PlaintextFolder:
         except OSError:
             return False
 
-        options = f"fd={device},rootmode=40000,user_id={os.getuid()},group_id={os.getgid()},allow_other"
+        # The mode 40000 makes the root a folder. `allow_other` admits a server that has a user of its own.
+        owner = f"user_id={os.getuid()},group_id={os.getgid()}"
+        options = f"fd={device},rootmode=40000,{owner},allow_other"
         try:
             walls.mount("fuse", self.place, _DATA_ONLY, options)
         except OSError:

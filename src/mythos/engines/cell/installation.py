@@ -64,13 +64,14 @@ def examine(
             "the engine's files cannot be read", found=f"{error.filename}: {error.strerror}"
         ) from error
 
+    # The digest is checked only once, so it proves little about files that another user can change later.
     changeable = [path for path, status in enclosing if _others_can_change(status, sticky=True)]
     changeable += [path for path, status in entries if _others_can_change(status, sticky=False)]
     return Installation(digest, min(changeable, default=None))
 
 
 def _top_paths(files: Sequence[str], *, image: bool) -> Sequence[str]:
-    """List the paths below which everything is hashed."""
+    """List the paths below which everything is hashed. Of an image, that is what the server sees."""
     if not image:
         return files
 
@@ -90,7 +91,10 @@ def _enclosing_folders(files: Sequence[str], *, image: bool) -> set[Path]:
 
 
 def _digest(entries: list[_Entry], root: str, progress: Callable[[int, int], None]) -> Digest:
-    """Hash the name of each entry below `root`, and the description of its content, in the given order."""
+    """Hash the name of each entry below `root`, and the description of its content, in the given order.
+
+    A zero byte ends each of them. Neither can contain one, so the hashed bytes are unambiguous.
+    """
     total_bytes = sum(status.st_size for _, status in entries)
     starts = range(0, len(entries), _FILES_PER_TASK)
     batches = [entries[start : start + _FILES_PER_TASK] for start in starts]
@@ -143,7 +147,11 @@ def _describe(path: str, mode: int, buffer: memoryview) -> bytes:
 
 
 def _others_can_change(status: os.stat_result, *, sticky: bool) -> bool:
-    """Tell whether another user may change this. `sticky` excuses a folder like /tmp: they can only add."""
+    """Tell whether somebody other than root, root's group and this process's user may change an entry.
+
+    `sticky` excuses a folder like /tmp, in which others can add entries but cannot replace ours. That is
+    enough for a folder around the server's files, but not for one among them.
+    """
     if status.st_uid not in {_ROOT, os.geteuid()}:
         return True
 

@@ -116,6 +116,7 @@ class Loading:
             self._decrypted = self._folder.done
             self._read_at = self._busy_at = now
 
+        # The processes are examined less often, but still several times within the patience.
         elapsed = now - self._looked_at
         if elapsed < min(_LOOK_SECONDS, self._patience / 4):
             return
@@ -135,7 +136,10 @@ class Loading:
         self._cpu_seconds = cpu_seconds
 
     def _stall(self) -> str:
-        """Describe how the server has stalled; empty if it has not."""
+        """Describe how the server has stalled; empty if it has not.
+
+        A busy server gets longer than an idle one, because it may be compiling kernels.
+        """
         now = time.monotonic()
         if now - self._busy_at > self._patience:
             return f"idle for {self._patience:g} s"

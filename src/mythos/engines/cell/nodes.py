@@ -69,7 +69,9 @@ def require_one_node(server: str, command: Sequence[str], gpus: int | None = Non
     if gpus is None:
         return
 
-    sizes = {option: option_number(command, option) or 1 for option in _RANK_OPTIONS.get(server, ())}
+    # A rank is one worker process of the server. Where there are GPUs, each rank needs its own.
+    rank_options = _RANK_OPTIONS.get(server, ())
+    sizes = {option: option_number(command, option) or 1 for option in rank_options}
     ranks = math.prod(sizes.values())
     max_ranks = gpus or max(cores(), _FEWEST_CPU_RANKS)
     if ranks > max_ranks:
@@ -93,6 +95,7 @@ def _option_for_peers(command: Sequence[str]) -> str | None:
         if value not in {None, single_node_value}:
             return f"{option} {value}"[:100]
 
+    # The data-parallel ranks that are not local would run on other nodes.
     local_ranks = option_number(command, "--data-parallel-size-local")
     all_ranks = option_number(command, "--data-parallel-size") or 1
     if local_ranks is not None and local_ranks < all_ranks:

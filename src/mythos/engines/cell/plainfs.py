@@ -131,7 +131,7 @@ class _Segments:
                 self._free(key)
 
     def _remember(self, key: _SegmentKey) -> None:
-        """Note that a segment was read, and forget the oldest note if there are too many."""
+        """Note that a segment was read, so that `take` recognises sequential reading. Drop old notes."""
         self._recently_read[key] = None
         if len(self._recently_read) > self._history_length:
             self._recently_read.popitem(last=False)
@@ -219,7 +219,7 @@ class PlainFiles:
 
     def _handle(self, operation: int, request_id: int, node_id: int, body: bytearray) -> None:
         """Answer one FUSE request of the kernel. Only the read of a file decrypts anything."""
-        if operation in _UNANSWERED:
+        if operation in _UNANSWERED:  # the kernel expects no reply to these
             return
 
         reader = self._nodes[node_id].reader if operation == _READ else None
@@ -308,7 +308,9 @@ class PlainFiles:
             mode = stat.S_IFREG if self._nodes[node_id].reader else stat.S_IFDIR
             entry_type = mode >> 12  # IFTODT in dirent.h
             padding = bytes(-len(name) % _DIRENT_ALIGNMENT)
-            entry = _DIRENT.pack(node_id, index + 1, len(name), entry_type) + name + padding
+            next_entry = index + 1  # the kernel sends this back as `first_entry`
+            header = _DIRENT.pack(node_id, next_entry, len(name), entry_type)
+            entry = header + name + padding
 
             if len(listing) + len(entry) > max_bytes:
                 break
@@ -327,11 +329,24 @@ class PlainFiles:
             mode = stat.S_IFREG | 0o444
 
         blocks = (size + _BLOCK_BYTES - 1) // _BLOCK_BYTES
-        return _ATTR.pack(node_id, size, blocks, mode, 1, os.getuid(), os.getgid(), 0, _MAX_READ_BYTES)
+        return _ATTR.pack(
+            node_id,
+            size,
+            blocks,
+            mode,
+            1,  # the number of hard links
+            os.getuid(),
+            os.getgid(),
+            0,  # the device number, which only a device node has
+            _MAX_READ_BYTES,  # the preferred size of a read
+        )
 
 
 def _build_tree(readers: Mapping[str, SealedReader]) -> dict[int, _Node]:
-    """Make a node for each file and for each folder above it, and return them by their ids."""
+    """Make a node for each file and for each folder above it, and return them by their ids.
+
+    The kernel looks a path up one name at a time, and afterwards refers to the node only by its id.
+    """
     nodes = {_ROOT_ID: _Node()}
     for path, reader in sorted(readers.items()):
         node = nodes[_ROOT_ID]

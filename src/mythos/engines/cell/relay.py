@@ -103,7 +103,7 @@ class Relay(OpenAIClient):
         return replace(load, waiting=(load.waiting or 0) + beyond_slots, running=running)
 
     async def answer(self, frame: Frame, send: Callable[[Mapping[str, Any]], None]) -> Mapping[str, Any]:
-        """Answer a `generate` through `send`, and return the last frame. Cancelling stops the server."""
+        """Answer a `generate` through `send`, and return the last frame. Cancelling stops the answer."""
         try:
             body = self._allowed_body(frame)
         except RefusedFieldError as error:
@@ -115,7 +115,7 @@ class Relay(OpenAIClient):
         request = self._request(api, body)
         if api == "count":
             count_frame = await self._count(request)
-            if count_frame:
+            if count_frame:  # otherwise this server can count a prompt only by answering it
                 return count_frame
 
         offers_tools = "tools" in request
@@ -155,7 +155,10 @@ class Relay(OpenAIClient):
 
     @contextlib.asynccontextmanager
     async def _wait_for_turn(self) -> AsyncGenerator[None]:
-        """Wait until the server has a free slot. The hub may have more, if it began with another recipe."""
+        """Wait until the server has a free slot, and hold it for the block.
+
+        The hub may send more requests at once than this recipe has slots, if it began with another recipe.
+        """
         self._request_count += 1
         try:
             async with self._turns:
@@ -167,6 +170,7 @@ class Relay(OpenAIClient):
     async def _slot(self, body: Body) -> AsyncGenerator[tuple[Frame, Callable[[], None]]]:
         """Choose a llama-server slot whose cache only the same tenant reuses: it has no `cache_salt`.
 
+        With a shared cache, the speed of an answer would tell one tenant what another has asked.
         Yields the fields that select the slot, and a function to call once the request has succeeded.
         """
         if self._recipe.server != "llamacpp":
@@ -204,7 +208,7 @@ class Relay(OpenAIClient):
     ) -> list[DeltaFrame] | None:
         """Read an answer with claims from llama-server, which does not stream those."""
         answer = await response.body(LIMIT)
-        if not answer:
+        if not answer:  # the first call took the whole body, so the second finds the end
             return None
 
         try:

@@ -49,7 +49,9 @@ _Mount = tuple[str, ...]
 
 
 class SandboxedServer:
-    """A server in a cell. Start it from a thread that lives as long as the process.
+    """A server in a cell.
+
+    Start it from a thread that lives as long as the process, because bubblewrap dies with that thread.
 
     Args:
         stage: an empty folder for mounts and scratch space, which somebody removes afterwards.
@@ -104,6 +106,7 @@ class SandboxedServer:
 
     def _fill_placeholders(self, text: str) -> str:
         """Replace the placeholders in a text of the recipe by what they are for this server."""
+        # With namespaces, the weights are mounted at /model and /adapter.
         weights_folder = "" if self._walls.bubblewrap else self._folder.place
         text = text.replace("{model}", f"{weights_folder}/model")
         text = text.replace("{adapter}", f"{weights_folder}/adapter")
@@ -174,7 +177,7 @@ class SandboxedServer:
     def _namespace_options(self) -> list[str]:
         """Return bubblewrap's options for the server's own namespaces, and for its view of /proc."""
         options = ["--unshare-ipc", "--unshare-uts", "--hostname", "localhost"]
-        if self._walls.processes:
+        if self._walls.processes:  # this machine allows a PID namespace
             return [*options, "--unshare-pid", "--proc", "/proc"]
 
         # CUDA does not start unless it can name its threads in /proc.
@@ -243,7 +246,11 @@ class SandboxedServer:
         yield "--ro-bind-try", f"{self._folder.place}/blobs", "/blobs"  # see `PlaintextFolder.of_plain`
 
     def _device_mounts(self, read_only: set[str]) -> Iterator[_Mount]:
-        """Yield the mounts of the CDI file. None can be added below the folders that are `read_only`."""
+        """Yield the device nodes, the driver's files and the further mounts of the CDI file.
+
+        No mount point can be created in a read-only folder. So a further mount at or below a path in
+        `read_only` is left out, and each of the others joins that set.
+        """
         for sandbox_path, host_path in self._devices.nodes.items():
             yield "--dev-bind", host_path, sandbox_path
 
@@ -266,7 +273,7 @@ class SandboxedServer:
         restore_cache(self._recipe, self.scratch, user)
         if user:
             os.chown(self.scratch, user, -1)
-            os.chown(self._stage, user, -1)
+            os.chown(self._stage, user, -1)  # only its owner can enter the stage
 
         Path(self._driver_folder).mkdir()
         for name, host_path in self._devices.driver.items():
@@ -277,6 +284,7 @@ class SandboxedServer:
             *self._devices.mounts.values(),
             self._driver_folder,
             self._folder.place,
+            # In a trial, these two are links that lead out of that folder; see `PlaintextFolder.of_plain`.
             self._folder.place / "model",
             self._folder.place / "blobs",
         ]
@@ -322,6 +330,8 @@ class SandboxedServer:
         namespace, seccomp keeps every process of the server in the group.
         """
         process_group = -os.getpid()  # F_SETOWN takes a group as a negative id
+
+        # Whichever end is closed first, the kernel signals the owner of the other one.
         for pipe_end in self._tripwire:
             fcntl.fcntl(pipe_end, fcntl.F_SETOWN, process_group)
             fcntl.fcntl(pipe_end, _SET_SIGNAL, signal.SIGKILL)
@@ -335,7 +345,7 @@ class SandboxedServer:
                 echo(data)
 
     def kill(self) -> None:
-        """End all its processes, as the custodian's end would."""
+        """End all its processes by closing the pipe of `_arm_tripwire`, as the custodian's end would."""
         for end in self._tripwire:
             os.close(end)
 
@@ -393,6 +403,7 @@ def _paths_of_image(root: Path) -> list[str]:
         if entry.name not in NOT_OF_IMAGES and entry.name != "etc":
             paths.append(f"/{entry.name}")
 
+    # /etc is taken entry by entry, so that the sandbox can put its own files there.
     etc = root / "etc"
     if not etc.is_symlink():  # a link could lead out of the image
         paths += [f"/etc/{entry.name}" for entry in etc.glob("*") if entry.name not in _OWN_ETC_FILES]
@@ -400,7 +411,7 @@ def _paths_of_image(root: Path) -> list[str]:
 
 
 def _outermost(paths: set[str]) -> list[str]:
-    """Leave out the paths that lie below another of them."""
+    """Leave out the paths that lie below another of them, whose mount already shows them."""
     return [path for path in paths if not _is_below_any(path, paths)]
 
 

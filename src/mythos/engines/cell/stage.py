@@ -53,12 +53,15 @@ def _file_system_at(mount_point: str) -> str | None:
 
 @contextlib.contextmanager
 def temporary_stage() -> Generator[Path]:
-    """Create a folder with `make_stage` and remove it afterwards, for a sandbox without a warden."""
+    """Create a folder with `make_stage` and remove it afterwards.
+
+    This is for a trial or a probe, which has no supervising process (`warden`) to clean up after it.
+    """
     stage = make_stage()
     try:
         yield stage
     finally:
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError):  # it is mounted only if `enter_sandbox` had namespaces
             linux.call("umount2", os.fsencode(stage), _DETACH)
         shutil.rmtree(stage, ignore_errors=True)
 
@@ -73,6 +76,7 @@ def enter_sandbox(support: IsolationSupport, stage: Path) -> None:
 
 def _set_limits() -> None:
     """Set what a server inherits, such as having no core dumps. Call while this process is dumpable."""
+    # A core dump would hold the weights. If one is written after all, this leaves the memory out of it.
     Path("/proc/self/coredump_filter").write_text("0", encoding="ascii")
 
     # A limit of 0 does not stop a dump into a pipe, as systemd sets it up; a limit of 1 does (fs/coredump.c).

@@ -71,6 +71,7 @@ class IsolationSupport:
         if self.bubblewrap is None:
             return NO_NAMESPACES, self.lacking
 
+        # Without a spare user the server runs as this one, which must be neither root nor the API server's.
         if self.user is None and os.geteuid() in {_ROOT, front}:
             return SHARED_USER, "the cell has no user of its own: run `mythos cell serve` as another user"
 
@@ -108,7 +109,11 @@ def probe() -> IsolationSupport:
 
 
 def _spare_user() -> int | None:
-    """Choose a user id that no other process uses while this one lives. Only root can switch to it."""
+    """Choose a user id for the server that no account has. Only root can switch to it; others get None.
+
+    It follows from this process's id, so that cells get different users. The first range has a user for every
+    possible process id. In the small second range, two cells can get the same one.
+    """
     if os.geteuid() != _ROOT:
         return None
 
@@ -136,7 +141,7 @@ def enter() -> None:
     else:
         # Any other user may mount only in a user namespace. It keeps its own ids there.
         linux.call("unshare", _NEW_MOUNTS | _NEW_NETWORK | _NEW_USERS)
-        Path("/proc/self/setgroups").write_text("deny", encoding="ascii")
+        Path("/proc/self/setgroups").write_text("deny", encoding="ascii")  # required before `gid_map`
         Path("/proc/self/uid_map").write_text(f"{user} {user} 1", encoding="ascii")
         Path("/proc/self/gid_map").write_text(f"{group} {group} 1", encoding="ascii")
 
@@ -149,7 +154,10 @@ def enter() -> None:
 
 
 def _wait_for_single_thread() -> None:
-    """Wait until the kernel has removed the threads that were joined, which takes a moment."""
+    """Wait until the kernel has removed the threads that were joined, which takes a moment.
+
+    The kernel refuses a new user namespace to a process that has several threads.
+    """
     threads = Path("/proc/self/task")
     deadline = time.monotonic() + _THREAD_EXIT_SECONDS
     while len(list(threads.iterdir())) > 1 and time.monotonic() < deadline:
@@ -157,7 +165,7 @@ def _wait_for_single_thread() -> None:
 
 
 def mount(kind: str, place: Path, flags: int, options: str = "") -> None:
-    """Mount a file system that has no source."""
+    """Mount a file system that has no source. With an empty `kind`, change the mount that is at `place`."""
     linux.call("mount", b"mythos", os.fsencode(place), kind.encode(), ctypes.c_ulong(flags), options.encode())
 
 
