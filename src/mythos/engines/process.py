@@ -121,7 +121,10 @@ def run(
 
 @contextlib.contextmanager
 def _exit_after(channel: Channel) -> collections.abc.Generator[None]:
-    """End the process with this block, in whichever thread it runs, and tell the front of an error."""
+    """End the process with this block, in whichever thread it runs, and tell the front of an error.
+
+    `os._exit` is used because `sys.exit` would end only this thread, and leave the weights in memory.
+    """
     exit_status = os.EX_OK
     try:
         yield
@@ -154,7 +157,7 @@ def _load_and_serve(channel: Channel, custodian: Custodian, open_frame: Frame) -
     expect_open(open_frame)
     custodian.progress = channel.progress("decrypting")
     weights = custodian.open(open_frame)
-    arm(custodian.remaining())
+    arm(custodian.remaining())  # the timer that ends this process when the lease does
     channel.send({"kind": "opened", **weights.facts})
 
     # Loading can outlast a lease, so frames are read from now on.
@@ -171,7 +174,7 @@ def _load_and_serve(channel: Channel, custodian: Custodian, open_frame: Frame) -
         model = _start_llama(weights, open_frame)
     else:
         model = _start_transformers(weights, open_frame)
-    del weights
+    del weights  # this function lasts as long as the process, and would keep the object alive
 
     # No request reaches the model before the second filter is loaded.
     confine_after_library()
@@ -276,6 +279,7 @@ def _update_lease(custodian: Custodian, frame: Frame) -> Frame:
 
 def _audit() -> dict[str, Any]:
     """Describe this process's open files, its confinement and its timer, without any secret."""
+    # The numbers are tried one by one, because a confined engine cannot open the folder to list it.
     descriptors: dict[str, str] = {}
     for number in range(_AUDITED_DESCRIPTORS):
         try:
@@ -305,10 +309,11 @@ def main() -> None:
     """Start on the descriptor named by the only argument, opening sealed weights under a grant."""
     from mythos.engines.custodian import ServingCustodian
 
-    if len(sys.argv) != 2 or not sys.argv[1].isdigit():
+    arguments = sys.argv[1:]
+    if len(arguments) != 1 or not arguments[0].isdigit():
         raise EngineError("this program is started by the hub", advice="Run: mythos serve")
 
-    descriptor = int(sys.argv[1])
+    descriptor = int(arguments[0])
     run(descriptor, lambda: ServingCustodian(arm=arm))
 
 

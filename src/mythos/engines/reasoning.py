@@ -18,7 +18,8 @@ class ReasoningMarkers:
     Attributes:
         opening: begins the reasoning; `closing` ends it.
         words: the markers that may be control tokens, which have no text unless an engine is told to keep it.
-        answer: the header of the answer, for a model that writes in channels.
+        answer: the header of the answer, for a model that writes in channels. Such a model writes a series
+            of messages, and the header of each names its channel, such as `analysis` or `final`.
         turn: stands between the reasoning and that header.
     """
 
@@ -43,11 +44,14 @@ HARMONY: Final = ReasoningMarkers(
 
 _HEADER_STARTS: Final = ("<|start|>", "<|channel|>", "to=")
 _HEADER_END: Final = "<|message|>"
-_LONGEST_HEADER: Final = 200
+_LONGEST_HEADER: Final = 200  # characters; it limits how long a text that resembles a header is held back
 
 
 def has_markers(text: str) -> bool:
-    """Tell whether a text holds a marker of reasoning, which whoever parsed it should have taken out."""
+    """Tell whether an answer holds a marker of reasoning.
+
+    That shows that an inference server does not separate the reasoning, so tenants would get it as text.
+    """
     words = THINK.words + MISTRAL.words + GEMMA.words + HARMONY.words
     return any(word in text for word in words)
 
@@ -62,7 +66,11 @@ class Prompt:
 
     @property
     def words(self) -> tuple[str, ...]:
-        """List the control words that `AnswerReader` has to see."""
+        """List the control words that `AnswerReader` has to see.
+
+        An engine drops the text of control tokens unless it is told to keep these. Once the answer has
+        begun, only a model with channels writes further markers.
+        """
         has_channels = bool(self.markers.answer)
         if self.state == "answer" and not has_channels:
             return ()
@@ -86,6 +94,7 @@ class AnswerReader:
         self._markers = prompt.markers
         self._stops = stops
         self._constrained = constrained
+        # Under a grammar, `DecodingState` forces the answer's header and does not pass it on to this reader.
         self._has_channels = bool(prompt.markers.answer) and not constrained
 
         self._pending = ""  # the text that could still become a marker or a stop sequence
@@ -131,6 +140,7 @@ class AnswerReader:
 
     def _take_delta(self, generated: int) -> Delta | None:
         """Return what was collected since the last piece, and start afresh. None if there is nothing."""
+        # While the state is undecided, the scores may still turn out to be the reasoning's, so they wait.
         scores = self._scores if self.state == "answer" else []
         if not (self._text or self._reasoning or scores):
             return None
@@ -166,6 +176,8 @@ class AnswerReader:
             self._enter("reasoning" if is_reasoning else "answer", rest)
             return
 
+        # If the output ends here, a text that begins with `to=` is taken for the answer. One that begins
+        # with a control word is a header that was cut off, and is never sent.
         is_too_long = len(text) >= _LONGEST_HEADER + len(_HEADER_END)
         ends_as_plain_text = final and not text.startswith("<")
         if is_too_long or ends_as_plain_text:
@@ -176,6 +188,7 @@ class AnswerReader:
         self.state = state
         self._pending = text_after_marker
         self._scores = []
+        # Under a grammar every character of the answer is the grammar's, also white space at its start.
         self._skip_space = not (self._constrained and state == "answer")
 
     def _pending_text(self) -> str:
@@ -198,17 +211,21 @@ class AnswerReader:
         if not is_closed and not final:
             reasoning = text[: _safe_length(text, (closing,))]
 
+        # White space at the end stays pending, because it is dropped if the closing marker follows.
         reasoning = reasoning.rstrip()
         self._reasoning += reasoning
         self._pending = text[len(reasoning) :]
 
         if is_closed:
             next_state: State = "undecided" if self._has_channels else "answer"
-            self._enter(next_state, "" if self._constrained else rest)
+            # A grammar applies only from the next token on, so it has not checked the rest of this one.
+            text_after_marker = "" if self._constrained else rest
+            self._enter(next_state, text_after_marker)
 
     def _read_answer(self, *, final: bool) -> None:
         """Take the pending text as the answer, up to its first ending or to what may become one."""
         text = self._pending_text()
+        # With channels, the closing marker ends every message, and not only the reasoning.
         endings = (*self._stops, self._markers.closing) if self._has_channels else self._stops
 
         present_endings = [ending for ending in endings if ending in text]
@@ -230,9 +247,13 @@ class AnswerReader:
 
 
 def _safe_length(text: str, words: Sequence[str]) -> int:
-    """Return the length of `text` without an end that could be the beginning of one of `words`."""
+    """Return the length of `text` without an end that could be the beginning of one of `words`.
+
+    That much can be streamed now. The rest waits for the next token, since sent text cannot be recalled.
+    """
     longest_word = max(map(len, words), default=0)
-    for length in range(max(0, len(text) - longest_word), len(text)):
+    earliest_start = max(0, len(text) - longest_word)
+    for length in range(earliest_start, len(text)):
         ending = text[length:]
         if any(word.startswith(ending) for word in words):
             return length

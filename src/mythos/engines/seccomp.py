@@ -86,7 +86,10 @@ def deny(calls: Iterable[str], error: int) -> Rules:
 
 
 def deny_numbers_from(first_number: int) -> Rules:
-    """Let every call with this number or a higher one fail as if the kernel did not have it."""
+    """Let every call with this number or a higher one fail as if the kernel did not have it.
+
+    This covers calls that no list can name: those of later kernels, and those of the x32 ABI.
+    """
     return [
         Instruction(_IF_AT_LEAST, first_number, skip_if_false=1),
         _fail_with(errno.ENOSYS),
@@ -118,6 +121,7 @@ def deny_unless_among(call: str, *, argument: int, values: Sequence[int], error:
     comparisons: Rules = []
     for index, value in enumerate(values):
         later_comparisons = len(values) - index - 1
+        # A match skips the later comparisons, and the one instruction that fails the call.
         comparisons.append(Instruction(IF_EQUAL, value, skip_if_true=later_comparisons + 1))
 
     return _for_call(call, _load_argument(argument), *comparisons, _fail_with(error))
@@ -139,7 +143,7 @@ def deny_unless_null(call: str, *, argument: int) -> Rules:
     return _for_call(
         call,
         _load_argument(argument),
-        Instruction(IF_EQUAL, 0, skip_if_false=2),
+        Instruction(IF_EQUAL, 0, skip_if_false=2),  # a low word that is not zero jumps to the failure
         _load_argument(argument, word=1),
         Instruction(IF_EQUAL, 0, skip_if_true=1),
         _fail_with(errno.EPERM),
@@ -149,7 +153,8 @@ def deny_unless_null(call: str, *, argument: int) -> Rules:
 def _for_call(call: str, *checks: Instruction) -> Rules:
     """Run the checks for this call alone. They overwrite the register, so the number is loaded again."""
     body = [*checks, _LOAD_CALL_NUMBER]
-    return [Instruction(IF_EQUAL, numbers()[call], skip_if_false=len(body)), *body]
+    skip_other_calls = Instruction(IF_EQUAL, numbers()[call], skip_if_false=len(body))
+    return [skip_other_calls, *body]
 
 
 def _load_argument(argument: int, word: int = 0) -> Instruction:
@@ -181,12 +186,14 @@ def assemble(rules: Rules) -> bytes:
 
 
 class _SockFprog(ctypes.Structure):
+    """The kernel's `struct sock_fprog`: the number of a filter's instructions, and a pointer to them."""
+
     _fields_ = [("length", ctypes.c_ushort), ("filter", ctypes.c_char_p)]
 
 
 def load_filter(code: bytes) -> None:
     """Add a filter to all threads of this process, which can gain no privileges from then on."""
-    prctl(_PR_SET_NO_NEW_PRIVS, 1)
+    prctl(_PR_SET_NO_NEW_PRIVS, 1)  # without this, the kernel takes a filter only from a privileged process
 
     libc = ctypes.CDLL(None, use_errno=True)
     program = _SockFprog(len(code) // _SOCK_FILTER.size, code)
@@ -208,4 +215,5 @@ def prctl(option: int, value: int) -> None:
     """Set an option of this process. Raises `MachineError` if the kernel refuses."""
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.prctl(option, ctypes.c_ulong(value), 0, 0, 0) != 0:
-        raise MachineError("prctl failed", found=f"option {option}: {os.strerror(ctypes.get_errno())}")
+        reason = os.strerror(ctypes.get_errno())
+        raise MachineError("prctl failed", found=f"option {option}: {reason}")

@@ -20,7 +20,9 @@ from mythos.weights.gguf import read_gguf
 
 
 class ContractSampler:
-    """The sampler of one model. Make it while files can still be opened.
+    """Chooses one model's tokens by the rules of `mythos.engines.contract`, which an auditor can repeat.
+
+    It reads the model's file, so make it before the second seccomp filter forbids opening files.
 
     Raises:
         EngineError: the library fails the check of its structs.
@@ -58,7 +60,7 @@ class ContractSampler:
         failures: list[Failure] = []
 
         def choose_token(logits: Logits) -> int:
-            """Run on the library's thread, which may be ahead of the request's. An end token stops it."""
+            """Draw the next token. This runs on the library's thread, which may be ahead of the request's."""
             try:
                 if not stream.over and not failures:
                     return stream.draw(logits)
@@ -66,6 +68,7 @@ class ContractSampler:
                 failures.append(Failure("invalid_request", error.message[:500]))
             except Exception as error:  # noqa: BLE001 (ctypes would swallow it, and the answer would go on)
                 failures.append(Failure("engine_failure", type(error).__name__))
+            # The answer is over or has failed. Any end token makes the library stop.
             return min(vocabulary.end_tokens, default=0)
 
         def send_drawn_text(event: Delta | Reading) -> bool:

@@ -40,7 +40,7 @@ class Slots:
         """Return a free slot, and whether its cache belongs to the same tenant and may be reused.
 
         The slot whose conversation `prompt` continues is preferred. A new conversation replaces the least
-        recently used one.
+        recently used one. This never waits, since `Answers` admits only as many requests as there are slots.
         """
         with self._lock:
             if not self._free:
@@ -59,6 +59,7 @@ class Slots:
 
     def _reusable_characters(self, tenant: str, prompt: str) -> dict[int, int]:
         """For each free slot of this tenant, count how much of the prompt it has cached."""
+        # Requests that name no tenant may come from different people, so they share no cache.
         if not tenant:
             return {}
 
@@ -69,7 +70,10 @@ class Slots:
         }
 
     def _best_for_cache(self, prompt: str, reusable: dict[int, int]) -> int:
-        """Choose the slot that has cached most of a prompt, or the first free one if that is too little."""
+        """Choose the slot that has cached most of a prompt, or the longest unused if that is too little.
+
+        A short common prefix belongs to another conversation, whose cache is not worth evicting for it.
+        """
         if reusable:
             best_slot = max(reusable, key=lambda slot: reusable[slot])
             if reusable[best_slot] * _PREFIX_DIVISOR > len(prompt):
@@ -81,6 +85,7 @@ class Slots:
         """Prefer a neighbour of a busy slot: the library computes only consecutive slots in one pass."""
 
         def cost(slot: int) -> int:
+            """Count the cached characters that taking this slot would lose, less those it would reuse."""
             reused = reusable.get(slot, 0)
             evicted = len(self._free[slot].prompt) - reused
             return evicted - reused
@@ -101,7 +106,7 @@ def _common_prefix_length(first: str, second: str) -> int:
     at_least = 0
     at_most = min(len(first), len(second))
     while at_least < at_most:
-        middle = (at_least + at_most + 1) // 2
+        middle = (at_least + at_most + 1) // 2  # rounded up, so that every round narrows the range
         if first[at_least:middle] == second[at_least:middle]:
             at_least = middle
         else:

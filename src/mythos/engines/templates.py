@@ -70,7 +70,7 @@ class ChatTemplate:
     def __init__(
         self, source: str, control: Collection[str], named: Mapping[str, str], unflagged: Collection[str] = ()
     ) -> None:
-        if source in {"", "chatml"}:
+        if source in {"", "chatml"}:  # llama.cpp also takes this name in place of a template
             source = _CHATML
 
         self.named = dict(named)
@@ -82,10 +82,14 @@ class ChatTemplate:
         # llama.cpp reads the marks of channels as such even where the file does not call them control tokens.
         has_channels = bool(self._markers.answer)
         channel_words = self._markers.words if has_channels else ()
-        self.control = ControlTokens({*control, *channel_words, *turn_markers(unflagged, [source])})
+        turn_words = turn_markers(unflagged, [source])
+        self.control = ControlTokens({*control, *channel_words, *turn_words})
 
+        # A template does not declare what it supports, so samples are rendered to find out.
         self._find_input_form()
-        with_system = self._try([_SAMPLE_TURN | {"role": "system"}, _SAMPLE_TURN | {"content": "Hi"}])
+        system_turn = _SAMPLE_TURN | {"role": "system"}
+        question = _SAMPLE_TURN | {"content": "Hi"}
+        with_system = self._try([system_turn, question])
         self._takes_system = _SAMPLE_TEXT in with_system
 
         plain_prompt = self._try([_SAMPLE_TURN])
@@ -135,6 +139,7 @@ class ChatTemplate:
         """
         messages = [self._escaped(message) for message in body["messages"]]
 
+        # A lone turn of the assistant is not continued, because the template needs a message to render.
         open_turn = None
         if len(messages) > 1 and messages[-1]["role"] == "assistant":
             open_turn = messages.pop()
@@ -161,7 +166,10 @@ class ChatTemplate:
         return Prompt(text, self._markers, state)
 
     def _escaped(self, message: Message) -> Message:
-        """Copy a message, with its control words as plain text and its reasoning under every usual key."""
+        """Copy a message, with its control words as plain text and its reasoning under every usual key.
+
+        A tenant could otherwise forge the turn of another role. Templates differ in the key that they read.
+        """
         escaped = {name: self.control.escape(value) for name, value in message.items()}
 
         reasoning = escaped.pop("reasoning_content", "")
@@ -173,6 +181,7 @@ class ChatTemplate:
         """Run the template on these messages, with the variables that follow from the request."""
         thinking = bool(body.get("thinking"))
         now = datetime.fromtimestamp(body.get("time", time.time()), UTC)
+        # Families of templates have different names for the same switch.
         variables: dict[str, Any] = {
             "enable_thinking": thinking,
             "thinking": thinking,
@@ -181,14 +190,16 @@ class ChatTemplate:
         if effort := self._effort(body):
             variables["reasoning_effort"] = effort
 
-        # Results come as a user's turn, which GLM and DeepSeek would take for the end of the task.
+        # A tool's result comes as a user's turn. The templates of GLM and DeepSeek would take it for a new
+        # question, and drop the reasoning that led to the call. So they are told to keep all reasoning, and
+        # that of earlier questions is dropped here.
         if messages[-1]["content"].startswith(_TOOL_RESULT):
             messages = _reasoning_of_last_task(messages)
             variables["clear_thinking"] = False
             variables["drop_thinking"] = False
 
         if self._takes_parts:
-            messages = [turn | {"content": [{"type": "text", "text": turn["content"]}]} for turn in messages]
+            messages = [_with_text_as_part(turn) for turn in messages]
 
         try:
             return self._template.render(
@@ -224,6 +235,7 @@ class ChatTemplate:
         def distance(effort: str) -> int:
             return abs(_EFFORTS.index(effort) - _EFFORTS.index(requested))
 
+        # Of two efforts that are equally near, `min` takes the first, which is the higher.
         highest_first = [effort for effort in reversed(self._efforts) if effort != "none"]
         return min(highest_first, key=distance)
 
@@ -237,7 +249,11 @@ class ChatTemplate:
         return "undecided"
 
     def _up_to_answer(self, text: str, reasoning: str = "") -> str:
-        """Write what stands between a prompt and its answer, as the model would."""
+        """Write what stands between a prompt and its answer, as the model would.
+
+        The model then goes on with the answer, and does not reason first. `reasoning` is that of a turn
+        which is being continued.
+        """
         markers = self._markers
         state = self._state_after(text)
         if state == "answer":
@@ -248,6 +264,7 @@ class ChatTemplate:
                 return text + markers.answer
             text += markers.opening
 
+        # Where a line break follows `<think>`, as in Qwen's templates, `</think>` has a line of its own.
         closing = "\n</think>\n\n" if text.endswith("<think>\n") else markers.closing
         return text + reasoning + closing + markers.turn + markers.answer
 
@@ -271,9 +288,8 @@ def _compile(source: str) -> jinja2.Template:
     try:
         return environment.from_string(source, globals={"raise_exception": refuse})
     except jinja2.TemplateSyntaxError as error:
-        raise WeightsError(
-            "the model's chat template is invalid", found=f"line {error.lineno}: {error.message}"[:200]
-        ) from error
+        problem = f"line {error.lineno}: {error.message}"
+        raise WeightsError("the model's chat template is invalid", found=problem[:200]) from error
 
 
 def _neutral_tag(training_tag: re.Match[str]) -> str:
@@ -300,8 +316,16 @@ def _efforts_of(source: str) -> tuple[str, ...]:
     """List the efforts that a template takes: those that it names, or else the usual three."""
     if "reasoning_effort" not in source:
         return ()
+
+    # A template that quotes only one effort names just its default, as that of gpt-oss does.
     named = tuple(effort for effort in _EFFORTS if re.search(f"""["']{effort}["']""", source))
     return named if len(named) > 1 else ("low", "medium", "high")
+
+
+def _with_text_as_part(turn: Message) -> Message:
+    """Copy a message with its text as a list of one part, for a template that takes no plain string."""
+    part = {"type": "text", "text": turn["content"]}
+    return turn | {"content": [part]}
 
 
 def _without_system(messages: list[Message]) -> list[Message]:
@@ -316,7 +340,11 @@ def _without_system(messages: list[Message]) -> list[Message]:
 
 
 def _reasoning_of_last_task(messages: list[Message]) -> list[Message]:
-    """Drop the reasoning from before the user's last question."""
+    """Drop the reasoning from before the user's last question.
+
+    A *task* is a question with the tool calls and results that follow it. The model gets back its reasoning
+    for the task that is still running, and for no earlier one.
+    """
     last_question = 0
     for index, turn in enumerate(messages):
         if turn["role"] == "user" and not turn["content"].startswith(_TOOL_RESULT):
@@ -324,5 +352,6 @@ def _reasoning_of_last_task(messages: list[Message]) -> list[Message]:
 
     earlier_turns: list[Message] = []
     for turn in messages[:last_question]:
-        earlier_turns.append({name: turn[name] for name in turn.keys() - _REASONING_NAMES})
+        kept_names = turn.keys() - _REASONING_NAMES
+        earlier_turns.append({name: turn[name] for name in kept_names})
     return earlier_turns + messages[last_question:]

@@ -53,13 +53,13 @@ def _set_timer(signal_number: int, seconds: float) -> None:
     setting = _ITIMERSPEC.pack(*divmod(nanoseconds, _NANOSECONDS_PER_SECOND))
 
     timer_id = _timer_id(os.getpid(), signal_number)
-    linux.call("timer_settime", timer_id, 0, setting, None)
+    linux.call("timer_settime", timer_id, 0, setting, None)  # without flags, the time counts from now
 
 
 @functools.cache
 def _timer_id(_pid: int, signal_number: int) -> int:
     """Create the timer for a signal. The cache is keyed by process, because a forked child inherits none."""
-    event = _SIGEVENT.pack(0, signal_number, 0)
+    event = _SIGEVENT.pack(0, signal_number, 0)  # no value is passed along, and SIGEV_SIGNAL is 0
     timer_id = ctypes.c_int()
     linux.call("timer_create", time.CLOCK_BOOTTIME, event, ctypes.byref(timer_id))
     return timer_id.value

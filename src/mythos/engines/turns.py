@@ -29,6 +29,8 @@ _PUNCTUATION: Final = re.compile(r"[^\w\s\u2581]")  # SentencePiece writes U+258
 def turn_markers(unflagged: Iterable[str], templates: Collection[str]) -> set[str]:
     """Return the words that delimit turns, beside those that the tokenizer flags.
 
+    They are escaped in a tenant's messages, which could otherwise forge the turn of another role.
+
     Args:
         unflagged: the tokenizer's added tokens that are not flagged as special.
         templates: the sources of the model's chat templates. There are none if the server builds the prompt
@@ -36,7 +38,7 @@ def turn_markers(unflagged: Iterable[str], templates: Collection[str]) -> set[st
     """
     source = "\n".join(templates)
     markers = {tag for tag in _TAG.findall(source) if _looks_like_marker(tag)}
-    if _ASSEMBLED.search(source):
+    if _ASSEMBLED.search(source):  # the template builds its markers from pieces, so none appears whole
         markers.update(f"<|{role}|>" for role in _ROLES)
 
     for token in filter(_is_markup, unflagged):
@@ -56,6 +58,9 @@ def _looks_like_marker(word: str) -> bool:
 
 
 def _is_markup(token: str) -> bool:
-    """Leave out plain words, spaces and operators, which occur in any template and in any text."""
+    """Tell whether a token has both letters and punctuation, as a tag does.
+
+    This leaves out plain words, spaces and operators, which occur in any template and in any text.
+    """
     has_letter = any(character.isalpha() for character in token)
     return has_letter and bool(_PUNCTUATION.search(token))
