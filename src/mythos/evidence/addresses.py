@@ -47,7 +47,7 @@ class Service:
     @property
     def address(self) -> str:
         """The URL at which the other parties reach it."""
-        host = f"[{self.host}]" if ":" in self.host else self.host
+        host = f"[{self.host}]" if ":" in self.host else self.host  # a URL has an IPv6 address in brackets
         return f"https://{host}:{self.port}"
 
 
@@ -105,6 +105,7 @@ def _service_kind(trust: Trust, organisation: str, name: str) -> str | None:
     if not named_keyids:
         return None
 
+    # A root does not state a service's kind. It follows from the statements that the key may sign.
     acts: set[str] = set()
     for role in trust.roles.values():
         if role.keys & named_keyids:

@@ -18,9 +18,12 @@ MAX_ENTRY: Final = 65_535
 """The size limit of a log entry, in bytes: tlog-tiles writes an entry's length in 16 bits."""
 
 MAX_INTEGER: Final = (1 << 53) - 1
+"""Up to here every integer is exact in a reader that holds JSON numbers as doubles."""
+
 MAX_DEPTH: Final = 32
 
 _MAX_INTEGER_CHARACTERS: Final = len(str(-MAX_INTEGER))
+_EXCERPT_RADIUS: Final = 12  # the bytes that an error quotes on each side of a difference
 _CANONICAL_ENCODER: Final = json.JSONEncoder(sort_keys=True, ensure_ascii=False, separators=(",", ":"))
 
 Json = dict[str, Any]
@@ -41,7 +44,10 @@ def canonical(value: Any) -> bytes:
 
 
 def parse_canonical(data: bytes, limit: int = MAX_ENTRY) -> Any:
-    """Parse canonical JSON: `canonical(parse_canonical(data)) == data`.
+    """Parse canonical JSON: `canonical(parse_canonical(data)) == data`, up to `MAX_DEPTH` levels.
+
+    Other spellings are refused so that signed bytes mean the same to every reader. Parsers disagree, for
+    example, on which of two equal keys counts.
 
     Raises:
         MalformedError: not JSON, over `limit` bytes, a float, or any byte that differs after re-encoding
@@ -116,13 +122,14 @@ def _parse_integer(text: str) -> int:
 
 def _describe_difference(expected: bytes, actual: bytes) -> str:
     """Say where JSON first differs from its canonical form, and quote the bytes around that place."""
-    offset = len(expected)
+    offset = len(expected)  # if no byte differs, `actual` goes on after the canonical form
     for position, (expected_byte, actual_byte) in enumerate(zip(expected, actual, strict=False)):
         if expected_byte != actual_byte:
             offset = position
             break
 
-    excerpt = actual[max(0, offset - 12) : offset + 12].decode(errors="replace")
+    excerpt_start = max(0, offset - _EXCERPT_RADIUS)
+    excerpt = actual[excerpt_start : offset + _EXCERPT_RADIUS].decode(errors="replace")
     return f"byte {offset}, near {excerpt!r} (duplicate or unsorted keys, spaces, or a needless escape)"
 
 
@@ -155,6 +162,7 @@ def text(value: Any, *, what: str) -> str:
 
 def integer(value: Any, *, what: str) -> int:
     """Return `value` if it is a whole number from 0, and otherwise raise `MalformedError`."""
+    # In Python a boolean is an `int` too.
     if not isinstance(value, int) or isinstance(value, bool) or value < 0:
         raise MalformedError(f"{what} is not a whole number from 0", found=repr(value)[:40])
     return value

@@ -57,8 +57,10 @@ def idempotency_key(signer: SigningKey, action: str) -> str:
 
     Anybody who could guess a key could use it up first, by repeating one of the signer's statements under it.
     """
+    # An Ed25519 signature is deterministic, so it serves as a secret that needs no storing.
     secret = signer.sign(b"mythos idempotency key\0" + action.encode())
-    return f"{action[:_SHOWN_ACTION_CHARACTERS]}:{hashlib.sha256(secret).hexdigest()}"
+    shown_action = action[:_SHOWN_ACTION_CHARACTERS]
+    return f"{shown_action}:{hashlib.sha256(secret).hexdigest()}"
 
 
 class LogClient(Peer):
@@ -182,7 +184,10 @@ class LogClient(Peer):
         return unpack(self._require_ok(reply).body)
 
     def _read(self, path: str, timeout: float | None = None) -> bytes:
-        """Fetch a checkpoint or entries. After a `LogError`, a reader goes on with its last view."""
+        """Fetch a checkpoint or entries. Every refusal becomes a `LogError`, whatever class it names.
+
+        A reader then goes on with its last view. An `EvidenceError` would tell it that a proof had failed.
+        """
         reply = self.request("GET", path, timeout=timeout)
 
         # Protocol 6.3: the log counts as unreachable if it answers with any status other than 200.

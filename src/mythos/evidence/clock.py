@@ -30,7 +30,8 @@ def _seconds_since_boot() -> float:
 
 def span(seconds: float) -> str:
     """Format a duration in at most two units, such as `3 days 4 hours` or `5 minutes`."""
-    hours, minutes = divmod(round(abs(seconds) / 60), 60)
+    total_minutes = round(abs(seconds) / 60)
+    hours, minutes = divmod(total_minutes, 60)
     days, hours = divmod(hours, 24)
 
     if days:
@@ -47,6 +48,8 @@ def _quantity(count: int, unit: str) -> str:
 
 class SteadyClock:
     """A wall clock, in POSIX seconds, that raises an error if it jumps forward.
+
+    A witness signs with it. A cosigned time cannot be withdrawn, and readers take it as the present.
 
     Args:
         since: the last time signed before startup. Jumps are not checked until the clock has reached it.
@@ -79,11 +82,13 @@ class SteadyClock:
             wall = self._wall()
             boot = self._boot()
 
+            # A clock that starts behind the last signed time is wrong, so its correction must pass.
             if self._accepted is None:
                 if wall >= self._since:
                     self._accepted = (wall, boot)
                 return wall
 
+            # Nobody can set the boot clock, so it tells how much time has really passed.
             accepted_wall, accepted_boot = self._accepted
             expected = accepted_wall + boot - accepted_boot
             if wall - expected > LEAP:

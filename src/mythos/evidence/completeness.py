@@ -42,6 +42,8 @@ def keys_about(weights: str, entries: Iterable[bytes]) -> set[str]:
 
     They are the digests of the model, of weights derived from it, of their grants and of their training data.
     To these come the keys of the hubs' traffic statements, and the keys that concern every model.
+
+    A dossier must account for every entry under these keys. Its writer and its verifier both compute them.
     """
     statements = _statements_by_name(entries, ("derivation", "grant", "training-run"))
     family = _with_descendants(weights, statements["derivation"].values())
@@ -53,12 +55,13 @@ def keys_about(weights: str, entries: Iterable[bytes]) -> set[str]:
 
     for training_run in statements["training-run"].values():
         if not family.isdisjoint(_subject_digests(training_run)):
-            keys.update(str(dataset) for dataset in _list_field(training_run.predicate, "datasets"))
+            datasets = _list_field(training_run.predicate, "datasets")
+            keys.update(str(dataset) for dataset in datasets)
 
     for entry, grant in statements["grant"].items():
         if field_text(grant.predicate, "request", "weights") in family:
             hub = field_text(grant.predicate, "request", "hub", "name")
-            keys.add(f"sha256:{leaf_hash(entry).hex()}")
+            keys.add(f"sha256:{leaf_hash(entry).hex()}")  # other statements name a grant by its leaf
             keys.add(f"decision-root {hub}")
 
     return keys
@@ -104,14 +107,20 @@ def _subject_digests(statement: Statement) -> list[str]:
 
 
 def _list_field(predicate: Json, name: str) -> list[Any]:
-    """Return a field that should be a list, or an empty list if it is anything else."""
+    """Return a field that should be a list, or an empty list if it is anything else.
+
+    A log cannot drop a malformed entry, so raising an error here would spoil every later dossier.
+    """
     value = predicate.get(name)
     return cast("list[Any]", value) if isinstance(value, list) else []
 
 
 @dataclass(frozen=True, slots=True)
 class IndexProof:
-    """Some leaves of an index with `size` keys, by position, and the hashes of the subtrees between them."""
+    """Some leaves of an index with `size` keys, by position, and the hashes of the subtrees between them.
+
+    It proves what the signed index lists under the keys of one model, without the rest of the index.
+    """
 
     size: int
     shown: Mapping[int, tuple[str, KeySummary]]
@@ -138,12 +147,14 @@ class IndexProof:
             place = integer(row["place"], what="place")
             shown[place] = (key, summary)
 
+        # `find` searches by bisection and proves absence from neighbours, so keys and places must ascend.
         keys = [key for key, _ in shown.values()]
         keys_out_of_order = any(earlier >= later for earlier, later in pairwise(keys))
         if list(shown) != sorted(shown) or keys_out_of_order:
             raise MalformedError("the keys of the index are out of order")
 
-        hashes = tuple(binary(item, what="a hash") for item in items(document["hashes"], what="hashes"))
+        encoded_hashes = items(document["hashes"], what="hashes")
+        hashes = tuple(binary(encoded, what="a hash") for encoded in encoded_hashes)
         return cls(integer(document["size"], what="size"), shown, hashes)
 
     def to_json(self) -> Json:
@@ -184,6 +195,8 @@ class IndexProof:
 
 def judges(note: Note, trust: Trust) -> list[str]:
     """Return the sorted names of the organisations that signed an index header with a key that may do so.
+
+    A verifier sees only a part of the log, so it relies on these organisations for the index being complete.
 
     Raises:
         BadSignatureError: a known key's signature is over another text.

@@ -69,6 +69,7 @@ class WitnessedTime:
         cls, seconds: Mapping[VerifyKey, int], is_quorum: Callable[[Collection[VerifyKey]], bool]
     ) -> Self | None:
         """Find both times from the POSIX time of each witness's cosignature; None without a quorum."""
+        # These are the times at or after which, and at or before which, a whole quorum cosigned.
         quorum_since: list[int] = []
         quorum_until: list[int] = []
         for time in set(seconds.values()):
@@ -82,7 +83,8 @@ class WitnessedTime:
         # Protocol 6.3, a checkpoint's time: the latest time since which the cosignatures are enough.
         earliest = max(quorum_since)
 
-        # If there are two separate quorums, the later one is also an upper bound.
+        # One quorum may have finished before another began. The later one then gives the upper bound too,
+        # so that `latest` is never before `earliest`.
         latest = max(earliest, min(quorum_until))
         return cls(Instant(0).plus(earliest), Instant(0).plus(latest))
 
@@ -219,7 +221,7 @@ class GrantHistory:
         # These are keyed by the leaf of the statement itself.
         self._grants: dict[Digest, _Grant] = {}
         self._approvals: dict[str, _Approval] = {}
-        self._stated_times: dict[Digest, Instant] = {}
+        self._stated_times: dict[Digest, Instant] = {}  # `grantedAt` or `revokedAt`, by the signer's clock
 
         # These are keyed by the digest of a request.
         self._first_grants: dict[Digest, GrantAct] = {}
@@ -256,7 +258,8 @@ class GrantHistory:
     def _add_approval(self, act: GrantAct) -> None:
         """Record an approval, and that its signer's organisation approved the request."""
         body = act.body
-        shown = None if body.get("revocations") is None else frozenset[str](body["revocations"])
+        shown_leaves = body.get("revocations")
+        shown = None if shown_leaves is None else frozenset[str](shown_leaves)
         lease_seconds = integer(body["maxLeaseSeconds"], what="a lease")
         organisation = self.organisation_of(act)
         not_after = Instant.parse(body["notAfter"])
@@ -299,7 +302,10 @@ class GrantHistory:
             self._stated_times[act.leaf] = Instant.parse(act.body["revokedAt"])
 
     def _add_confirmed_stop(self, act: GrantAct) -> None:
-        """Record when a release service confirmed that it no longer renews a grant."""
+        """Record when a release service confirmed that it no longer renews a grant.
+
+        Renewals are not logged, so only this shows that they ended before the service's view grew too old.
+        """
         approver = _key_name(act.signers[0])
         stopped_at = Instant.parse(act.body["refusedAt"])
 
@@ -346,7 +352,10 @@ class GrantHistory:
         return may_withdraw and not organisations.isdisjoint(approving)
 
     def revocations(self, terms: RequestTerms) -> list[GrantAct]:
-        """List the revocations of this request, and of any grant of the same weights to the same hub."""
+        """List the revocations of this request, and of any grant of the same weights to the same hub.
+
+        These are the ones that an approver is shown. `ending_revocations` picks those that end the request.
+        """
         revocations: list[GrantAct] = []
 
         for named_digest, revocation in self._revocations:
@@ -369,7 +378,8 @@ class GrantHistory:
         """List the revocations that end a request, given the revocations that each approver was `shown`.
 
         These are the revocations of the request itself, and those that apply to its whole hub (`bindsHub`)
-        and that one of the approvers was not shown.
+        and that one of the approvers was not shown. So a revoked hub gets the weights again only if every
+        approver knew of the revocation.
         """
         ending: list[GrantAct] = []
 
@@ -467,7 +477,8 @@ class GrantHistory:
         if at is not None:
             bounds.append(at.latest.micros + head_age)
 
-        # Up to release 0.2.0 a revocation was logged at once or not at all, and nobody confirmed it.
+        # Approvals without `shown` are of release 0.2.0 or earlier, whose services confirmed no stop. A
+        # revocation was then logged at once or not at all, so its own time stands in for the witnesses'.
         if all(approval.shown is None for approval in grant.approvals):
             for act in endings:
                 is_old_revocation = act.kind == "revocation" and not act.body.get("bindsHub")
@@ -477,7 +488,7 @@ class GrantHistory:
         # A service cannot have stopped before the grant ended, even if its clock says so.
         quorum_lost_at = self._quorum_lost_at(grant, told)
         if quorum_lost_at is not None:
-            granted_at = self._stated_times[grant.act.leaf]
+            granted_at = self._stated_times[grant.act.leaf]  # for an ending whose own time is unreadable
             ended_at = min(self._stated_times.get(act.leaf, granted_at) for act in endings)
             bounds.append(max(quorum_lost_at, ended_at).micros)
 
@@ -515,7 +526,11 @@ class GrantHistory:
         return len(renewing) >= grant.terms.quorum and renewing >= grant.terms.required
 
     def _approvers_since(self, index: int) -> set[tuple[str, str]]:
-        """Return the key name and organisation of each approver in the root at this index or a later one."""
+        """Return the key name and organisation of each approver in the root at this index or a later one.
+
+        An approver who joined after a grant holds no share of it, but can renew it for its organisation.
+        """
+        # The root at an index is the last of those before it.
         first_position = max(_roots_before(self._trusts, index) - 1, 0)
 
         approvers: set[tuple[str, str]] = set()
@@ -540,7 +555,10 @@ def _state(
 
 
 def _is_closed(last_lease_end: Instant | None, at: WitnessedTime | None) -> bool:
-    """Tell whether there never was a lease, or the witnesses' time is safely past the end of the last."""
+    """Tell whether there never was a lease, or the witnesses' time is safely past the end of the last.
+
+    `MARGIN` allows for clock skew between the witnesses and the services that dated the lease.
+    """
     if last_lease_end is None:
         return True
     return at is not None and at.earliest.since(last_lease_end) > MARGIN

@@ -35,7 +35,10 @@ class HardwareKind:
     kata_name: str
 
     def unmeasured(self, image: Mapping[str, str]) -> list[str]:
-        """Name the kernel's registers that are zero in an image. An omitted register is zero."""
+        """Name the kernel's registers that are zero in an image. An omitted register is zero.
+
+        An image maps registers to values in hex. If these are zero, any guest on that firmware matches it.
+        """
         return [name for name in self.kernel_registers if not image.get(name, "").strip("0")]
 
 

@@ -66,7 +66,10 @@ def is_counted(key: str) -> bool:
 
 
 def payload_of(entry: bytes) -> bytes:
-    """Extract the payload of a canonical envelope without parsing it. Undefined for other input."""
+    """Extract the payload of a canonical envelope without parsing it. Undefined for other input.
+
+    This is done for every entry of a log, so it has to be fast. Sorted keys put the payload first.
+    """
     start = len(_ENVELOPE_START)
     try:
         end = entry.index(b'"', start)
@@ -97,7 +100,11 @@ def name_of(kind: str) -> str:
 
 
 def traffic_of(payload: bytes) -> tuple[str, ...] | None:
-    """Return the index keys of a hub's traffic statement, or `None` for any other statement."""
+    """Return the index keys of a hub's traffic statement, or `None` for any other statement.
+
+    Traffic is what a hub logs continuously about its work (`TRAFFIC`). It is most of a log, and is only
+    counted, so a statement is parsed only where its key needs that.
+    """
     type_and_subjects = payload[payload.rfind(_TYPE_FIELD) :]
     keys = _traffic_keys_by_subject(type_and_subjects)
     if keys is None or len(keys) > 0:
@@ -123,11 +130,15 @@ def _traffic_keys_by_subject(type_and_subjects: bytes) -> tuple[str, ...] | None
         return ()
 
     # Protocol 14: other traffic is listed only under its kind with each hex run from `predicateType` on.
-    return tuple(f"{name} sha256:{digest.decode()}" for digest in _HEX_RUN.findall(type_and_subjects))
+    digests = _HEX_RUN.findall(type_and_subjects)
+    return tuple(f"{name} sha256:{digest.decode()}" for digest in digests)
 
 
 def keys_of(payload: bytes) -> set[str]:
-    """Return the index keys under which a statement is listed."""
+    """Return the index keys under which a statement is listed.
+
+    Digests are found by their form and not by their field, so statements of unknown kinds are listed too.
+    """
     traffic_keys = traffic_of(payload)
     if traffic_keys is not None:
         return set(traffic_keys)
@@ -156,7 +167,10 @@ def read_statement(payload: bytes) -> Statement | None:
 
 
 def field_text(value: Any, *names: str) -> str:
-    """Return the text of a nested field, or "None" if it is missing."""
+    """Return the text of a nested field, or "None" if it is missing.
+
+    A malformed statement must get a key too, and protocol 14 prescribes this word for it.
+    """
     for name in names:
         value = cast("Json", value).get(name) if isinstance(value, dict) else None
     return str(value)
@@ -173,7 +187,10 @@ class KeySummary(NamedTuple):
     chain: str = ""
 
     def plus(self, place: int) -> KeySummary:
-        """Return a copy that also counts the entry at this index of the log."""
+        """Return a copy that also counts the entry at this index of the log.
+
+        A reader computes the same chain over the entries that it was given, and so notices a missing one.
+        """
         # Protocol 14: the new CHAIN is the hash of the previous one, a space and the entry's index.
         chain = sha256(f"{self.chain} {place}".encode()).hexdigest()
         return KeySummary(self.acts + 1, place, chain)
@@ -230,6 +247,8 @@ class Head:
     def parse(cls, note_text: str) -> Self:
         """Read the text of a note; `Head.parse(head.text) == head`."""
         version, *lines = note_text.split("\n")
+
+        # Five lines follow the version. The sixth item is the empty text after the last newline.
         if version != _VERSION or len(lines) != 6 or lines[-1]:
             raise MalformedError(
                 "not an index header that this verifier can read", expected=_VERSION, found=version[:40]

@@ -27,7 +27,10 @@ _ENTRY_LENGTH_BYTES: Final = 2
 
 
 def leaf_hash(data: bytes) -> bytes:
-    """Return the hash of an entry: SHA-256 over 0x00 and its bytes."""
+    """Return the hash of an entry: SHA-256 over 0x00 and its bytes.
+
+    Inner nodes begin with 0x01, so no entry can pass for one.
+    """
     return sha256(b"\x00" + data).digest()
 
 
@@ -166,6 +169,8 @@ def _path_lengths(index: int, last_index: int) -> tuple[int, int]:
 
 def joint_root(leaves: Mapping[int, bytes], size: int, proof: Sequence[bytes]) -> bytes:
     """Compute the root of a tree of `size` from some of its leaf hashes and their joint proof.
+
+    A joint proof is one inclusion proof for several leaves. The caller checks the resulting root.
 
     Raises:
         NotIncludedError: an index is beyond the size, or the proof has the wrong number of hashes.
@@ -307,6 +312,10 @@ def _are_sizes(*values: Any) -> bool:
 
 
 def _is_nonempty_bytes(value: Any) -> bool:
+    """Tell whether this can be a root in a consistency proof.
+
+    The length is not checked, because a published test vector requires two equal roots of 12 bytes to pass.
+    """
     return isinstance(value, bytes | bytearray) and len(value) > 0
 
 
@@ -335,11 +344,12 @@ def _describe_value(value: Any) -> str:
 def subtrees_between(indices: Sequence[int], start: int, end: int) -> list[tuple[int, int]]:
     """List the largest subtrees of the leaves `start` to `end` that hold none of the sorted `indices`.
 
-    Each subtree is given as the range of its leaves, and they are listed from left to right.
+    Each subtree is given as the range of its leaves, and they are listed from left to right. Their hashes
+    are the joint proof of those indices.
     """
     if not indices:
         return [(start, end)] if start < end else []
-    if end - start == 1:
+    if end - start == 1:  # This leaf is itself one of the indices.
         return []
 
     middle = start + left_size(end - start)

@@ -112,7 +112,7 @@ class Monitor:
 
         # The size and time of the last attempt to save, and the checkpoint and size that the cache holds.
         self._last_save_size = 0
-        self._last_save_time = clock() - SAVE_AFTER_SECONDS
+        self._last_save_time = clock() - SAVE_AFTER_SECONDS  # So the first reading is saved at once.
         self._cached: tuple[Note, int] | None = None
 
     def read(
@@ -125,6 +125,7 @@ class Monitor:
             since: how many acts the caller has already.
             accept: sees the result first, and raises to refuse it. The monitor then stays where it was, so a
                 fork that satisfies the policy but not the trust root does not become its history.
+                Only the progress of a long read (`_fetch_up_to`) is adopted before `accept` is asked.
 
         Raises:
             InconsistentError: the log does not continue what was read before.
@@ -135,6 +136,7 @@ class Monitor:
             note = Note.parse(checkpoint)
             origin = self._verify(note)
 
+            # The cache is loaded only now, because the first checkpoint says which log it must be of.
             if not self._origin:
                 self._load(origin)
                 self._origin = origin
@@ -163,7 +165,7 @@ class Monitor:
                 self._save(self._note)
 
     def trust(self, policy: Policy) -> None:
-        """Verify further checkpoints with another policy."""
+        """Verify further checkpoints with another policy, as after a witness was replaced."""
         self._policy = policy
 
     def listed(self) -> tuple[Note, Index]:
@@ -177,6 +179,7 @@ class Monitor:
             if note is None:
                 raise LogError("the log has not been read up to a checkpoint yet", code="unread")
 
+            # Traffic was counted while it was read. The acts are indexed only now, each of them once.
             for index, entry in self._acts[self._indexed_acts :]:
                 self._act_index.add(index, payload_of(entry))
             self._indexed_acts = len(self._acts)
@@ -185,12 +188,15 @@ class Monitor:
 
     def _reached_checkpoint(self) -> Note | None:
         """Return the last checkpoint, unless there is none or a long read stopped before reaching it."""
-        if self._note is None or Checkpoint.parse(self._note.text).size != self._frontier.size:
+        if self._note is None:
             return None
-        return self._note
+
+        checkpoint = Checkpoint.parse(self._note.text)
+        return self._note if checkpoint.size == self._frontier.size else None
 
     def _verify(self, note: Note) -> str:
         """Verify the log's signature and the quorum of cosignatures, and return the log's origin."""
+        # A reader without a policy only relays proofs, which their recipients verify.
         if self._policy is None:
             return note.signatures[0].name
 
@@ -234,6 +240,7 @@ class Monitor:
         if frontier.root() != checkpoint.root:
             raise self._inconsistent(f"another root over {checkpoint.size} entries")
 
+        # `since` counts acts from the log's start, so the caller may also have some of the new ones.
         new_acts_seen = max(0, since - len(self._acts))
         unseen_acts = self._acts[since:] + new_acts[new_acts_seen:]
         reading = Reading(note, frontier.copy(), unseen_acts)
@@ -249,7 +256,7 @@ class Monitor:
         """Fetch and hash the new entries. Return the frontier, the acts not yet adopted, and the traffic.
 
         A long read adopts its progress from time to time, once the log has proven that it leads to the
-        checkpoint. Otherwise the monitor's own state is unchanged.
+        checkpoint, so that an interruption does not lose it all. Otherwise the monitor's state is unchanged.
         """
         frontier = self._frontier.copy()
         traffic = self._traffic.copy()
@@ -308,7 +315,10 @@ class Monitor:
                 self._save(note)
 
     def _check_consistency(self, old: int, new: int, old_root: bytes, new_root: bytes) -> None:
-        """Verify the log's consistency proof from size `old` to size `new`."""
+        """Verify the log's consistency proof from size `old` to size `new`.
+
+        An `InputError` is the log's refusal to give one, as when it has fewer entries than it once signed.
+        """
         try:
             verify_consistency(old, new, self._log.consistency(old, new), old_root, new_root)
         except (InputError, InconsistentError) as error:
