@@ -13,7 +13,7 @@ from mythos.engines.confine import confinement
 from mythos.errors import MachineError
 
 PRELUDE = """
-import ctypes, errno, json, os, resource, signal, socket, sys, threading, time
+import ctypes, errno, fcntl, json, os, resource, signal, socket, sys, threading, time
 from mythos.engines.confine import confine_after_library, confine_before_library, confinement
 from mythos._base.syscalls import numbers
 from mythos._base.linux import memory_file
@@ -102,6 +102,11 @@ results["execve"] = tried(lambda: os.execv("/bin/true", ["true"]))
 results["fork"] = tried(os.fork)
 results["kill"] = tried(lambda: os.kill(os.getppid(), 0))
 results["tgkill other"] = call("tgkill", os.getppid(), os.getppid(), 0)
+parent = bytes(ctypes.c_int(os.getppid()))
+results["F_SETOWN"] = tried(lambda: fcntl.fcntl(left, fcntl.F_SETOWN, os.getppid()))
+results["F_SETOWN_EX"] = tried(lambda: fcntl.fcntl(left, 15, bytes(ctypes.c_int(1)) + parent))
+results["FIOSETOWN"] = tried(lambda: fcntl.ioctl(left, 0x8901, parent))
+results["SIOCSPGRP"] = tried(lambda: fcntl.ioctl(left, 0x8902, parent))
 results["pass descriptor"] = tried(lambda: socket.send_fds(left, [b"x"], [memory]))
 limit = ctypes.byref((ctypes.c_ulong * 2)(0, 0))
 results["core limit"] = call("prlimit64", 0, resource.RLIMIT_CORE, limit, 0)

@@ -227,8 +227,9 @@ def _initial_rules(socket_family: int, allowed_call: str = "") -> Rules:
     # A child would inherit the weights but not the lease's timer, so only threads may be made.
     rules += seccomp.deny_unless("clone", argument=0, test=IF_ANY_BIT, value=_CLONE_THREAD)
 
-    # With `tgkill` it may signal only its own threads.
+    # It may signal only its own threads.
     rules += seccomp.deny_unless("tgkill", argument=0, test=IF_EQUAL, value=os.getpid())
+    rules += _deny_signals_through_descriptors()
 
     # The process cannot open its memory to others again, or raise its limit on core dumps.
     rules += seccomp.deny_if("prctl", argument=0, test=IF_EQUAL, value=_PR_SET_DUMPABLE)
@@ -260,7 +261,13 @@ def _deny_signals_to_others() -> Rules:
         rules += seccomp.deny_unless(call, argument=0, test=IF_EQUAL, value=os.getpid())
 
     rules += seccomp.deny(("tkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo"), errno.EPERM)
+    rules += _deny_signals_through_descriptors()
+    return rules
 
+
+def _deny_signals_through_descriptors() -> Rules:
+    """Deny giving a descriptor an owner, whom the kernel would signal when the descriptor is ready."""
+    rules: Rules = []
     for call, command in _SET_OWNER_COMMANDS:
         rules += seccomp.deny_if(call, argument=1, test=IF_EQUAL, value=command)
     return rules
