@@ -24,9 +24,8 @@ from tests.searching import contents, descriptors
 from tests.waiting import until
 
 from mythos.errors import EngineError, GrantError, InputError
-from mythos.evidence.predicates import (
-    Revocation,
-)  # fmt: skip
+from mythos.evidence import predicates
+from mythos.evidence.predicates import Revocation
 from mythos.hub.backends.renewal import renewal_of
 from mythos.hub.backends.sealed import TAKE, TAKEN, Release
 from mythos.hub.storage.store import open_store
@@ -311,6 +310,9 @@ def test_a_new_grant_is_taken_while_the_engine_answers(estate: ServedDeployment,
         state = hub.parts.keeper.state
         assert state.engine is before.engine
         assert state.lease["grant"] == str(second)
+        record = await asyncio.to_thread(estate.view.update)
+        releases = [release for _, release in record.all(predicates.Release) if release.grant == second]
+        assert state.lease["releaseRequest"] == str(releases[-1].release_request), "receipts name the switch"
         assert (await state.engine.audit())["seconds"] <= LEASE // 2
         assert "Tokyo" in (await hub.ask()).text
         await asyncio.to_thread(estate.say, Revocation(first, "replaced", Instant.now()), "owner")

@@ -731,14 +731,15 @@ def _describe_switched_lease(
     former: Mapping[str, Any], number: int, part: ReleasedPart, now: Instant, until: Instant
 ) -> dict[str, Any]:
     """Return `Serving.lease` after the part with this number has switched to another grant."""
-    grant_field = "grant" if number == _BASE else "adapterGrant"
-    lease = {
-        **former,
-        grant_field: str(part.site.grant),
-        "renewal": 0,
-        "from": str(now),
-        "until": str(until),
-    }
+    lease = {**former, "renewal": 0, "from": str(now), "until": str(until)}
+
+    # A switch is a release of its own, to which other approvers may have answered.
+    if number == _BASE:
+        lease["grant"] = str(part.site.grant)
+        lease["releaseRequest"] = str(part.release_request)
+        lease["approvers"] = list(part.answers)
+    else:
+        lease["adapterGrant"] = str(part.site.grant)
 
     if part.granted.request.replicas > 1:
         lease["replica"] = part.site.replica
