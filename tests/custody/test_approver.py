@@ -544,6 +544,19 @@ def test_a_second_copy_of_a_hub_gets_no_share_while_the_first_is_running(tmp_pat
     assert code(lambda: a.hear(stranger)) == "other_hub"
 
 
+def test_a_service_whose_clock_is_slow_judges_presence_by_the_time_of_its_view(tmp_path: Path) -> None:
+    built = memory_deployment(tmp_path)
+    data, _ = opened(built)
+    a = built.approvers["approver-a"]
+    renewal_request = renewal(built, data)
+    said = PresenceMessage(built.grant, "", "first", NOW)
+
+    built.now = NOW.plus(-3600)
+
+    assert a.renew(renewal_request)
+    assert a.hear(sign_message(said, built.grant, KEYS["host"])) == said
+
+
 def test_hubs_with_different_names_share_a_grant_only_on_one_machine(tmp_path: Path) -> None:
     built = memory_deployment(tmp_path, max_opens=9)
     opened(built)

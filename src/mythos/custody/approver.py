@@ -452,9 +452,10 @@ class Approver:
 
         # Protocol 11, Presence: make steps 1 to 3 of a renewal, and check that the hub has a place.
         record = self.follower.latest()
-        granted = _require_valid_grant(hub.grant, record, self._now())
+        now = max(self._now(), record.time)
+        granted = _require_valid_grant(hub.grant, record, now)
 
-        if refused := require_from_hub(data, granted, hub.said_at, self._now()):
+        if refused := require_from_hub(data, granted, hub.said_at, now):
             raise refusal(refused)
         if refused := self._check_place(hub, granted):
             raise refusal(refused)
