@@ -112,6 +112,16 @@ def test_the_verifier_counts_a_repeated_withdrawal_at_its_first_index():
     assert status.state == "granted"
 
 
+def test_a_repeated_entry_does_not_add_to_the_verifiers_count_of_acts():
+    world = custody.World()
+    world.granted()
+    acts = verified(world).acts
+
+    world.held.append(world.held[-1])
+
+    assert verified(world).acts == acts
+
+
 @pytest.fixture
 def folder():
     path = Path(tempfile.mkdtemp(prefix="mythos-test-"))  # a socket's path must be short

@@ -76,7 +76,8 @@ def admit_entries(report: Report, policy: Policy, entries: Iterable[tuple[int, b
     for index, data in entries:
         with report.checking(f"entry {index}"):
             entry, trust = admit(policy, trust, index, data)
-            report.entries.append(repeats.judge(entry))
+            entry = repeats.judge(entry)
+            report.entries.append(entry)
             if entry.trusted:
                 report.acts += 1
 
