@@ -12,9 +12,11 @@ from tests.hub.orders import KNOWN
 from tests.waiting import without_waiting
 
 from mythos._base.files import read_private, write_private
+from mythos.custody.keys import HpkePrivateKey
 from mythos.errors import GrantError, HomeError, InputError
 from mythos.evidence.note import SigningKey
 from mythos.home import following_key, party
+from mythos.home.key_pairs import key_pairs
 from mythos.home.keys import own_keys
 from mythos.home.layout import Home
 from mythos.hub.policy.people_sync import PeopleSync
@@ -92,6 +94,19 @@ def test_a_secret_that_lacks_a_key_is_refused_with_its_cause(home, tmp_path):
     mount(tmp_path / "secret", {"trust.policy": ""})
     with pytest.raises(InputError, match=r"link to .*secret/host.key, which does not exist"):
         own_keys(home, "host")
+
+
+def test_an_approvers_former_pair_is_found_beside_its_mounted_key(tmp_path):
+    home = Home(tmp_path / "home")
+    files = {}
+    for stem, key in (("approver", NEW), ("approver.former-001", OLD)):
+        files[f"{stem}.key"] = key.to_text()
+        files[f"{stem}.hpke"] = HpkePrivateKey.generate().to_text()
+    mount(tmp_path / "secret", files)
+    for suffix in (".key", ".hpke"):
+        home.key("approver").with_suffix(suffix).symlink_to(tmp_path / f"secret/approver{suffix}")
+
+    assert [pair.key.id for pair in key_pairs(home, "approver")] == [NEW.id, OLD.id]
 
 
 def test_people_are_read_again_when_their_file_has_changed_and_is_valid(tmp_path, caplog):

@@ -9,6 +9,7 @@ from pathlib import Path
 from mythos.custody.keys import HpkePrivateKey, KeyPair
 from mythos.errors import InputError
 from mythos.evidence.stores import read_key, read_secret
+from mythos.home.keys import former_key_files
 from mythos.home.layout import Home
 
 _FileStates = set[tuple[str, int, int]]
@@ -21,8 +22,7 @@ def key_pairs(home: Home, party: str) -> list[KeyPair]:
     Former pairs are needed because a share stays encrypted to the key for which it was deposited.
     """
     current_path = home.key(party)
-    former_pattern = f"{current_path.stem}.former-*.key"  # The star is the rotation's number, such as 001.
-    former_paths = sorted(current_path.parent.glob(former_pattern), reverse=True)
+    former_paths = former_key_files(current_path)
 
     pairs: list[KeyPair] = []
     for signing_path in (current_path, *former_paths):

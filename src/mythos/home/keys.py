@@ -29,14 +29,14 @@ def own_keys(home: Home, party: str, name: str | None = None) -> list[SigningKey
 
     path = home.key(party, name)
     _require_key_file(path, f"mythos keys new --as {party} --name {name or party}")
-    former_paths = _former_key_files(path)
+    former_paths = former_key_files(path)
 
     keys = [read_key(path, unlock=True)]
     keys += [read_key(former_path) for former_path in former_paths]
     return keys
 
 
-def _former_key_files(path: Path) -> list[Path]:
+def former_key_files(path: Path) -> list[Path]:
     """Return the files of a key's predecessors, newest first. They lie beside it, or beside its target."""
     folders = [path.parent]
     if path.is_symlink():
