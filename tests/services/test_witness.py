@@ -1,5 +1,7 @@
 """The witness service called without a socket."""
 
+import hashlib
+
 import pytest
 from starlette.testclient import TestClient
 
@@ -61,6 +63,19 @@ def test_a_clock_that_leapt_ahead_cosigns_nothing(tmp_path):
     assert reply.status_code == 503
     assert "leapt ahead by 2 days 0 hours" in reply.text
     assert witness.latest == 1_800_000_000
+    witness.close()
+
+
+def test_a_log_that_is_added_while_the_witness_runs_is_found_by_its_hash(tmp_path):
+    logs = {}
+    witness = Witness(tmp_path / "w.db", KEY, logs)
+    route = f"/{hashlib.sha256(LOG.name.encode()).hexdigest()}/checkpoint"
+
+    with TestClient(witness_app(witness, lambda: 1_700_000_000)) as client:
+        assert client.get(route).status_code == 404
+        logs[LOG.name] = [LOG.verify_key]
+        client.post("/add-checkpoint", content=_body(3))
+        assert client.get(route).text.startswith(f"{LOG.name}\n3\n")
     witness.close()
 
 

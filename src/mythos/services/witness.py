@@ -41,9 +41,6 @@ class _Endpoints:
     def __init__(self, witness: Witness, clock: Callable[[], float]) -> None:
         self._witness = witness
         self._clock = clock
-        self._origins_by_hash = {
-            hashlib.sha256(origin.encode()).hexdigest(): origin for origin in witness.origins
-        }
 
     async def add_checkpoint(self, request: Request) -> Response:
         """Answer the log's request to cosign a checkpoint."""
@@ -65,7 +62,7 @@ class _Endpoints:
     async def checkpoint(self, request: Request) -> Response:
         """Answer with the last cosigned checkpoint of a log, named by its origin or by that origin's hash."""
         if origin_hash := request.path_params.get("log"):
-            origin = self._origins_by_hash.get(origin_hash, "")
+            origin = await run_in_threadpool(self._origin_with_hash, origin_hash)
         else:
             origin = request.query_params.get("origin", "")
 
@@ -74,6 +71,14 @@ class _Endpoints:
             return PlainTextResponse("no such log\n", 404)
 
         return PlainTextResponse(str(note))
+
+    def _origin_with_hash(self, origin_hash: str) -> str:
+        """Return the origin with this SHA-256 among the logs that the policy lists now, or an empty text."""
+        for origin in self._witness.origins:
+            if hashlib.sha256(origin.encode()).hexdigest() == origin_hash:
+                return origin
+
+        return ""
 
     async def key(self, _request: Request) -> Response:
         """Answer with the witness's verifier key."""
