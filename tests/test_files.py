@@ -1,4 +1,5 @@
 import os
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -25,6 +26,19 @@ def test_a_write_that_fails_leaves_the_old_file_and_nothing_else(
         files.write_atomic(path, b"new")
     assert path.read_bytes() == b"old"
     assert [entry.name for entry in tmp_path.iterdir()] == ["head"]
+
+
+def test_two_threads_that_replace_one_file_at_once_do_not_mix_their_bytes(tmp_path, monkeypatch):
+    path = tmp_path / "head"
+    contents = [b"long" * 100, b"short"]
+    both_have_written = threading.Barrier(2, timeout=10)
+    monkeypatch.setattr(os, "fsync", lambda _descriptor: both_have_written.wait())
+    monkeypatch.setattr(files, "sync_folder", lambda _folder: None)
+
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda data: files.write_atomic(path, data), contents))
+
+    assert path.read_bytes() in contents
 
 
 def test_a_key_that_others_may_read_is_refused(tmp_path: Path) -> None:

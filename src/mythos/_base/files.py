@@ -6,6 +6,7 @@ import contextlib
 import fcntl
 import os
 import stat
+import threading
 from collections.abc import Generator
 from pathlib import Path
 from typing import Final
@@ -71,12 +72,11 @@ def sync_folder(path: Path) -> None:
 def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = True) -> None:
     """Replace `path` with `data` atomically. If `durable`, the result survives a power cut.
 
-    The temporary file is named after the process, so two of its threads must not write one path at once.
-
     Raises:
         OSError: the disk is full or the folder is not writable; `path` is then unchanged.
     """
-    temporary = path.with_name(f".{path.name}.{os.getpid()}.tmp")
+    # The system's id of a thread is unique among all processes, so two writers never share this file.
+    temporary = path.with_name(f".{path.name}.{threading.get_native_id()}.tmp")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode)
 
     try:
