@@ -102,6 +102,11 @@ def test_other_bytes_are_no_keyring(data: bytes) -> None:
         Keyring.parse(data)
 
 
+def test_true_is_not_the_version_of_a_keyring() -> None:
+    with pytest.raises(MalformedError):
+        Keyring.parse(keyring().to_bytes().replace(b'"v":1', b'"v":true'))
+
+
 def test_the_share_of_one_organisation_does_not_rebuild_the_key() -> None:
     shares = split(KEK, TWO, 2)
     assert combine(shares.values()) == KEK

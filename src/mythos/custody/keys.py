@@ -226,7 +226,7 @@ class Keyring:
             parsed = parse_canonical(data, _MAX_KEYRING_BYTES)
             document = fields(parsed, "epoch", "hub", "keys", "manifest", "v", what="the keyring")
 
-            if document["v"] != 1:
+            if integer(document["v"], what="v") != 1:
                 version = str(document["v"])[:20]
                 raise MalformedError("the keyring has an unsupported version", expected="1", found=version)
 
