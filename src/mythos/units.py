@@ -147,7 +147,7 @@ def exact(value: str | int | Decimal, *, what: str = "number") -> Decimal:
         raise InputError(f"{what} is not finite", expected="a finite decimal", found=repr(value))
     # `adjusted` gives the power of ten of the first digit. Far larger numbers would take long to convert.
     if number.adjusted() > _MAX_EXPONENT:
-        raise InputError(f"{what} is absurd", expected="less than 10^60", found=str(value)[:40])
+        raise InputError(f"{what} is absurd", expected="less than 10^61", found=str(value)[:40])
     return number
 
 
