@@ -5,9 +5,12 @@ import hashlib
 import pytest
 from starlette.testclient import TestClient
 
+from mythos._base.files import write_private
 from mythos.evidence.clock import SteadyClock
 from mythos.evidence.note import COSIGNATURE, Checkpoint, Note, SigningKey
 from mythos.evidence.witness import AddCheckpoint, Witness
+from mythos.home.layout import Home
+from mythos.operations import witness_service
 from mythos.services.witness import witness_app
 
 LOG, KEY = SigningKey("log.example", b"\1" * 32), SigningKey("w", b"\2" * 32, COSIGNATURE)
@@ -77,6 +80,16 @@ def test_a_log_that_is_added_while_the_witness_runs_is_found_by_its_hash(tmp_pat
         client.post("/add-checkpoint", content=_body(3))
         assert client.get(route).text.startswith(f"{LOG.name}\n3\n")
     witness.close()
+
+
+def test_a_policy_that_cannot_be_read_is_a_passing_fault_of_the_witness(tmp_path):
+    home = Home(tmp_path / "home")
+    write_private(home.key("witness"), KEY.to_text().encode())
+    home.policy.write_text(f"log {LOG.verify_key}\nquorum none\n")
+
+    with TestClient(witness_service.witness(home, "witness")) as client:
+        home.policy.unlink()
+        assert client.get(f"/{'0' * 64}/checkpoint").status_code == 503
 
 
 def test_what_is_not_there_is_404(service):

@@ -62,7 +62,10 @@ class _Endpoints:
     async def checkpoint(self, request: Request) -> Response:
         """Answer with the last cosigned checkpoint of a log, named by its origin or by that origin's hash."""
         if origin_hash := request.path_params.get("log"):
-            origin = await run_in_threadpool(self._origin_with_hash, origin_hash)
+            try:
+                origin = await run_in_threadpool(self._origin_with_hash, origin_hash)
+            except MythosError as error:  # The policy's file cannot be read just now.
+                return PlainTextResponse(f"{error}\n", 503)
         else:
             origin = request.query_params.get("origin", "")
 
