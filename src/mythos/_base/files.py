@@ -75,7 +75,7 @@ def write_atomic(path: Path, data: bytes, *, mode: int = 0o644, durable: bool = 
     Raises:
         OSError: the disk is full or the folder is not writable; `path` is then unchanged.
     """
-    # The system's id of a thread is unique among all processes, so two writers never share this file.
+    # No other thread in this PID namespace has this id, so none of them shares this file.
     temporary = path.with_name(f".{path.name}.{threading.get_native_id()}.tmp")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode)
 

@@ -417,8 +417,8 @@ class Approver:
     def _require_place(self, hub: PresenceMessage, granted: Granted, record: Record) -> None:
         """Refuse a hub that has no place under the grant, and log that refusal.
 
-        A *place* is a replica number that the grant allows and that no other connected hub uses. The check
-        keeps a copy of a running hub from getting shares.
+        A hub has a *place* if the grant allows its replica number and no present hub conflicts with it
+        (protocol 11, Presence). This refuses a copy of a connected hub that uses the same number.
         """
         if refused := self._check_place(hub, granted):
             self._log_refusal(refused, hub.grant, record)
@@ -649,7 +649,7 @@ def _sign_release(decision: ReleaseDecision, signer: SigningKey) -> bytes:
 def _check_keyring(data: bytes, request: GrantRequest, grant: Digest) -> None:
     """Refuse a keyring that is malformed, or that is for another manifest or hub than the request.
 
-    The engine would refuse it too, but only after the release had spent an opening.
+    Otherwise only the engine would notice a useless keyring, after the release had spent an opening.
     """
     try:
         keyring = Keyring.parse(data)

@@ -36,8 +36,8 @@ def grants_in_force(record: Record, now: Instant) -> list[Granted]:
 def opens_left(granted: Granted, record: Record) -> int:
     """Estimate how often the weights may still be decrypted under a grant, for warnings and metrics.
 
-    Every request with a logged release counts here. A service counts only those that were answered (see
-    `openings`), so it may allow more.
+    Every request with a logged release counts here. A service counts only those that it answered or that a
+    quorum of others logged (see `openings`), so it may allow more.
     """
     return granted.request.max_opens - len(record.opens(granted.leaf))
 

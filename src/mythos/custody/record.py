@@ -90,7 +90,7 @@ class Record:
     """The custody statements in the log, up to a witnessed checkpoint.
 
     Attributes:
-        acts: seals, determinations, approvals, grants, revocations, releases, admitted data, by leaf.
+        acts: the statements that custody depends on, such as approvals, grants and releases, by leaf.
         root: the trust root in force, as its statement says it.
         head: the cosigned checkpoint this record was read to.
         cosigners: names of the witnesses that cosigned it.
@@ -323,6 +323,7 @@ class Record:
 
     def _acts_of_kind(self, kind: type[_P]) -> _ActsOfKind[_P]:
         """Sort the acts of a kind into the readable and the unreadable ones, unless that is cached."""
+        # Records share this cache. One with further acts has another mapping, which `is` notices.
         cached = self._parsed.kinds.get(kind)
         if cached is not None and cached.source is self.acts:
             return cached

@@ -361,7 +361,7 @@ class ServingCustodian(SealedCustodian):
         lineage.check_base(self.weights)
         self._open_adapters = [self._adapter]
 
-        # llama.cpp loads an adapter only from a file, and this one never reaches a disk.
+        # llama.cpp loads an adapter only from a file, so it gets one in memory.
         adapter_descriptor = memory_file("adapter")
         with os.fdopen(os.dup(adapter_descriptor), "wb") as file:
             file.write(adapter_files[ADAPTER])

@@ -40,7 +40,7 @@ class Slots:
         """Return a free slot, and whether its cache belongs to the same tenant and may be reused.
 
         The slot whose conversation `prompt` continues is preferred. A new conversation replaces the least
-        recently used one. This never waits, since `Answers` admits only as many requests as there are slots.
+        recently used one. This never waits, so the caller must admit no more requests than there are slots.
         """
         with self._lock:
             if not self._free:

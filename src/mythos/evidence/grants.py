@@ -511,7 +511,8 @@ class GrantHistory:
         """Tell whether the approvers who have not stopped are still a quorum.
 
         Any approver may renew for an organisation that holds a share. If the organisation holds several
-        shares, two of its approvers must renew.
+        shares, two of its approvers must renew. `stopped` has the key names of the approvers who confirmed
+        the grant's end, in the log or when they were told of it directly.
         """
         approvers = grant.holders | self._approvers_since(grant.act.index)
         active_approvers = Counter(organisation for name, organisation in approvers if name not in stopped)

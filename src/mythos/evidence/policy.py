@@ -65,7 +65,11 @@ class Repeats:
         return Repeats(self._signatures)
 
     def judge(self, entry: Entry) -> Entry:
-        """Take note of the next entry. Return it, as not trusted if it is a repeat."""
+        """Take note of the next entry. Return it, as not trusted if it is a repeat.
+
+        A trust root needs no exception. It is trusted only where it comes into force, and that happens once
+        for each version.
+        """
         if not entry.trusted:
             return entry
 

@@ -413,8 +413,8 @@ class Trust:
     def _rights(self, organisation: str) -> set[tuple[str, str, str]]:
         """Return what each of an organisation's keys may sign in each role, and those roles' thresholds.
 
-        An item that the next root lacks is a lost right, which needs the organisation's consent. So any
-        change of a threshold, up or down, needs that of every organisation in the role (protocol 5.3).
+        An item that the next root lacks is a lost right. So any change of a threshold, up or down, affects
+        every organisation in the role (protocol 5.3).
         """
         rights: set[tuple[str, str, str]] = set()
 

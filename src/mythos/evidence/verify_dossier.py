@@ -185,7 +185,7 @@ def _check_attachments(report: Report, dossier: Json) -> None:
     opening is the salt and the data behind a commitment, which is a salted hash in the log.
     """
     trusted_entries = [entry for entry in report.entries if entry.trusted]
-    # A statement names a digest if its 64 hex digits stand anywhere in the payload.
+    # Each run of 64 hex digits in a payload counts as a named digest, whatever its field.
     named_digests: set[bytes] = set()
     for entry in trusted_entries:
         named_digests.update(_HEX_DIGEST.findall(entry.envelope.payload))

@@ -19,7 +19,8 @@ _FileStates = set[tuple[str, int, int]]
 def key_pairs(home: Home, party: str) -> list[KeyPair]:
     """Load a party's current pair of keys, followed by those that it has rotated, newest first.
 
-    Former pairs are needed because a share stays encrypted to the key for which it was deposited.
+    Former pairs are needed because a share stays encrypted to the key for which it was deposited. A
+    signing key without an HPKE key is left out: only approvers have one, and nothing else holds shares.
     """
     current_path = home.key(party)
     former_paths = former_key_files(current_path)
@@ -72,7 +73,7 @@ class KeyPairs:
         return pairs
 
     def _file_states(self) -> _FileStates:
-        """Return a value that changes whenever one of the party's key files does, without reading them."""
+        """Return a value that changes whenever a file in the party's `keys` folder does. It reads none."""
         states: _FileStates = set()
         with os.scandir(self.home.path / self.party / "keys") as files:
             for file in files:

@@ -23,7 +23,7 @@ def number(value: object, what: str) -> Fraction:
     """Parse a non-negative number exactly, such as `1.0e26` or `1/3`. A binary float is refused.
 
     Raises:
-        InputError: the value is a float, has a sign, is in another notation, or reaches 10^61.
+        InputError: the value is a float, has a sign, is in another notation, or has a part of 10^61 or more.
     """
     over, slash, under = value.partition("/") if isinstance(value, str) else (value, "", "1")
     parts = [over, under if slash else "1"]

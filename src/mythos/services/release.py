@@ -124,7 +124,7 @@ class _Endpoints:
     async def present(self, request: Request) -> Response:
         """Count a hub as present for as long as its request is left unanswered.
 
-        While one hub is present, the approver refuses a second that was started from a copy of its disk.
+        While one hub is present, the approver refuses a copy of it that uses the same replica number.
         """
         body = await read_body(request, MAX_ENTRY)
         hub = await run_in_threadpool(self._approver.hear, body)

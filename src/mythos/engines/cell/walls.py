@@ -109,10 +109,10 @@ def probe() -> IsolationSupport:
 
 
 def _spare_user() -> int | None:
-    """Choose a user id for the server that no account has. Only root can switch to it; others get None.
+    """Choose a user id for the server from a range that systemd leaves unused. None unless this is root.
 
-    It follows from this process's id, so that cells get different users. The first range has a user for every
-    possible process id. In the small second range, two cells can get the same one.
+    It follows from this process's id, so that cells in one PID namespace get different users. The first range
+    has a user for every possible process id. In the small second range, two cells can get the same one.
     """
     if os.geteuid() != _ROOT:
         return None

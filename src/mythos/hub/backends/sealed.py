@@ -194,7 +194,7 @@ class Release:
             raise GrantError("the grants of model and adapter name different recipes", code="other_recipe")
 
         if recipe is None:
-            self._library()  # This raises if no installed library reads these files.
+            self._library()  # Unless the site names a library, this raises if none reads these files.
         elif self._site.load.seeded:
             # The answers are to be audited, so the server must be able to report the tokens that it chose.
             require_claims(recipe.server, recipe.command)
@@ -678,7 +678,11 @@ class Release:
         return f"mythos {__version__}, {library} {library_version}"
 
     def _library(self) -> str:
-        """Return the inference library of Mythos's own engine: the site's, or the one that the files need."""
+        """Return the name of the library that Mythos's own engine computes with, for `_build`.
+
+        The engine chooses its library by itself, and this only predicts the choice from the files. A site
+        whose engine does another job, such as training, names the library instead.
+        """
         if self._site.library:
             return self._site.library
 
