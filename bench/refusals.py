@@ -38,7 +38,17 @@ from hypothesis import Phase, settings
 
 ROOT = Path(__file__).resolve().parents[1]
 SOURCE = ROOT / "src" / "mythos"
-TESTS = ("custody", "evidence", "protocol", "pod", "dossier", "services", "hub/test_auth.py", "test_units.py")
+TESTS = (
+    "custody",
+    "evidence",
+    "protocol",
+    "pod",
+    "dossier",
+    "services",
+    "guest/test_registers.py",
+    "hub/test_auth.py",
+    "test_units.py",
+)
 MOST_TESTS = 25  # tried for one refusal
 PATIENCE = 30  # seconds of CPU for one refusal, and ten times as many by the clock
 REFUSAL = re.compile(

@@ -75,6 +75,14 @@ def test_files_of_another_build_are_refused_with_the_cause(tmp_path, sections, m
         expected(tmp_path, **sections)
 
 
+def test_a_disk_without_a_partition_table_is_not_measured(tmp_path):
+    disk = built(tmp_path)
+    disk.write_bytes(disk.read_bytes().replace(b"EFI PART", bytes(8)))
+
+    with pytest.raises(InputError, match="no partition table"):
+        boot.measure(disk, disk.with_suffix(".efi"))
+
+
 def test_a_damaged_image_is_refused_or_gives_another_rtmr1(tmp_path):
     disk = built(tmp_path)
     image = disk.with_suffix(".efi")
