@@ -25,3 +25,5 @@ Splitting the key refuses the same organisations, and nothing has left the proce
   - "custody/inside.py seal_inside: call check_holders(organisations, root)"
 The paths must equal the names in the weights' manifest, which were checked when that was read:
   - "custody/sealed.py _parse_file: call check_names([path])"
+The next check asks the policy about the same witnesses again, and refuses with the same code:
+  - "evidence/verify_common.py _check_cosignatures: if not policy.met(policy_witnesses)"

@@ -12,7 +12,7 @@ from tests.custody import makers
 from tests.custody.makers import Amd, Guest, Nvidia, board
 from tests.custody.test_checkpoint import SHARDED, reader_of, sealed
 from tests.custody.test_platforms import listing, verdict
-from tests.custody.test_release import KEK, RING, ROOT_DIGEST, SEAL, ask, decide
+from tests.custody.test_release import DEKS, KEK, RING, ROOT_DIGEST, SEAL, ask, decide
 from tests.custody.world import KEYS, NOW, POLICY, ROOT, World, refused
 from tests.estate import HPKE, LOG, ZERO, key
 from tests.protocol.scenario import Scenario
@@ -24,12 +24,20 @@ from mythos.custody.hardware import certificates, evidence, machine, nscq, nvidi
 from mythos.custody.inside import signing_organisation
 from mythos.custody.keys import HpkePrivateKey, Keyring
 from mythos.custody.messages import Renewers
+from mythos.custody.plaintext import PlainFile
 from mythos.custody.release import answer
 from mythos.custody.seal import seal
 from mythos.custody.sharing import Organisation, split
-from mythos.custody.sources import open_source
-from mythos.custody.stream import HEADER, Layout, check_header
-from mythos.errors import AttestationError, MachineError, NotTrustedError, SealError
+from mythos.custody.sources import FsspecSource, open_source
+from mythos.custody.stream import HEADER, SUITE, Layout, check_header
+from mythos.errors import (
+    AttestationError,
+    MachineError,
+    NetworkError,
+    NotTrustedError,
+    SealError,
+    WeightsError,
+)
 from mythos.evidence.note import Checkpoint, Note, cosign, encode64
 from mythos.evidence.predicates import Leg, Pod, Role
 from mythos.evidence.statement import Envelope, Subject
@@ -67,6 +75,17 @@ def test_approvals_make_no_quorum_outside_the_requests_window_or_after_its_withd
     assert check_approvals(request, approvals, world.record(), request.not_after).code == "expired"
     world.revoke(request_digest(request))
     assert check_approvals(request, approvals, world.record(), NOW).code == "revoked"
+
+
+def test_a_grant_ends_when_another_replaces_it():
+    world = World()
+    old = world.granted()
+    request = world.modern(replaces=old)
+    approvals = [world.approve(request, name) for name in ("approver-a", "approver-b")]
+
+    world.grant(request, *approvals)
+
+    assert check(old, world.record(), NOW).code == "replaced"
 
 
 def test_a_share_that_was_lost_beside_its_keyring_is_named(tmp_path):
@@ -134,6 +153,41 @@ def test_no_approver_alone_decides_who_renews():
         engine.combine(answers, request=request, manifest=SEAL.to_bytes())
 
 
+def combine_answers(keyrings=(RING, RING), trust_roots=(ROOT_DIGEST, ROOT_DIGEST)):
+    """Give an engine two approvers' answers, each with its own keyring and trust root. Return the keys."""
+    world, engine = World(), EngineRelease()
+    request = ask(world.granted(), engine)
+    decision = decide(request, world)
+    shares = split(KEK, [Organisation("A", 1, ("approver-a",)), Organisation("B", 1, ("approver-b",))], 2)
+    answers = [
+        answer(decision, shares[name], keyring.to_bytes(), KEYS[name], trust_root)
+        for name, keyring, trust_root in zip(("approver-a", "approver-b"), keyrings, trust_roots, strict=True)
+    ]
+    data_keys, _ = engine.combine(answers, request=request, manifest=SEAL.to_bytes())
+    return data_keys
+
+
+def test_no_approver_alone_decides_which_trust_root_an_engine_follows():
+    assert combine_answers() == DEKS
+
+    with refused("quorum_split"):
+        combine_answers(trust_roots=(Digest.of(b"another trust root"), ROOT_DIGEST))
+
+
+def test_no_approver_alone_decides_which_keyring_an_engine_opens():
+    other = Keyring.wrap(DEKS, KEK, manifest=SEAL.digest, hub="host", epoch=2)
+
+    with refused("quorum_split"):
+        combine_answers(keyrings=(other, RING))
+
+
+def test_a_keyring_holds_a_key_for_every_sealed_file():
+    partial = replace(RING, wrapped=RING.wrapped[:1])
+
+    with refused("seal_key"):
+        combine_answers(keyrings=(partial, partial))
+
+
 def test_a_keyring_names_its_manifest_by_a_digest():
     with refused("malformed"):
         Keyring.parse(RING.to_bytes().replace(b"sha256:", b"sha512:"))
@@ -181,7 +235,55 @@ def test_a_copy_fails_with_the_cause_when_its_source_or_its_disk_does(tmp_path, 
         copy.copy(open_source(str(there)), tmp_path / "copy")
 
 
+def test_a_seal_with_an_unknown_cipher_is_called_unsupported_rather_than_damaged():
+    manifest = SEAL.to_bytes().replace(SUITE.encode(), b"ANOTHER_CIPHER")
+
+    with pytest.raises(SealError, match="unsupported version"):
+        type(SEAL).parse(manifest)
+
+
+def test_a_file_that_is_rewritten_at_the_same_size_counts_as_changed(tmp_path):
+    path = tmp_path / "a.bin"
+    path.write_bytes(b"old")
+    os.utime(path, (0, 0))  # Two writes in quick succession can get the same time.
+    file = PlainFile(path)
+    file.check_unchanged()
+
+    path.write_bytes(b"new")
+
+    with pytest.raises(WeightsError, match="changed while it was read"):
+        file.check_unchanged()
+
+
+def test_a_store_that_denies_access_is_a_refusal_and_not_a_lost_connection():
+    def deny(*_, **__):
+        raise PermissionError("access denied")
+
+    source = FsspecSource(SimpleNamespace(cat_file=deny), "bucket")
+
+    with pytest.raises(NetworkError, match="refuses to send"):
+        source.read("seal.json", 0, 1)
+
+
 # --- attestation
+
+
+def test_evidence_that_was_made_for_something_else_is_not_accepted_for_inspection():
+    guest = Guest(Amd())
+    assert evidence.examined(guest.prove(evidence.SHOW, []), NOW, guest.makers).quote.kind == "sev-snp-genoa"
+
+    with refused("report_data"):
+        evidence.examined(guest.prove({"act": "release"}, []), NOW, guest.makers)
+
+
+def test_a_certificate_with_an_empty_chip_id_does_not_match_a_report_that_hides_its_chip():
+    amd = Amd()
+    stated = {one.oid.dotted_string: one.value.value for one in amd.signer.certificate.extensions}
+    amd.signer = amd.above.issue("SEV-VCEK", amd.signer.key, extensions=stated | {f"{makers.AMD}4": b""})
+    report = amd.report(DATA, chip=bytes(64))
+
+    with refused("other_chip"):
+        snp.verify(report, amd.certificates, amd.lists, NOW, Guest(amd).makers.amd)
 
 
 def test_a_chain_is_refused_unless_each_link_is_an_authority_that_is_named_and_valid():

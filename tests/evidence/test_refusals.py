@@ -1,5 +1,6 @@
 """Refusals of the offline verifier that no other quick test needs. bench/refusals.py finds them."""
 
+import json
 from dataclasses import replace
 
 import pytest
@@ -12,9 +13,10 @@ from tests.protocol.generate import PLATFORM, announce, with_notice
 from tests.protocol.scenario import Scenario
 
 from mythos.evidence import note
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.completeness import IndexProof
-from mythos.evidence.estate import without_key
-from mythos.evidence.index import Head
+from mythos.evidence.estate import with_newest_rules, without_key
+from mythos.evidence.index import Head, Index, payload_of
 from mythos.evidence.merkle import Frontier, joint_root
 from mythos.evidence.note import (
     COSIGNATURE_44,
@@ -28,7 +30,7 @@ from mythos.evidence.note import (
 )
 from mythos.evidence.policy import Policy, admit
 from mythos.evidence.predicates import InspectedMachine, Pod
-from mythos.evidence.prover import Tree
+from mythos.evidence.prover import Tree, prove_keys
 from mythos.evidence.statement import commit
 from mythos.evidence.trust import Trust
 from mythos.evidence.verify import verify
@@ -142,6 +144,27 @@ def test_a_trust_root_that_leaves_something_open_is_refused():
             Trust.parse(root)
 
 
+@pytest.mark.parametrize("veto", [["B", "A"], ["A", "A"]])
+def test_a_veto_names_each_organisation_once_and_in_order(veto):
+    root = with_newest_rules(world.ROOT).to_dict()
+    assert Trust.parse(root | {"veto": ["A", "B"]}).veto == ("A", "B")
+
+    with refused("malformed"):
+        Trust.parse(root | {"veto": veto})
+
+
+@pytest.mark.parametrize("register", ["ab" * 47, "ab" * 49, "zz" * 48])
+def test_a_register_of_a_pod_is_48_bytes_in_hex(register):
+    def root_with(rtmr2):
+        pod = Pod(ZERO, "hub", "JP", (), ZERO, {"rtmr1": "ab" * 48, "rtmr2": rtmr2})
+        return with_platform(machines=(InspectedMachine("ab" * 64),), pods=(pod,))
+
+    assert Trust.parse(root_with("cd" * 48)).version == 1
+
+    with refused("malformed"):
+        Trust.parse(root_with(register))
+
+
 def admit_all(scenario):
     policy, trust = Policy.parse(scenario.policy), None
     for index, entry in enumerate(scenario.log.held):
@@ -199,3 +222,75 @@ def test_a_dossier_is_refused_if_its_checkpoint_or_its_digests_are_not_what_they
     assert codes(samples.dossier(entries, checkpoint=str(other))) == {"not_trusted"}
     assert codes(samples.dossier(entries, weights=f"sha512:{samples.WEIGHTS.hex}")) == {"not_included"}
     assert "malformed" in codes(samples.dossier(entries, formatVersion=2, index=None, places=[0], proof=[]))
+
+
+def test_a_dossier_holds_every_entry_that_its_checkpoint_counts():
+    entries = [samples.signed(samples.TRUST), samples.signed(samples.SAMPLES["revocation"])]
+    checkpoint = str(samples.head(entries))
+
+    without_the_revocation = samples.dossier(entries[:1], checkpoint=checkpoint)
+
+    assert "inconsistent" in codes(without_the_revocation)
+
+
+def test_a_dossier_holds_the_very_entries_that_its_checkpoint_covers():
+    root = samples.signed(samples.TRUST)
+    logged = [root, samples.signed(samples.SAMPLES["revocation"])]
+    shown = [root, samples.signed(samples.SAMPLES["seal"])]
+
+    assert codes(samples.dossier(shown)) == set()
+    assert codes(samples.dossier(shown, checkpoint=str(samples.head(logged)))) == {"not_included"}
+
+
+def dossier_with_origins(in_root, in_checkpoint):
+    """A dossier that the usual log key and witnesses signed, whatever origins it names."""
+    root = replace(samples.TRUST, log=replace(samples.TRUST.log, origin=in_root))
+    entries = [samples.signed(root), samples.signed(samples.SAMPLES["seal"])]
+    head = replace(Checkpoint.parse(samples.head(entries).text), origin=in_checkpoint)
+    cosignatures = [cosign(witness, head.text, samples.NOW) for witness in samples.WITNESSES]
+    return samples.dossier(entries, checkpoint=str(head.sign(LOG).with_signatures(cosignatures)))
+
+
+def test_a_checkpoint_has_the_origin_that_the_trust_root_names():
+    assert codes(dossier_with_origins(LOG.name, LOG.name)) == set()
+    assert codes(dossier_with_origins("other.example", LOG.name)) == {"not_trusted"}
+
+
+def test_the_key_of_a_log_is_named_after_its_origin():
+    assert codes(dossier_with_origins("other.example", "other.example")) == {"not_trusted"}
+
+
+def test_an_index_has_as_many_keys_as_its_signed_header_says():
+    entries = [samples.signed(samples.TRUST), samples.signed(samples.SAMPLES["seal"])]
+    index = Index()
+    for place, entry in enumerate(entries):
+        index.add(place, payload_of(entry))
+    head = index.head(Checkpoint.parse(samples.head(entries).text))
+    part = prove_keys(index, index.listed).to_json()
+
+    def excerpt_under(header):
+        first, second = (header.sign(samples.KEYS[name]) for name in ("approver-a", "approver-b"))
+        signed_index = {"head": str(first.with_signatures(second.signatures)), "part": part}
+        return samples.dossier(entries, formatVersion=2, index=signed_index, places=[0, 1], proof=[])
+
+    assert codes(excerpt_under(head)) == set()
+    assert codes(excerpt_under(replace(head, keys=head.keys + 1))) == {"inconsistent"}
+
+
+@pytest.mark.parametrize(
+    ("signer", "witnesses", "expected"),
+    [
+        (LOG, samples.WITNESSES, set()),
+        (LOG, samples.WITNESSES[:1], {"quorum"}),
+        (key(LOG.name, family="other"), samples.WITNESSES, {"bad_signature"}),
+    ],
+    ids=["all signed", "a witness is missing", "another key signed for the log"],
+)
+def test_a_receipt_needs_a_checkpoint_that_the_log_and_a_quorum_signed(signer, witnesses, expected):
+    receipt = json.loads(samples.answered().file)
+    head = Checkpoint.parse(Note.parse(receipt["checkpoint"]).text)
+    cosignatures = [cosign(witness, head.text, samples.NOW) for witness in witnesses]
+
+    receipt["checkpoint"] = str(head.sign(signer).with_signatures(cosignatures))
+
+    assert codes(canonical(receipt)) == expected
