@@ -27,3 +27,5 @@ The paths must equal the names in the weights' manifest, which were checked when
   - "custody/sealed.py _parse_file: call check_names([path])"
 The next check asks the policy about the same witnesses again, and refuses with the same code:
   - "evidence/verify_common.py _check_cosignatures: if not policy.met(policy_witnesses)"
+The disk was marked as failed on the line before, so the write that follows raises the same error:
+  - "custody/pod/roots.py Root.write: if len(text) > _HEADER_LIMIT"
