@@ -1,5 +1,6 @@
 """The client: addresses, stale connections, and errors that arrive as what they were."""
 
+import http.client
 import json
 import socket
 import threading
@@ -36,6 +37,14 @@ def test_nobody_there_is_said(address):
         client.checkpoint()
 
 
+def _read_request(link):
+    """Read a whole request, because closing a socket with unread bytes resets the connection."""
+    with link.makefile("rb") as request:
+        request.readline()
+        headers = http.client.parse_headers(request)
+        request.read(int(headers.get("content-length", 0)))
+
+
 def _server(*answers):
     """A server that gives these answers, one on each connection, and closes it; returns its port."""
     listener = socket.create_server(("127.0.0.1", 0))
@@ -43,7 +52,7 @@ def _server(*answers):
     def run():
         for answer in answers:
             link, _ = listener.accept()
-            link.recv(65536)
+            _read_request(link)
             link.sendall(answer)
             link.close()
         listener.close()
