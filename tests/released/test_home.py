@@ -152,16 +152,32 @@ def test_it_serves_and_answers(place: Path, when: str) -> None:
     assert mythos("verify", document["dossier"], *held)["size"] > ENTRIES
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("commit", ["c85058f", "c32fbd39", "b134278f"], ids=["0.2.0", "0.3.0", "0.4.0"])
-def test_a_later_home_and_its_backup_are_whole_and_serve(shared: Path, commit: str) -> None:
-    """Dossier, receipts, keys, usage, a directive and revocations, by the script that came with the home."""
-    pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
-    released = shared / "released"
+def assert_script_passes(script: Path, *arguments: str | Path) -> None:
+    """Run a script that came with a stored home, with this `mythos` first on the path."""
     done = subprocess.run(
-        ["bash", released / f"check-{commit}.sh", released / f"home-{commit}.tgz"],
+        ["bash", script, *arguments],
         env=os.environ | {"PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"},
         capture_output=True,
         text=True,
     )
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("commit", "script"),
+    [("c85058f", "c85058f"), ("c32fbd39", "c32fbd39"), ("b134278f", "b134278f"), ("697b0187", "b134278f")],
+    ids=["0.2.0", "0.3.0", "0.4.0", "0.5.0"],
+)
+def test_a_later_home_and_its_backup_are_whole_and_serve(shared: Path, commit: str, script: str) -> None:
+    """Dossier, receipts, keys, usage, a directive and revocations, by the script that came with the home."""
+    pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
+    released = shared / "released"
+    assert_script_passes(released / f"check-{script}.sh", released / f"home-{commit}.tgz")
+
+
+@pytest.mark.slow
+def test_the_three_parties_of_a_released_pilot_serve_and_revoke(shared: Path) -> None:
+    """Their trust root has hosts and a veto, and the owner has a marked seal of 300 files."""
+    released = shared / "released"
+    assert_script_passes(released / "pilot-697b0187.sh", "check", released / "pilot-697b0187.tgz")
