@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import shlex
+import shutil
 import socket
 import ssl
 import subprocess
@@ -14,6 +15,7 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
+from tests.custody.tokens import softhsm
 from tests.waiting import wait_until
 
 from mythos._base import tls
@@ -108,6 +110,32 @@ def handshake(client, server, name):
         with contextlib.suppress(ssl.SSLWantReadError):
             side.do_handshake()
     return accepting.getpeercert()
+
+
+@pytest.mark.slow
+def test_the_services_speak_tls_with_their_keys_in_a_token(machines, tmp_path):
+    machines.agree()
+    with softhsm(tmp_path / "tokens") as tokens:
+        token = tokens.make("party")
+        for machine in ("developer", "ministry"):
+            for party in machines.peers(machine).parties:
+                machines.run(machine, f"keys store {token} --as {party}")
+
+        machines.start("developer", "log")
+        machines.start("ministry", "witness")
+        machines.start("ministry", "release")
+        wait_until(lambda: machines.witnessed("ministry"))
+
+
+def test_a_machine_reaches_its_own_service_under_a_name_and_issuer_that_are_not_listed_yet(machines):
+    machines.agree()
+    developer = machines.home("developer")
+    shutil.rmtree(developer.tls)
+    machines.card("developer", "127.0.0.9")
+
+    assert handshake(developer, developer, "127.0.0.9")
+    with pytest.raises(ssl.SSLCertVerificationError):
+        handshake(machines.home("hub"), developer, "127.0.0.9")
 
 
 def test_every_machine_knows_its_role_and_the_same_addresses(machines):

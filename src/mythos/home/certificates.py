@@ -8,6 +8,7 @@ An organisation that brings its own tls.crt and tls.key has no issuer here, and 
 
 from __future__ import annotations
 
+import contextlib
 import ipaddress
 import logging
 import re
@@ -98,6 +99,15 @@ def issuer_in(folder: Path) -> bytes | None:
     if not is_self_issued(folder):
         return None
     return _to_der(_read_first(folder / "issuer.crt"))
+
+
+def own_issuers(folder: Path) -> dict[str, bytes]:
+    """Return the folder's issuer in DER, by each name that it has certified. Unreadable files give none."""
+    with contextlib.suppress(HomeError, OSError):
+        if issuer := issuer_in(folder):
+            return dict.fromkeys(_names_in(_read_first(folder / "tls.crt")), issuer)
+
+    return {}
 
 
 def check_issuer(issuer: bytes, host: str, now: datetime) -> None:

@@ -34,10 +34,22 @@ def _tls_password(folder: Path) -> bytes:
 
 
 def _tls_issuers(folder: Path) -> dict[str, bytes]:
-    """Return the TLS issuer of each host that the home with this folder `tls` knows."""
+    """Return the TLS issuers of each host that the home with this folder `tls` knows, as joined DER.
+
+    A home also trusts its own issuer for its own names. Otherwise the log's operator could not reach its own
+    log to register a new name or issuer.
+    """
     from mythos.home.peers import find_peers  # it would slow down `mythos --help`
 
-    return find_peers(Home(folder.parent)).issuers
+    issuers = find_peers(Home(folder.parent)).issuers
+    if (folder / "issuer.crt").exists():
+        from mythos.home.certificates import own_issuers  # X.509 is loaded only where Mythos is the issuer
+
+        for host, own_issuer in own_issuers(folder).items():
+            if issuers.get(host) != own_issuer:
+                issuers[host] = issuers.get(host, b"") + own_issuer
+
+    return issuers
 
 
 def _renew_certificate(folder: Path) -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import _ssl
 import contextlib
+import ctypes
 import os
 import threading
 from collections.abc import Callable
@@ -36,6 +38,19 @@ class _TokenIdentity(NamedTuple):
 _LOCK: Final = threading.Lock()
 _SESSIONS: Final[dict[_TokenIdentity, Any]] = {}
 """One session per token, since a login applies to the whole process. `_LOCK` serialises its use."""
+
+_OPENSSL: Final = ctypes.CDLL(getattr(_ssl, "__file__", None))
+"""The symbols that Python's module `ssl` uses, which may be a file of its own or a part of the program."""
+
+
+def _discard_openssl_errors() -> None:
+    """Empty this thread's queue of OpenSSL errors.
+
+    A token's library may share OpenSSL with Python, and leave errors there that it has dealt with. The next
+    call of `ssl` would take them for its own, and fail to load a certificate or to read from a connection.
+    """
+    with contextlib.suppress(AttributeError):  # an OpenSSL that exports no symbols is shared with nobody
+        _OPENSSL.ERR_clear_error()
 
 
 @dataclass(slots=True)
@@ -183,6 +198,8 @@ class Token:
             raise MachineError(
                 f"{self.address} failed", found=type(error).__name__, code="token_failed"
             ) from error
+        finally:
+            _discard_openssl_errors()
 
     def _restart_library(self) -> None:
         """Initialise the PKCS#11 library again, which ends the sessions of all its tokens."""
