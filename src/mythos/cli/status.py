@@ -30,15 +30,18 @@ def command(home: Home, party: str, hub: str | None) -> None:
     r"""Show this party's services and peers, its grants, what expires, the log and the disk.
 
     The command also works while no service is running. A `warning` appears when somebody at this machine must
-    act, and says what to do.
+    act, and says what to do. Monitors match its code, which --json lists in `warningCodes`.
 
     \b
     mythos status
     mythos status --home /srv/mythos --json
     """
     report = status(home, party, hub)
-    lines = [f"{label:12}{text}" for label, text in _rows(report)]
-    emit(asdict(report), "\n".join(lines))
+    lines = [f"{label:12}{text}" for label, text in (*_rows(report), *_warning_rows(report))]
+
+    document = asdict(report)
+    document["warningCodes"] = document.pop("warning_codes")
+    emit(document, "\n".join(lines))
 
 
 def _rows(report: Status) -> Iterator[tuple[str, str]]:
@@ -77,7 +80,11 @@ def _rows(report: Status) -> Iterator[tuple[str, str]]:
     for expiry in report.expiries:
         yield "expires", f"{expiry['until'][:10]} {expiry['name']}"
     yield "disk", f"{Bytes(report.disk['freeBytes']).human} free of {Bytes(report.disk['totalBytes']).human}"
-    yield from (("warning", warning) for warning in report.warnings)
+
+
+def _warning_rows(report: Status) -> Iterator[tuple[str, str]]:
+    for warning, code in zip(report.warnings, report.warning_codes, strict=True):
+        yield "warning", f"{warning} [{code}]"
 
 
 def _grant_rows(grant: dict[str, Any], lease: dict[str, Any] | None) -> Iterator[tuple[str, str]]:

@@ -89,7 +89,9 @@ def _check_names(report: Status, home: Home, folder: Path, party: str, hub: str 
         return
 
     missing = f"party {party!r}" if hub is None else f"hub {hub!r} of the party {party!r}"
-    report.warnings.append(f"{home.path} has no {missing}, so no hub was examined. Check --as and --hub.")
+    report.warn(
+        f"{home.path} has no {missing}, so no hub was examined. Check --as and --hub.", code="no_party"
+    )
 
 
 def _awaits_witnesses(home: Home, log_status: dict[str, Any] | MythosError) -> bool:
@@ -135,7 +137,9 @@ def _read_log(report: Status, view: Follower | None, *, is_reachable: bool) -> R
         return view.update() if view else None
     except MythosError as error:
         if is_reachable or isinstance(error, EvidenceError):
-            report.warnings.append(f"the state of the grant and the directives is unknown: {error}")
+            report.warn(
+                f"the state of the grant and the directives is unknown: {error}", code="log_unreadable"
+            )
         return None
 
 
@@ -150,7 +154,7 @@ def _examine_files(report: Status, survey: Survey, settings: HomeSettings) -> No
     free = report.disk["freeBytes"]
     if free < _LOW_DISK:
         state = "is full" if disk_is_full(OSError(), home.policy) else f"has {Bytes(free).human} left"
-        report.warnings.append(f"the disk of this home {state}")
+        report.warn(f"the disk of this home {state}", code="disk_low")
 
     hub_certificate = survey.hub_start.get("certificate") or settings.tls_cert
     for expiry in expiring_files(home, *([Path(hub_certificate)] if hub_certificate else [])):
@@ -159,4 +163,4 @@ def _examine_files(report: Status, survey: Survey, settings: HomeSettings) -> No
 
         if expiry.is_due(survey.now):
             when = f"expires in {span(left)}" if left > 0 else f"expired {span(left)} ago"
-            report.warnings.append(f"{expiry.title} {when}, at {expiry.until}. {expiry.remedy}")
+            report.warn(f"{expiry.title} {when}, at {expiry.until}. {expiry.remedy}", code="file_expiring")

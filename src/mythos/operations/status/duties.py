@@ -40,24 +40,25 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
 
     for granted in survey.issued:
         if str(granted.leaf) != hub_grant and not _is_left_over(granted, survey):
-            report.warnings += nearing_end(granted, record, survey.now, f"the grant {_title(granted)}")
-        report.warnings += _lost_seal_keys(granted, survey, record)
+            warn_of_end(report, granted, record, survey.now, f"the grant {_title(granted)}")
+        _examine_seal_keys(report, granted, survey, record)
 
     for party in survey.peers.parties:
         for granted in without_share(survey.held, survey.home.path / party):
-            report.warnings.append(missing_share(party, granted, survey))
+            warn_of_missing_share(report, party, granted, survey)
 
     if is_log_reachable:
         with contextlib.suppress(MythosError):  # a log of an earlier release has no inbox
-            report.warnings += _waiting_requests(survey, record)
+            _examine_requests(report, survey, record)
 
     if record.trust and _signs_trust_roots(survey, record):
-        report.warnings += weaknesses(record.trust)
+        for weakness in weaknesses(record.trust):
+            report.warn(weakness, code="trust_root_weak")
 
 
-def nearing_end(
-    granted: Granted, record: Record, now: Instant, title: str, *, under_up: str | None = None
-) -> list[str]:
+def warn_of_end(
+    report: Status, granted: Granted, record: Record, now: Instant, title: str, *, under_up: str | None = None
+) -> None:
     """Warn of a grant that ends soon, or whose engine starts are nearly used up.
 
     If `mythos up` renews the grant, `under_up` says what keeps it from that, and is empty if nothing does.
@@ -66,12 +67,13 @@ def nearing_end(
     seconds = granted.not_after.since(now)
     opens = opens_left(granted, record)
 
-    warnings: list[str] = []
     if seconds <= GRANT_NOTICE and under_up != "":
-        warnings.append(f"{title} ends at {granted.not_after}, in {span(seconds)}. {under_up or remedy}")
+        report.warn(
+            f"{title} ends at {granted.not_after}, in {span(seconds)}. {under_up or remedy}",
+            code="grant_ending",
+        )
     if opens <= granted.request.max_opens * _FEW_OPENS:
-        warnings.append(f"{title} allows {opens} more starts of the engine. {remedy}")
-    return warnings
+        report.warn(f"{title} allows {opens} more starts of the engine. {remedy}", code="few_starts_left")
 
 
 def _is_left_over(granted: Granted, survey: Survey) -> bool:
@@ -80,7 +82,7 @@ def _is_left_over(granted: Granted, survey: Survey) -> bool:
     return survey.is_home_of_up and (request.hub.name, request.purpose) == ("host", "serve")
 
 
-def missing_share(approver: str, granted: Granted, survey: Survey) -> str:
+def warn_of_missing_share(report: Status, approver: str, granted: Granted, survey: Survey) -> None:
     """Say that an approver lacks a share, and how it gets one."""
     grant = short(str(granted.leaf))
     deposit = f"mythos grant issue {short(str(request_digest(granted.request)))}"
@@ -95,23 +97,24 @@ def missing_share(approver: str, granted: Granted, survey: Survey) -> str:
         remedy = f"This home has no copy of it either, so renew the grant: {renew}"
 
     problem = f"{approver} lacks its share of the grant {_title(granted)}"
-    return f"{problem}, so a hub that needs it cannot start. {remedy}"
+    report.warn(f"{problem}, so a hub that needs it cannot start. {remedy}", code="share_missing")
 
 
-def _lost_seal_keys(granted: Granted, survey: Survey, record: Record) -> list[str]:
+def _examine_seal_keys(report: Status, granted: Granted, survey: Survey, record: Record) -> None:
     """A backup that is older than a seal lacks its keys. An adapter that a hub sealed has none here."""
     has_keys = any(survey.home.path.glob(f"*/seals/{granted.request.manifest.hex}.keys"))
     seal = record.act(granted.request.seal, Seal)
     if has_keys or seal is None or not survey.is_own(*seal[0].signers):
-        return []
+        return
 
-    return [
+    report.warn(
         f"this home lacks the keys of the sealed model in the grant {_title(granted)}, so that grant "
-        f"cannot be renewed. Seal the model again, and have it granted before {granted.not_after}."
-    ]
+        f"cannot be renewed. Seal the model again, and have it granted before {granted.not_after}.",
+        code="seal_keys_lost",
+    )
 
 
-def _waiting_requests(survey: Survey, record: Record) -> list[str]:
+def _examine_requests(report: Status, survey: Survey, record: Record) -> None:
     """Name the requests that this home's approvers must still answer, or that its owner must issue."""
     approvers = {
         key_id.partition("+")[0]: key.organisation
@@ -124,27 +127,27 @@ def _waiting_requests(survey: Survey, record: Record) -> list[str]:
         if survey.is_own(key_id) and record.trust and record.trust.may([key_id], Grant.NAME)
     ]
     if not approvers and not owners:
-        return []
+        return
 
     with Party(survey.home, [*approvers, *owners][0], survey.log) as reader:
         waiting = inbox.read(reader, record)
 
-    warnings: list[str] = []
     for digest, request in waiting.requests.items():
         answers = waiting.answers_to_request(request)
         for name, organisation in approvers.items():
             if organisation not in (*answers.signed, *answers.declined):
-                warnings.append(
+                report.warn(
                     f"a request to grant {request.model} to {request.hub.name} waits for {organisation}. "
-                    f"Read it: mythos grant approve {short(str(digest))} --as {name}"
+                    f"Read it: mythos grant approve {short(str(digest))} --as {name}",
+                    code="request_waiting",
                 )
 
         if owners and _awaits_issue(request, survey, record):
-            warnings.append(
+            report.warn(
                 f"the request to grant {request.model} to {request.hub.name} is approved. "
-                f"Issue it: mythos grant issue {short(str(digest))}"
+                f"Issue it: mythos grant issue {short(str(digest))}",
+                code="request_approved",
             )
-    return warnings
 
 
 def _awaits_issue(request: GrantRequest, survey: Survey, record: Record) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ssl
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,7 +22,7 @@ from mythos.home.hubs import last_crash, last_switch, version_in_use
 from mythos.home.settings import HomeSettings
 from mythos.hub.backends.renewal import renewal_of
 from mythos.operations.serve import obedience
-from mythos.operations.status.duties import RENEWAL_PROBLEM, nearing_end
+from mythos.operations.status.duties import RENEWAL_PROBLEM, warn_of_end
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
 from mythos.units import Instant
@@ -45,8 +46,9 @@ def examine_hub(
         sealed = str(switch.sealed)
 
     if sealed and "hub" not in report.running and not Path(sealed).exists():
-        report.warnings.append(
-            f"the hub's sealed model is not in {sealed}. Copy it there again: mythos custody copy"
+        report.warn(
+            f"the hub's sealed model is not in {sealed}. Copy it there again: mythos custody copy",
+            code="sealed_missing",
         )
 
     try:
@@ -57,7 +59,7 @@ def examine_hub(
         if view:
             _read_directives(report, survey, view, party, hub, settings.replica_number)
     except MythosError as error:
-        report.warnings.append(f"the state of the grant and the directives is unknown: {error}")
+        report.warn(f"the state of the grant and the directives is unknown: {error}", code="log_unreadable")
 
 
 def _ask_hub(report: Status, url: str | None, local: str | None) -> None:
@@ -76,20 +78,27 @@ def _ask_hub(report: Status, url: str | None, local: str | None) -> None:
         if "error" not in document:
             report.hub["state"], report.model = "serving", {"name": document["model"], "weights": None}
             report.lease = {"until": document["lease_until"]} if document["lease_until"] else None
-            report.warnings += [
-                f"the release service of {absent['approver']} refuses to renew the lease: {absent['reason']}"
-                for absent in document.get("not_renewing", ())
-                if absent["code"] != "network"  # each service is asked anew whether it answers
-            ]
+            _warn_of_refusals(report, document.get("not_renewing", ()))
             return
         if loading := document["error"].get("loading"):
             report.hub |= {"state": "loading", "loading": loading}
             return
         report.hub |= {"state": "refusing", "reason": document["error"]["message"]}
-        report.warnings.append(f"the hub refuses all requests: {report.hub['reason']}")
+        report.warn(f"the hub refuses all requests: {report.hub['reason']}", code="hub_refusing")
     except (MythosError, ValueError, LookupError, TypeError) as error:
         report.hub |= {"state": "unknown", "reason": str(error) if url else "it has not served yet"}
-        report.warnings.append(f"the hub runs, but whether it serves is not known: {report.hub['reason']}")
+        report.warn(
+            f"the hub runs, but whether it serves is not known: {report.hub['reason']}", code="hub_unknown"
+        )
+
+
+def _warn_of_refusals(report: Status, not_renewing: Iterable[dict[str, str]]) -> None:
+    for absent in not_renewing:
+        if absent["code"] != "network":  # each service is asked anew whether it answers
+            report.warn(
+                f"the release service of {absent['approver']} refuses to renew the lease: {absent['reason']}",
+                code="renewal_refused",
+            )
 
 
 def _read_crash(report: Status, survey: Survey) -> None:
@@ -109,7 +118,7 @@ def _read_grant(report: Status, survey: Survey, record: Record, named: str) -> N
     if isinstance(verdict, Refused):
         successor = record.replacement(leaf) if verdict.code == "replaced" else None
         remedy = f". Switch to it: mythos grant take {names.short(successor.leaf.hex())}" if successor else ""
-        report.warnings.append(f"the grant is not valid: {verdict.reason}{remedy}")
+        report.warn(f"the grant is not valid: {verdict.reason}{remedy}", code="grant_invalid")
     else:
         _warn_of_end(report, survey, verdict, record)
 
@@ -139,13 +148,14 @@ def _read_grant(report: Status, survey: Survey, record: Record, named: str) -> N
 
 def _warn_of_end(report: Status, survey: Survey, granted: Granted, record: Record) -> None:
     now = survey.now
-    report.warnings += nearing_end(granted, record, now, "the grant", under_up=_renewal_by_up(report, survey))
+    warn_of_end(report, granted, record, now, "the grant", under_up=_renewal_by_up(report, survey))
 
     lease_end = Instant.parse(report.lease["until"]) if report.lease else granted.not_after
     left = lease_end.since(now)
     if lease_end < granted.not_after and left < granted.lease_seconds * _LOW_LEASE:
-        report.warnings.append(
-            f"the lease has not been renewed, so the hub stops in {span(left)}, at {lease_end}"
+        report.warn(
+            f"the lease has not been renewed, so the hub stops in {span(left)}, at {lease_end}",
+            code="lease_ending",
         )
 
 
@@ -180,4 +190,6 @@ def _read_directives(
     report.directives = {"issued": issued, "acknowledged": signed, "enforced": obeys}
     if report.hub and signed < issued:
         how = "has not acknowledged" if obeys is not False else "was started without directives, and ignores"
-        report.warnings.append(f"the hub {how} {issued - signed} of the log's {issued} directives")
+        report.warn(
+            f"the hub {how} {issued - signed} of the log's {issued} directives", code="directives_pending"
+        )

@@ -18,7 +18,8 @@ class Status:
         grants: the other grants in force that this home issued or holds a share of.
         peers: the other parties' services on which this home depends.
         expiries: its certificates and the hardware makers' files, with their ends.
-        warnings: what somebody at this home must do something about.
+        warnings: what somebody at this home must do something about. Only `warn` adds to them.
+        warning_codes: the code of each warning, in the same order.
     """
 
     home: str
@@ -34,3 +35,9 @@ class Status:
     peers: list[dict[str, Any]] = field(default_factory=list[dict[str, Any]])
     expiries: list[dict[str, Any]] = field(default_factory=list[dict[str, Any]])
     warnings: list[str] = field(default_factory=list[str])
+    warning_codes: list[str] = field(default_factory=list[str])
+
+    def warn(self, message: str, *, code: str) -> None:
+        """Add a warning. Monitors match its code, which has a line in docs/codes.txt and never changes."""
+        self.warnings.append(message)
+        self.warning_codes.append(code)

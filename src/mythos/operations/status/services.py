@@ -73,18 +73,21 @@ def examine(report: Status, survey: Survey, log_status: dict[str, Any] | MythosE
 
     _examine_tls(report, survey, addresses)
     for name, start in stopped.items():
-        report.warnings.append(_stopped(name, start, survey))
+        report.warn(_stopped(name, start, survey), code="service_stopped")
 
     if report.hub and report.hub["state"] == "stopped" and (report.grant or {}).get("state") == "granted":
         unit = survey.hub_start.get("unit")
         command = _start_unit(unit) if unit else "mythos serve"
-        report.warnings.append(f"the hub is not running, so no tenant gets an answer. Start it: {command}")
+        report.warn(
+            f"the hub is not running, so no tenant gets an answer. Start it: {command}", code="hub_stopped"
+        )
 
     if not isinstance(log_status, MythosError):
         _examine_log(report, survey, log_status)
     elif "log" not in stopped and (survey.home.policy.exists() or "hub" in report.running):
-        report.warnings.append(
-            f"the log does not answer at {survey.log} ({_cause(log_status)}). {survey.without_checkpoints()}"
+        report.warn(
+            f"the log does not answer at {survey.log} ({_cause(log_status)}). {survey.without_checkpoints()}",
+            code="log_unreachable",
         )
 
     _examine_release_services(report, survey, own)
@@ -112,10 +115,11 @@ def _examine_tls(report: Status, survey: Survey, addresses: list[str]) -> None:
     missing = [name for name in ("tls.crt", "tls.key") if not (survey.home.tls / name).exists()]
 
     if missing and (is_server or survey.peers.own):
-        report.warnings.append(
+        report.warn(
             f"the TLS files {' and '.join(missing)} are missing in {survey.home.tls}, so no other party "
             "accepts this one's connections. Put them back. If they are lost, make a new certificate with "
-            "`mythos keys card --host`, and have the trust root changed to that card."
+            "`mythos keys card --host`, and have the trust root changed to that card.",
+            code="tls_files",
         )
 
 
@@ -153,16 +157,17 @@ def _start_unit(unit: str) -> str:
 
 def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:
     if log_status["problem"]:
-        report.warnings.append(f"the log: {log_status['problem']}")
+        report.warn(f"the log: {log_status['problem']}", code="log_stopped")
 
     if not survey.keeps_log:
         report.peers.append({"name": "log", "address": survey.log, "reachable": True})
         _examine_own_witnesses(report, survey, log_status)
 
     if not log_status["acknowledged"] and survey.record is None:
-        report.warnings.append(
+        report.warn(
             "the log is empty, so no grant can be issued. The approver who signed the first trust root last "
-            "publishes it: mythos release serve"
+            "publishes it: mythos release serve",
+            code="log_empty",
         )
 
     # An approver or a witness can do nothing about another party's witness, and does not stop without it.
@@ -181,8 +186,9 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
     for address, problem in problems.items():
         if problem:
             consequence = survey.without_checkpoints()
-            report.warnings.append(
-                f"the witness {address} does not cosign: {problem}. {_if_needed(consequence)}"
+            report.warn(
+                f"the witness {address} does not cosign: {problem}. {_if_needed(consequence)}",
+                code="witness_failing",
             )
 
 
@@ -191,11 +197,12 @@ def _examine_own_witnesses(report: Status, survey: Survey, log_status: dict[str,
     for service in survey.peers.own:
         problem = log_status["witnesses"].get(service.address, {}).get("problem")
         if problem and service.name in report.running:
-            report.warnings.append(
+            report.warn(
                 f"the witness {service.name} runs, but the log gets no cosignature from it: {problem} "
                 f"{_if_needed(survey.without_checkpoints())} Open port {service.port} to the log. If "
                 f"{service.host} is not this machine, correct its card, as "
-                "docs/approver/change-the-parties.md describes."
+                "docs/approver/change-the-parties.md describes.",
+                code="own_witness_failing",
             )
 
 
@@ -233,16 +240,17 @@ def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, 
         )
 
         if isinstance(reply, MythosError):
-            report.warnings.append(
+            report.warn(
                 f"the release service of {name} does not answer at {address} ({_cause(reply)}). "
-                f"{_without_release(name, survey, report.lease)} Tell its organisation."
+                f"{_without_release(name, survey, report.lease)} Tell its organisation.",
+                code="release_unreachable",
             )
             continue
 
         missing = _missing_shares(reply)
         for granted in grants:
             if str(granted.leaf) in missing:
-                report.warnings.append(duties.missing_share(name, granted, survey))
+                duties.warn_of_missing_share(report, name, granted, survey)
 
 
 def _cause(error: MythosError) -> str:
