@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from mythos.errors import EvidenceError, InconsistentError, InputError, NotTrustedError, QuorumError
+from mythos.errors import EvidenceError, InconsistentError, NotTrustedError, QuorumError
 from mythos.evidence import monitor as module
 from mythos.evidence.index import TRAFFIC, name_of, payload_of, type_of
 from mythos.evidence.merkle import leaf_hash
@@ -174,24 +174,30 @@ def test_entries_that_the_head_does_not_cover_are_refused():
         Monitor(log, samples.POLICY).read(head)
 
 
-def test_a_long_reading_that_is_cut_short_goes_on_from_where_it_was(tmp_path, monkeypatch):
-    monkeypatch.setattr(module, "SAVE_INTERVAL_WHILE_READING", 512)
-    monkeypatch.setattr(module, "PAGE", 256)
-    path = tmp_path / "log.json"
-    log = Served([*LIFE, *traffic(4000)])
+def test_a_checkpoint_whose_entries_break_off_leaves_no_trace(tmp_path):
+    log = Served([*LIFE, *[b"."] * 70_000])
+    monitor = Monitor(log, samples.POLICY, tmp_path / "log.json")
+    old_checkpoint = Served(LIFE).head()
+    monitor.read(old_checkpoint)
     real = log.entries
 
-    def breaking(start, end):
-        if start > 2500:
-            raise InputError("killed")
-        return real(start, end)
+    log.entries = lambda start, end: real(start, end) if end < 69_000 else []
+    with pytest.raises(InconsistentError):
+        monitor.read(log.head())
 
-    log.entries = breaking
-    with pytest.raises(InputError):
-        Monitor(log, samples.POLICY, path).read(log.head())
-    log.entries, log.read = real, 0
-    assert Monitor(log, samples.POLICY, path).read(log.head()).acts == ACTS
-    assert log.read < 2500
+    assert str(monitor.read(old_checkpoint).note) == old_checkpoint
+    assert str(Monitor(log, samples.POLICY, tmp_path / "log.json").remembered().note) == old_checkpoint
+
+
+def test_a_cache_that_has_not_reached_its_checkpoint_is_not_used(tmp_path):
+    """Release 0.5.0 saved a long read halfway, under the checkpoint that it was reading up to."""
+    log = Served([*LIFE, *traffic(10)])
+    monitor = Monitor(log, samples.POLICY, tmp_path / "log.json")
+    short = Served(LIFE).head()
+    monitor.read(short)
+    monitor._save(module.Note.parse(log.head()))
+
+    assert str(Monitor(log, samples.POLICY, tmp_path / "log.json").read(short).note) == short
 
 
 def test_the_type_is_read_as_the_statement_says_it():

@@ -4,22 +4,28 @@ Uses only the standard library, since every command imports it. For asyncio, see
 
     with Peer("http://127.0.0.1:8642") as hub:
         reply = hub.request("GET", "/readyz")
+
+A party can send one byte at a time, or never end its answer. So a timeout limits the whole exchange, and
+`time_limit` limits a series of them.
 """
 
 from __future__ import annotations
 
 import http.client
+import io
 import ipaddress
 import logging
+import math
 import socket
 import ssl
 import threading
 import time
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass
 from types import MappingProxyType, TracebackType
-from typing import Final, Self
+from typing import Any, Final, Self
 from urllib.parse import SplitResult, urlsplit
 
 from mythos._base.proxy import Proxy, ProxyRefusedError, authority, proxy_for
@@ -28,6 +34,7 @@ from mythos.errors import InputError, NetworkError
 MAX_ANSWER: Final = 1 << 25
 """The largest response that is read, in bytes: twice the largest page of 256 log entries."""
 
+_PIECE_BYTES: Final = 1 << 18
 _NO_HEADERS: Final[Mapping[str, str]] = MappingProxyType({})
 _WRONG_HOST: Final = (
     "If the trust root has a wrong host, its organisation writes a new card (`mythos keys card --host`)."
@@ -47,6 +54,60 @@ _CERTIFICATE_ADVICE: Final = {
 """The advice for each of OpenSSL's verification codes that does not mean an unknown issuer."""
 
 _LOG: Final = logging.getLogger("mythos.peer")
+_DEADLINE: Final = ContextVar("deadline", default=math.inf)
+
+
+@contextmanager
+def time_limit(seconds: float) -> Generator[None]:
+    """Give all of this thread's requests in the block so much time together. Later ones fail at once."""
+    token = _DEADLINE.set(min(_DEADLINE.get(), time.monotonic() + seconds))
+    try:
+        yield
+    finally:
+        _DEADLINE.reset(token)
+
+
+def _seconds_until(deadline: float) -> float:
+    """Return the time that is left, or raise `TimeoutError` if there is none."""
+    seconds = deadline - time.monotonic()
+    if seconds <= 0:
+        raise TimeoutError("timed out")
+    return seconds
+
+
+class _ReaderWithDeadline(io.RawIOBase):
+    """Reads from a socket until a deadline, however the bytes are spread over that time."""
+
+    def __init__(self, sock: socket.socket, deadline: float) -> None:
+        self._socket = sock
+        self._deadline = deadline
+        self._stream = sock.makefile("rb", buffering=0)
+
+    def readable(self) -> bool:
+        """Say that this stream can be read."""
+        return True
+
+    def readinto(self, buffer: Any) -> int | None:
+        """Wait for some bytes, but not beyond the deadline."""
+        self._socket.settimeout(_seconds_until(self._deadline))
+        return self._stream.readinto(buffer)
+
+    def close(self) -> None:
+        """Give up this reader's hold on the socket."""
+        self._stream.close()
+        super().close()
+
+
+def _responses_until(deadline: float) -> Any:
+    """Return a `response_class` for a connection, whose headers and body must arrive before the deadline."""
+
+    def response(sock: socket.socket, *arguments: Any, **options: Any) -> http.client.HTTPResponse:
+        made = http.client.HTTPResponse(sock, *arguments, **options)
+        made.fp.close()
+        made.fp = io.BufferedReader(_ReaderWithDeadline(sock, deadline))
+        return made
+
+    return response
 
 
 class _UnixConnection(http.client.HTTPConnection):
@@ -174,14 +235,22 @@ class Peer:
 
     It uses the environment's proxy, unless it is `direct`, which is for a service that Mythos itself started.
     `tls` says whom to trust over https, and which certificate to show. Default: the system's authorities.
+    `timeout` limits a whole request. For `downloads`, which a slow link may stretch, it limits each silence.
     """
 
     def __init__(
-        self, address: str, *, timeout: float = 30.0, direct: bool = False, tls: ssl.SSLContext | None = None
+        self,
+        address: str,
+        *,
+        timeout: float = 30.0,
+        direct: bool = False,
+        tls: ssl.SSLContext | None = None,
+        downloads: bool = False,
     ) -> None:
         self.address = address
         self._tls = tls
         self._timeout = timeout
+        self._downloads = downloads
         self._lock = threading.Lock()
 
         is_direct = direct or address.startswith("unix:")
@@ -202,17 +271,19 @@ class Peer:
         The server may then get the request twice, so it must be safe to repeat.
 
         Raises:
-            NetworkError: there was no response.
+            NetworkError: there was no whole response in time, or it was too large.
         """
         if timeout is None:
             timeout = self._timeout
 
         with self._lock:
+            deadline = min(time.monotonic() + timeout, _DEADLINE.get())
+
             # After a failure the connection is closed, so the second round is never repeated.
             while True:
                 is_reused = self._connection.sock is not None
                 try:
-                    return self._exchange(method, path, body, headers, timeout)
+                    return self._exchange(method, path, body, headers, deadline)
                 except (OSError, http.client.HTTPException) as error:
                     self._connection.close()
                     # A connection that the server has closed fails at once. A timeout means a slow server.
@@ -221,17 +292,20 @@ class Peer:
                         raise unanswered(self.address, error, self._proxy) from error
 
     def _exchange(
-        self, method: str, path: str, body: bytes, headers: Mapping[str, str], timeout: float
+        self, method: str, path: str, body: bytes, headers: Mapping[str, str], deadline: float
     ) -> Reply:
         """Send one request on the kept-alive connection, and read the whole response."""
         link = self._connection
+        if not self._downloads:
+            link.response_class = _responses_until(deadline)
+
         # `link.timeout` applies only to the next socket, so an open one is set as well.
-        link.timeout = timeout
+        link.timeout = _seconds_until(deadline)
         if link.sock is not None:
-            link.sock.settimeout(timeout)
+            link.sock.settimeout(link.timeout)
 
         response = self._send(link, method, path, body, headers)
-        content = response.read(MAX_ANSWER + 1)
+        content = _read_body(response)
         if len(content) > MAX_ANSWER:
             link.close()
             raise NetworkError(
@@ -299,6 +373,22 @@ class Peer:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.close()
+
+
+def _read_body(response: http.client.HTTPResponse) -> bytes:
+    """Read a body up to just beyond `MAX_ANSWER`, in pieces.
+
+    A single `read` would take a chunk whose stated size is negative to mean "everything that comes".
+    """
+    pieces: list[bytes] = []
+    size = 0
+    buffer = memoryview(bytearray(min(response.length or _PIECE_BYTES, _PIECE_BYTES)))
+
+    while size <= MAX_ANSWER and (count := response.readinto(buffer)):
+        pieces.append(bytes(buffer[:count]))
+        size += count
+
+    return b"".join(pieces)
 
 
 def unanswered(address: str, error: Exception, proxy: Proxy | None = None) -> NetworkError:

@@ -206,16 +206,18 @@ class AsyncPeer:
         """Send a POST request; see `request`."""
         return await self.request("POST", path, body, seconds=seconds)
 
-    async def request(self, method: str, path: str, body: bytes, *, seconds: float) -> tuple[int, bytes]:
+    async def request(
+        self, method: str, path: str, body: bytes, *, seconds: float, limit: int = _MAX_BODY
+    ) -> tuple[int, bytes]:
         """Send a request that is safe to repeat, and return the response's status and body.
 
         Raises:
-            NetworkError: there was no whole response within `seconds`.
+            NetworkError: there was no whole response within `seconds`, or it had more than `limit` bytes.
         """
 
         async def exchange() -> tuple[int, bytes]:
             async with self.stream(method, path, body) as response:
-                return response.status, await response.body(_MAX_BODY)
+                return response.status, await response.body(limit)
 
         try:
             async with asyncio.timeout(seconds):

@@ -11,6 +11,8 @@ a model's source.
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import logging
 import os
 import ssl
@@ -95,11 +97,15 @@ class FolderContext(ssl.SSLContext):
         return context
 
     def _trusted_issuers(self, folder: Path | None, host: str | None, *, is_server: bool) -> bytes:
-        """Return the issuers from the trust root that may vouch for the other end, as joined DER."""
+        """Return the issuers from the trust root that may vouch for the other end, as joined DER.
+
+        One that does not load is left out, so that it shuts out only its own host.
+        """
         if not folder or not self.issuers:
             return b""
 
-        issuers_by_host = self.issuers(folder)
+        listed = self.issuers(folder)
+        issuers_by_host = {name: issuer for name, issuer in listed.items() if is_loadable(issuer, name)}
         if is_server:
             return b"".join(issuers_by_host.values())
 
@@ -121,6 +127,28 @@ def listening() -> ssl.SSLContext:
 
     context.current()  # This fails now, and not at the first connection, if the files do not load.
     return context
+
+
+@functools.lru_cache(maxsize=256)
+def is_loadable(issuer: bytes, host: str) -> bool:
+    """Tell whether OpenSSL reads these bytes as exactly one certificate, and warn once if it does not."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    with contextlib.suppress(ssl.SSLError, ValueError):
+        context.load_verify_locations(cadata=issuer)
+
+        # Bytes after the certificate would keep the next host's issuer from being read.
+        if _is_one_der_value(issuer):
+            return True
+
+    _LOG.warning("the TLS issuer of %s cannot be read, so that host is not trusted", host)
+    return False
+
+
+def _is_one_der_value(data: bytes) -> bool:
+    """Tell whether the length that a DER value states is that of these bytes."""
+    length_bytes = data[1] & 0x7F
+    stated = int.from_bytes(data[2 : 2 + length_bytes], "big")
+    return len(data) == 2 + length_bytes + stated
 
 
 def _file_version(path: Path) -> tuple[int, int, int] | None:

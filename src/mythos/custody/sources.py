@@ -96,7 +96,7 @@ class HttpSource:
         try:
             peer = self._idle.pop()
         except IndexError:
-            peer = Peer(self._address, timeout=_SILENCE)
+            peer = Peer(self._address, timeout=_SILENCE, downloads=True)
 
         wanted = {"Range": f"bytes={start}-{start + length - 1}"}
         try:

@@ -42,9 +42,6 @@ from mythos.evidence.statement import act_name
 PAGE: Final = 4_096
 """Entries that are held in memory at once."""
 
-SAVE_INTERVAL_WHILE_READING: Final = 65_536
-"""During a long read, progress is saved after this many entries."""
-
 SAVE_AFTER_ENTRIES: Final = 1_024
 SAVE_AFTER_SECONDS: Final = 3_600.0
 """The cache is saved after this many entries or seconds, whichever comes first."""
@@ -125,7 +122,6 @@ class Monitor:
             since: how many acts the caller has already.
             accept: sees the result first, and raises to refuse it. The monitor then stays where it was, so a
                 fork that satisfies the policy but not the trust root does not become its history.
-                Only the progress of a long read (`_fetch_up_to`) is adopted before `accept` is asked.
 
         Raises:
             InconsistentError: the log does not continue what was read before.
@@ -153,10 +149,9 @@ class Monitor:
             if self._note is None:
                 self._load(self._origin)
 
-            note = self._reached_checkpoint()
-            if note is None:
+            if self._note is None:
                 return None
-            return Reading(note, self._frontier.copy(), self._acts[since:])
+            return Reading(self._note, self._frontier.copy(), self._acts[since:])
 
     def save(self) -> None:
         """Write the cache now, if it is behind. Raises `OSError` if that fails."""
@@ -172,10 +167,10 @@ class Monitor:
         """Return the index of everything that was read, and the checkpoint that covers it.
 
         Raises:
-            LogError: nothing was read yet, or reading has not reached that checkpoint.
+            LogError: nothing was read yet.
         """
         with self._lock:
-            note = self._reached_checkpoint()
+            note = self._note
             if note is None:
                 raise LogError("the log has not been read up to a checkpoint yet", code="unread")
 
@@ -185,14 +180,6 @@ class Monitor:
             self._indexed_acts = len(self._acts)
 
             return note, Index({**self._act_index.listed, **self._traffic.listed})
-
-    def _reached_checkpoint(self) -> Note | None:
-        """Return the last checkpoint, unless there is none or a long read stopped before reaching it."""
-        if self._note is None:
-            return None
-
-        checkpoint = Checkpoint.parse(self._note.text)
-        return self._note if checkpoint.size == self._frontier.size else None
 
     def _verify(self, note: Note) -> str:
         """Verify the log's signature and the quorum of cosignatures, and return the log's origin."""
@@ -236,7 +223,7 @@ class Monitor:
             return reading
 
         # Protocol 6.3, step 5: all new entries arrive, and they lead to the checkpoint's root.
-        frontier, new_acts, traffic = self._fetch_up_to(note, checkpoint)
+        frontier, new_acts, traffic = self._fetch_up_to(checkpoint)
         if frontier.root() != checkpoint.root:
             raise self._inconsistent(f"another root over {checkpoint.size} entries")
 
@@ -250,13 +237,11 @@ class Monitor:
         self._adopt(note, frontier, new_acts, traffic)
         return reading
 
-    def _fetch_up_to(
-        self, note: Note, checkpoint: Checkpoint
-    ) -> tuple[Frontier, list[tuple[int, bytes]], Index]:
-        """Fetch and hash the new entries. Return the frontier, the acts not yet adopted, and the traffic.
+    def _fetch_up_to(self, checkpoint: Checkpoint) -> tuple[Frontier, list[tuple[int, bytes]], Index]:
+        """Fetch and hash the new entries. Return the frontier, the new acts, and the traffic.
 
-        A long read adopts its progress from time to time, once the log has proven that it leads to the
-        checkpoint, so that an interruption does not lose it all. Otherwise the monitor's state is unchanged.
+        The monitor's state is unchanged. A checkpoint's time vouches only for entries that were read, so one
+        whose entries break off must leave no trace.
         """
         frontier = self._frontier.copy()
         traffic = self._traffic.copy()
@@ -268,12 +253,6 @@ class Monitor:
             if not entries:
                 raise self._inconsistent("entries are missing")
             new_acts += self._add_entries(entries, frontier, traffic)
-
-            unadopted_entries = frontier.size - self._frontier.size
-            if unadopted_entries >= SAVE_INTERVAL_WHILE_READING and frontier.size < checkpoint.size:
-                self._check_consistency(frontier.size, checkpoint.size, frontier.root(), checkpoint.root)
-                self._adopt(note, frontier.copy(), new_acts, traffic.copy())
-                new_acts = []
 
         return frontier, new_acts, traffic
 
@@ -374,7 +353,11 @@ class Monitor:
         if expected_origin and origin != expected_origin:
             return
 
+        # Earlier releases also saved a read that had not reached its checkpoint.
         frontier = Frontier.unpack(cache["size"], decode64(cache["edge"]))
+        if frontier.size != Checkpoint.parse(note.text).size:
+            return
+
         self._acts = [(index, decode64(entry)) for index, entry in cache["acts"]]
         self._traffic = Index({key: KeySummary(*summary) for key, summary in cache["traffic"].items()})
         self._origin = origin
