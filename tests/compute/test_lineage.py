@@ -63,16 +63,18 @@ def test_uncertainty_travels() -> None:
     assert (one.least, one.flop, one.most) == (700 + 9, 1010, 1300 + 10)
 
 
-def test_the_better_method_counts_and_then_the_later_word() -> None:
-    family = (
-        Family()
-        .spent("a", 1, method="hardware")
-        .spent("a", 2, method="declared")
-        .spent("a", 3, method="formula")
-    )
-    assert found(family, "a").flop == 2
-    assert found(family.spent("a", 4, method="counted").spent("a", 5, method="declared"), "a").flop == 4
-    assert found(family.spent("a", 6, method="counted"), "a").flop == 6
+def test_the_largest_figure_counts_whatever_comes_later() -> None:
+    family = Family().spent("a", 300, method="declared").spent("a", 3, method="declared")
+    assert found(family, "a").flop == 300
+    assert found(family.spent("a", 0, method="counted"), "a").flop == 300
+    assert found(family.spent("a", 400, method="hardware"), "a").flop == 400
+    assert found(family.spent("a", 400).spent("a", 400, method="formula"), "a").parts[0].method == "counted"
+    assert found(family.spent("a", 1, executed=900), "a").most == 900
+
+
+def test_a_converted_copy_counts_as_its_original() -> None:
+    family = Family().spent("folder", 1000, method="declared").spent("gguf", 0)
+    assert found(family.made("gguf", "quantise", "folder"), "gguf", "EU-GPAI").least == 1000
 
 
 def test_a_circle_is_hostile() -> None:

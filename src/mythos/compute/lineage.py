@@ -21,7 +21,7 @@ from mythos.compute.declare import untrained
 from mythos.errors import ComputeError
 from mythos.evidence.lineage import MARK, ORIGINAL, descents, model_names
 from mythos.evidence.predicates import Derivation, TrainingCompute
-from mythos.evidence.statement import Envelope
+from mythos.evidence.statement import Envelope, Statement
 from mythos.regimes import Counts
 from mythos.regimes.facts import Facts
 from mythos.units import Digest, Flop, exact
@@ -47,17 +47,22 @@ _BY_ROLE: Final[dict[str, Way]] = {
     "value": "auxiliary_models",
     "judge": "auxiliary_models",
 }
+_CONVERSION: Final = "quantise"
 _BY_KIND: Final[dict[str, Way]] = {"distil": "distillation_teacher", "synthetic": "generator_training"}
 _RULES_BY_INCLUSION: Final = ("not_counted", "unsettled", "unpublished", "counted")
 
 
 @dataclass(frozen=True, slots=True)
 class Edge:
-    """A link from a model to a parent. `way` is `ancestors` if the model inherits the parent's weights."""
+    """A link from a model to a parent. `way` is `ancestors` if the model inherits the parent's weights.
+
+    `is_copy` says that the model is the parent itself, with a watermark or in another format.
+    """
 
     parent: Digest
     role: str
     way: Way
+    is_copy: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,39 +87,62 @@ class Figure:
 
 @dataclass(frozen=True, slots=True)
 class Graph:
-    """The lineage graph: each model's parents, compute figure and name, by the digest of its weights."""
+    """The lineage graph: each model's parents, compute figure and name, by the digest of its weights.
+
+    Attributes:
+        figures: the largest figure that was logged for each model. A smaller one never corrects it.
+        other_figures: the remaining ones, in the order of the log.
+    """
 
     edges: Mapping[Digest, tuple[Edge, ...]]
     figures: Mapping[Digest, Figure]
     names: Mapping[Digest, str] = field(default_factory=dict[Digest, str])
+    other_figures: Mapping[Digest, tuple[Figure, ...]] = field(default_factory=dict[Digest, Any])
 
     @classmethod
     def of(cls, envelopes: Iterable[Envelope]) -> Graph:
-        """Build the graph from statements in log order. Of several figures, the most trusted wins."""
+        """Build the graph from envelopes in log order."""
+        return cls.of_statements((envelope.statement(), envelope.signers) for envelope in envelopes)
+
+    @classmethod
+    def of_statements(cls, statements: Iterable[tuple[Statement, Iterable[str]]]) -> Graph:
+        """Build the graph from statements in log order, each with the IDs of its signers."""
         edges: dict[Digest, tuple[Edge, ...]] = {}
-        figures: dict[Digest, Figure] = {}
+        logged: dict[Digest, list[Figure]] = {}
         copies: dict[Digest, Figure] = {}
         names: dict[Digest, str] = {}
-        for envelope in envelopes:
-            statement = envelope.statement()
+
+        for statement, signers in statements:
             names |= model_names(statement)
+
             for descent in descents(statement):
-                edge = Edge(descent.parent, descent.role, _way(descent.role, descent.kind))
+                is_mark = (descent.kind, descent.role) == (MARK, ORIGINAL)
+                is_copy = is_mark or descent.kind == _CONVERSION
+                edge = Edge(descent.parent, descent.role, _way(descent.role, descent.kind), is_copy)
                 edges[descent.child] = tuple(dict.fromkeys((*edges.get(descent.child, ()), edge)))
-                if (descent.kind, descent.role) == (MARK, ORIGINAL):
+                if is_mark:
                     at = Derivation.of(statement).derived_at
-                    copies[descent.child] = Figure(untrained(at, at), frozenset(envelope.signers))
+                    copies[descent.child] = Figure(untrained(at, at), frozenset(signers))
+
             for subject in statement.subjects:
                 if statement.act == TrainingCompute.NAME:
-                    figure = Figure(TrainingCompute.of(statement), frozenset(envelope.signers))
-                    previous = figures.get(subject.digest)
-                    if previous is None or method_rank(figure.claim.method) >= method_rank(
-                        previous.claim.method
-                    ):
-                        figures[subject.digest] = figure
+                    figure = Figure(TrainingCompute.of(statement), frozenset(signers))
+                    logged.setdefault(subject.digest, []).append(figure)
                 if statement.act in {Derivation.NAME, TrainingCompute.NAME}:
                     names.setdefault(subject.digest, subject.name)
-        return cls(edges, copies | figures, names)
+
+        largest = {weights: max(reversed(figures), key=_size) for weights, figures in logged.items()}
+        others = {
+            weights: tuple(figure for figure in figures if figure is not largest[weights])
+            for weights, figures in logged.items()
+        }
+        return cls(edges, copies | largest, names, others)
+
+    def every_figure(self, weights: Digest) -> tuple[Figure, ...]:
+        """All figures about these weights, the largest first."""
+        if weights not in self.figures:
+            return ()
+        return (self.figures[weights], *self.other_figures.get(weights, ()))
 
     def parents(self, weights: Digest) -> tuple[Edge, ...]:
         """The edges to the direct parents of these weights."""
@@ -135,8 +163,8 @@ class Graph:
         """Map each ancestor to the ways it contributed, nearest first, starting with the weights.
 
         An ancestor counts as own training if it is linked only through weights and the same party signed its
-        measured compute: it is an earlier stage in the same model's life cycle. A watermarked copy counts
-        exactly as its original does.
+        measured compute: it is an earlier stage in the same model's life cycle. A watermarked or converted
+        copy counts exactly as its original does.
 
         Raises:
             ComputeError: the statements say that something among them is its own ancestor.
@@ -148,7 +176,7 @@ class Graph:
             raise ComputeError(
                 "the lineage has a cycle", expected="parents that came before", found=cycle[:300]
             ) from error
-        if [edge.role for edge in self.parents(weights)] == [ORIGINAL]:
+        if [edge.is_copy for edge in self.parents(weights)] == [True]:
             return {weights: frozenset({"later_training"}), **self.ways(self.parents(weights)[0].parent)}
         stages = any(edge.way == "ancestors" for edge in self.parents(weights))
         ways: dict[Digest, set[Way]] = {weights: {"later_training" if stages else "own_training"}}
@@ -167,10 +195,9 @@ class Graph:
         return {digest: frozenset(reached) for digest, reached in ways.items()}
 
     def _same_party(self, one: Digest, other: Digest) -> bool:
-        a, b = self.figures.get(one), self.figures.get(other)
-        return (
-            a is not None and b is not None and b.claim.method != "declared" and bool(a.signers & b.signers)
-        )
+        signers = {signer for figure in self.every_figure(one) for signer in figure.signers}
+        measured = (figure for figure in self.every_figure(other) if figure.claim.method != "declared")
+        return any(figure.signers & signers for figure in measured)
 
 
 @dataclass(frozen=True, slots=True)
@@ -269,8 +296,13 @@ def _way(role: str, kind: str) -> Way:
 
 
 def method_rank(method: str) -> int:
-    """Rank a counting method. Of several figures for one model, the latest of the highest rank is used."""
+    """Rank a counting method by how far it can be trusted."""
     return _METHODS_BY_TRUST.index(method) if method in _METHODS_BY_TRUST else -1
+
+
+def _size(figure: Figure) -> tuple[int, bool, int]:
+    """Order figures by size. Of two equal ones, the complete one counts, and then the better method."""
+    return figure.claim.model_flop, figure.claim.complete, method_rank(figure.claim.method)
 
 
 def _rule(counts: Counts, way: Way, facts: Facts) -> str:
@@ -296,7 +328,10 @@ def _part(graph: Graph, digest: Digest, way: Way, rule: str, figure: Figure | No
     if figure is None:
         most = Flop(0) if rule == "not_counted" else None
         return Part(digest, name, way, rule, "unknown", None, Flop(0), most)
-    least, stated, most_of = figure.bounds(counts.recomputation)
+
+    # Each bound is the largest that any figure gives: a smaller figure may have more recomputation.
+    bounds = [each.bounds(counts.recomputation) for each in graph.every_figure(digest)]
+    least, stated, most_of = map(max, zip(*bounds, strict=True))
     return Part(
         digest,
         name,

@@ -47,7 +47,12 @@ from mythos.units import Digest, Instant
 _MIN_COSIGNERS: Final = 2
 """The number of cosigners that a grant needs before it is trusted."""
 
-_CUSTODY_ACTS: Final = KINDS | {"trust-root", "seal", "determination", "dataset-admitted", "incident"}
+_LINEAGE_ACTS: Final = frozenset({"derivation", "training-compute"})
+"""The statements from which an approver adds up a model's training compute."""
+
+_CUSTODY_ACTS: Final = (
+    KINDS | _LINEAGE_ACTS | {"trust-root", "seal", "determination", "dataset-admitted", "incident"}
+)
 _LOG: Final = logging.getLogger(__name__)
 _P = TypeVar("_P", bound=Predicate)
 

@@ -31,6 +31,11 @@ class LineageEdge:
     kind: str
 
 
+def marked_for(hub: str) -> str:
+    """Return the words with which the derivation of a watermarked copy begins to describe it."""
+    return f"a copy marked for the hub {hub} ("
+
+
 def descents(statement: Statement) -> list[LineageEdge]:
     """Return an edge from each parent of a derivation to each subject; none for other statements."""
     if statement.act != Derivation.NAME:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from mythos.evidence.canonical_json import Json
-from mythos.evidence.lineage import MARK, ORIGINAL, model_names
+from mythos.evidence.lineage import MARK, ORIGINAL, marked_for, model_names
 from mythos.evidence.predicates import Derivation, ModelIdentity
 from mythos.evidence.predicates.weights import Parent
 from mythos.evidence.statement import Statement, Subject
@@ -22,7 +22,7 @@ def statements_about(copy: Copy, manifest: Json, log: Iterable[Statement], now: 
     """
     identities = [ModelIdentity.of(one) for one in log if copy.original in model_names(one)]
     name = identities[-1].name if identities else copy.name
-    description = f"a copy marked for the hub {copy.hub} ({SCHEME})"
+    description = f"{marked_for(copy.hub)}{SCHEME})"
     derivation = Derivation(MARK, (Parent(copy.original, ORIGINAL),), description, now)
     statements = [derivation.statement(Subject(name, copy.weights))]
     if identities:
