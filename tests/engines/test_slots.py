@@ -7,8 +7,9 @@ SYSTEM = "You are the assistant of a shop. " * 9
 
 
 def used(slots: Slots, tenant: str, prompt: str) -> tuple[int, bool]:
-    with slots.take(tenant, prompt) as taken:
-        return taken
+    with slots.take(tenant, prompt) as slot:
+        slot.report_filled()
+        return slot.number, slot.may_reuse_cache
 
 
 def test_each_conversation_of_a_tenant_finds_its_own_slot_again() -> None:
@@ -35,7 +36,7 @@ def test_a_prompt_of_another_tenant_is_never_known() -> None:
 def test_a_slot_is_one_request_s_at_a_time() -> None:
     slots = Slots(2)
     with slots.take("acme", SYSTEM) as one, slots.take("acme", SYSTEM) as other:
-        assert {one, other} == {(0, False), (1, False)}
+        assert {one.number, other.number} == {0, 1}
         with pytest.raises(EngineError, match="more requests than slots"), slots.take("acme"):
             pytest.fail("a third turn")
 
@@ -44,7 +45,30 @@ def test_a_slot_is_one_request_s_at_a_time() -> None:
 def test_busy_slots_stay_together_unless_that_loses_a_long_cached_prompt(length, expected) -> None:
     slots = Slots(4)
     for tenant in "abcd":
-        with slots.take(tenant, tenant * length):
-            pass
+        used(slots, tenant, tenant * length)
     with slots.take("a", "a" * length) as first, slots.take("d", "d" * length) as second:
-        assert (first, second) == ((0, True), expected)
+        assert (first.number, first.may_reuse_cache) == (0, True)
+        assert (second.number, second.may_reuse_cache) == expected
+
+
+@pytest.mark.parametrize(("tenant", "may_reuse"), [("acme", True), ("other", False)])
+def test_a_refused_request_leaves_the_cache_to_its_owner(tenant, may_reuse) -> None:
+    slots = Slots(1)
+    used(slots, "acme", SYSTEM)
+    with slots.take("other", SYSTEM) as slot:
+        slot.report_refused()
+    assert used(slots, tenant, SYSTEM) == (0, may_reuse)
+
+
+@pytest.mark.parametrize(
+    ("unreported", "tenant", "may_reuse"),
+    [("other", "acme", False), ("other", "other", False), ("acme", "acme", True), ("acme", "other", False)],
+)
+def test_a_cache_that_may_hold_either_tenants_prompt_belongs_to_neither(
+    unreported, tenant, may_reuse
+) -> None:
+    slots = Slots(1)
+    used(slots, "acme", SYSTEM)
+    with pytest.raises(TimeoutError), slots.take(unreported, SYSTEM):
+        raise TimeoutError
+    assert used(slots, tenant, SYSTEM) == (0, may_reuse)

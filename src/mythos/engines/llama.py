@@ -226,15 +226,23 @@ class Llama:
 
         # Progress and timings put the token counts into the chunks, so that a cancelled answer has them too.
         request = request | {"stream": True, "return_progress": True, "timings_per_token": True}
-        try:
-            with self._slots.take(tenant, conversation) as (slot, may_reuse_cache):
-                request["id_slot"] = slot
-                request["cache_prompt"] = may_reuse_cache
+        with self._slots.take(tenant, conversation) as slot:
+            request["id_slot"] = slot.number
+            request["cache_prompt"] = slot.may_reuse_cache
+            try:
                 self._server.handle_completions(request, collector)
-        except (RuntimeError, ValueError, TypeError) as error:
-            return Failure("invalid_request", str(error)[:_MAX_MESSAGE_CHARACTERS])
+            except (RuntimeError, ValueError, TypeError) as error:
+                outcome = Failure("invalid_request", str(error)[:_MAX_MESSAGE_CHARACTERS])
+            else:
+                outcome = collector.result()
 
-        return collector.result()
+            # The library reports progress as soon as it has dropped what the prompt does not share.
+            if collector.has_progress:
+                slot.report_filled()
+            elif isinstance(outcome, Failure) and outcome.code != "engine_failure":
+                slot.report_refused()
+
+        return outcome
 
     def _embed(self, inputs: list[Any], emit: Emit) -> Finish | Failure:
         """Emit one line with a vector for each input, which is a text or a list of tokens."""
@@ -278,6 +286,7 @@ class _ChunkCollector:
         self._reader = reader
         self._alternatives = alternatives
 
+        self.has_progress = False
         self._prompt_tokens = 0
         self._cached_tokens = 0
         self._generated_tokens = 0
@@ -303,6 +312,7 @@ class _ChunkCollector:
         if not chunk.get("choices"):
             return False
 
+        self.has_progress = True
         choice = chunk["choices"][0]
         self._finish_reason = choice["finish_reason"]
         self._generated_tokens = chunk["timings"]["predicted_n"]

@@ -1,12 +1,14 @@
 """Choose the llama.cpp slot that answers a request, so that only one tenant reuses its prompt cache.
 
 A cached prefix is answered faster, which would reveal what another tenant asked. Each slot caches one
-conversation, which belongs to the tenant that used the slot last.
+conversation, and a cache belongs to the tenant whose prompt last filled it. A request that llama.cpp refuses
+fills nothing. If it is not known whether a request filled the slot, no other tenant's cache is trusted there.
 """
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import threading
 from collections.abc import Generator
 from typing import Final, NamedTuple
@@ -25,6 +27,33 @@ class _Cached(NamedTuple):
 
     tenant: str = ""
     prompt: str = ""
+    filled_at: int = 0  # counts up, so that the lowest has been unused for longest
+
+
+class Slot:
+    """The slot that one request holds. Its holder reports what the request did to the cache, if it knows.
+
+    Attributes:
+        number: the slot's number in llama.cpp.
+        may_reuse_cache: whether the cache holds nothing but this tenant's prompts.
+    """
+
+    def __init__(self, number: int, before: _Cached, requested: _Cached) -> None:
+        self.number = number
+        self.may_reuse_cache = bool(requested.tenant) and before.tenant == requested.tenant
+        self._before = before
+        self._requested = requested
+
+        # Until there is a report, the cache may hold the earlier prompt or the new one.
+        self.cached = requested if self.may_reuse_cache else _Cached()
+
+    def report_filled(self) -> None:
+        """Note that llama.cpp has begun to compute the prompt, and so has dropped the earlier one."""
+        self.cached = self._requested
+
+    def report_refused(self) -> None:
+        """Note that llama.cpp refused the request before it touched the cache."""
+        self.cached = self._before
 
 
 class Slots:
@@ -33,11 +62,12 @@ class Slots:
     def __init__(self, count: int) -> None:
         self._lock = threading.Lock()
         self._all = frozenset(range(count))
-        self._free = dict.fromkeys(range(count), _Cached())  # the longest unused comes first
+        self._free = dict.fromkeys(range(count), _Cached())
+        self._request_numbers = itertools.count(1)
 
     @contextlib.contextmanager
-    def take(self, tenant: str, prompt: str = "") -> Generator[tuple[int, bool]]:
-        """Return a free slot, and whether its cache belongs to the same tenant and may be reused.
+    def take(self, tenant: str, prompt: str = "") -> Generator[Slot]:
+        """Hold a free slot for the block.
 
         The slot whose conversation `prompt` continues is preferred. A new conversation replaces the least
         recently used one. This never waits, so the caller must admit no more requests than there are slots.
@@ -47,15 +77,16 @@ class Slots:
                 raise EngineError("more requests than slots")
 
             reusable = self._reusable_characters(tenant, prompt)
-            slot = self._best_for_cache(prompt, reusable)
-            slot = self._beside_busy(slot, reusable)
-            del self._free[slot]
+            number = self._best_for_cache(prompt, reusable)
+            number = self._beside_busy(number, reusable)
+            requested = _Cached(tenant, prompt, next(self._request_numbers))
+            slot = Slot(number, self._free.pop(number), requested)
 
         try:
-            yield slot, slot in reusable
+            yield slot
         finally:
             with self._lock:
-                self._free[slot] = _Cached(tenant, prompt)
+                self._free[number] = slot.cached
 
     def _reusable_characters(self, tenant: str, prompt: str) -> dict[int, int]:
         """For each free slot of this tenant, count how much of the prompt it has cached."""
@@ -79,7 +110,7 @@ class Slots:
             if reusable[best_slot] * _PREFIX_DIVISOR > len(prompt):
                 return best_slot
 
-        return next(iter(self._free))
+        return min(self._free, key=lambda slot: self._free[slot].filled_at)
 
     def _beside_busy(self, chosen: int, reusable: dict[int, int]) -> int:
         """Prefer a neighbour of a busy slot: the library computes only consecutive slots in one pass."""

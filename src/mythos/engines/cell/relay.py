@@ -19,10 +19,10 @@ from mythos.engines.abilities import find_abilities
 from mythos.engines.cell.arguments import option_value
 from mythos.engines.cell.claims import ClaimDecoder, with_token_claims
 from mythos.engines.cell.fields import RefusedFieldError, allowed, encode_escaped
-from mythos.engines.frames import LIMIT, Abilities, Body, DeltaFrame, EngineLoad, Frame
+from mythos.engines.frames import LIMIT, Abilities, AnswerFrame, Body, DeltaFrame, EngineLoad, Frame
 from mythos.engines.generation import top_logprobs
 from mythos.engines.openai_client import OpenAIClient
-from mythos.engines.openai_wire import StreamDecoder
+from mythos.engines.openai_wire import Json, StreamDecoder
 from mythos.engines.slots import Slots
 from mythos.engines.templates import ControlTokens
 from mythos.errors import NetworkError
@@ -51,10 +51,7 @@ class Relay(OpenAIClient):
         self._control = control
         self._turns = asyncio.Semaphore(recipe.slots)
         self._request_count = 0  # those that run, and those that wait for a turn
-
-        # Only llama-server needs these.
         self._slots = Slots(recipe.slots)
-        self._tenant_by_slot: dict[int, str] = {}  # whose prompt a slot's cache is sure to hold
 
     async def abilities(self) -> Abilities:
         """Find out what the server can do. Call this once, before any tenant's request."""
@@ -125,17 +122,18 @@ class Relay(OpenAIClient):
         else:
             decoder = StreamDecoder(tools=offers_tools)
 
-        last_frame: Mapping[str, Any] = {}
-        async with self._wait_for_turn(), self._slot(body) as (slot_fields, keep_cache):
-            replies = self._answer(api, request | slot_fields, decoder)
+        async with self._wait_for_turn():
+            if self._recipe.server == "llamacpp":
+                replies = self._answer_in_slot(api, request, decoder, body.get("tenant", ""))
+            else:
+                replies = self._answer(api, request, decoder)
+
+            last_frame: Mapping[str, Any] = {}
             async with contextlib.aclosing(replies):
                 async for reply in replies:
                     last_frame = reply
                     if reply["kind"] in {"started", "delta"}:
                         send(reply)
-
-            if last_frame["kind"] == "done":
-                keep_cache()
 
         return last_frame
 
@@ -166,30 +164,26 @@ class Relay(OpenAIClient):
         finally:
             self._request_count -= 1
 
-    @contextlib.asynccontextmanager
-    async def _slot(self, body: Body) -> AsyncGenerator[tuple[Frame, Callable[[], None]]]:
-        """Choose a llama-server slot whose cache only the same tenant reuses: it has no `cache_salt`.
+    async def _answer_in_slot(
+        self, api: str, request: Json, decoder: StreamDecoder, tenant: str
+    ) -> AsyncGenerator[AnswerFrame]:
+        """Answer in a llama-server slot whose cache only the same tenant reuses: it has no `cache_salt`."""
+        texts = [str(message.get("content")) for message in request.get("messages", ())]
+        prompt = "\n".join(texts) or str(request.get("prompt"))
 
-        With a shared cache, the speed of an answer would tell one tenant what another has asked.
-        Yields the fields that select the slot, and a function to call once the request has succeeded.
-        """
-        if self._recipe.server != "llamacpp":
-            yield {}, lambda: None
-            return
+        with self._slots.take(tenant, prompt) as slot:
+            request = request | {"id_slot": slot.number, "cache_prompt": slot.may_reuse_cache}
+            has_started = False
 
-        tenant = body.get("tenant", "")
-        texts = [str(message.get("content")) for message in body.get("messages", ())]
-        prompt = "\n".join(texts) or str(body.get("prompt"))
+            async with contextlib.aclosing(self._answer(api, request, decoder)) as frames:
+                async for frame in frames:
+                    if frame["kind"] in {"delta", "done"}:
+                        slot.report_filled()
+                    elif not has_started and _is_refused_unread(frame, request):
+                        slot.report_refused()
 
-        with self._slots.take(tenant, prompt) as (slot, was_this_tenants):
-            # After a failed request, the slot may still hold the prompt of the previous tenant.
-            cached_tenant = self._tenant_by_slot.pop(slot, None)
-            may_reuse_cache = cached_tenant == tenant and was_this_tenants
-
-            def keep_cache() -> None:
-                self._tenant_by_slot[slot] = tenant
-
-            yield {"id_slot": slot, "cache_prompt": may_reuse_cache}, keep_cache
+                    has_started = True
+                    yield frame
 
     async def _read(
         self, response: Response, request: Frame, decoder: StreamDecoder, /
@@ -216,6 +210,17 @@ class Relay(OpenAIClient):
         except NetworkError:
             prompt_tokens = []  # the auditor reports the answer as incomplete
         return decoder.feed_whole(answer, prompt_tokens)
+
+
+def _is_refused_unread(first_frame: AnswerFrame, request: Json) -> bool:
+    """Tell whether llama-server refused a request before it computed any of the prompt."""
+    if first_frame["kind"] != "failed":
+        return False
+
+    # Without a stream, the status comes after the answer, and can be about that answer.
+    if first_frame["code"] == "invalid_request":
+        return request["stream"]
+    return first_frame["code"] == "context_length_exceeded"
 
 
 def _refuse_what_transformers_ignores(body: Body) -> None:
