@@ -103,10 +103,10 @@ def test_the_dossier_counts_only_the_revocations_that_the_services_obey(staged):
     grant = estate.grant()
     estate.log(Revocation(grant, "spite", estate.now, binds_hub=True), "auditor")
     answers = estate.dossier()
-    assert (answers["revoked"][:11], answers["reach"][:15]) == ("Not revoked", "Granted to host")
+    assert (answers["revoked"][:11], answers["reach"][:15]) == ("Not revoked", "Granted to Oper")
     estate.revoke("owner", grant)
     estate.grant()
-    assert estate.dossier()["revoked"].endswith("Other grants have not ended, to: host.")
+    assert estate.dossier()["revoked"].endswith("Other grants have not ended, to: Operator (hub “host”).")
 
 
 @pytest.mark.slow
@@ -193,6 +193,7 @@ def test_lists_and_the_verifier_say_what_revoke_said(estate, tmp_path):
         f"REVOKED: grant {grant.hex[:12]} to host: 'licence withdrawn'. A lease can still run until {until}.",
         f"REVOKED: grant {unused.hex[:12]} to host: 'licence withdrawn'. No key share was ever released under it.",
         "grants that have not ended: none",
+        "audit: The model's answers have never been audited.",
     ]
     confirmed = estate.now
     estate.wait(LEASE + 121)

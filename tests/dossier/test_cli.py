@@ -90,6 +90,8 @@ def test_show_gives_one_document(run: Run) -> None:
         "revoked",
         "compute",
         "missing",
+        "audit",
+        "concern",
     }
     assert [r["state"] for r in told["reach"]] == ["wiped"]
     assert told["clear_until"] is None

@@ -48,7 +48,7 @@ def test_with_attested_hardware_the_premise_is_the_hardware(story, passport, dos
     asking(version=3, hardware=["tokyo"], hub={"country": "JP"})
     story.release(story.grant())
     said, page = answers(passport(story)), render(dossier(story), audience="all")
-    assert "in JP" in said["place"]
+    assert "in Japan" in said["place"]
     assert "attested hardware" in said["reach"]
     assert "administrator" not in said["reach"] + said["basis"]
     assert "No hardware attests" not in page

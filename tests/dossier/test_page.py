@@ -35,7 +35,7 @@ class Page(HTMLParser):
         self.tags: Counter[str] = Counter()
         self.attributes: list[tuple[str, str, str]] = []
         self.words: list[str] = []
-        self.feed(page)
+        self.feed(re.sub(r'<span class="date">([\d-]+)</span>', r"\1", page))
         self.close()
         assert self.open == []
 
@@ -78,6 +78,7 @@ def test_verdicts_come_first_and_what_is_not_proven_stands_there(story: Story, d
     read = safe(render(dossier(story), audience="all"))
     sections = [value for tag, name, value in read.attributes if tag == "section" and name == "id"]
     assert sections == [
+        "summary",
         "verdicts",
         "law",
         "map",
@@ -95,7 +96,7 @@ def test_verdicts_come_first_and_what_is_not_proven_stands_there(story: Story, d
         "The log holds no revocation up to 2026-11-23 09:11:01 UTC, the last witnessed time. One made while"
         in seen
     )
-    assert "Readable at hub-host until 2026-11-23 10:09:00 UTC." in seen
+    assert "Readable at Regional Hub KK (hub “hub-host”) until 2026-11-23 10:09:00 UTC." in seen
     assert "1.61 × 10²¹ FLOP (declared; method declared, convention 6nd)." in seen
     assert "最後に確認された2026-11-23 09:11:01 UTCまで、ログに取消しの記録はない。" in seen
     assert "That no other copy exists." in seen
@@ -291,7 +292,7 @@ def test_a_real_browser_shows_it_without_network_script_or_complaint(
     assert "CONSOLE" not in logged
     assert asked == []
     read = Page(shown)
-    assert read.tags["section"] == 11
+    assert read.tags["section"] == 12
     assert read.tags["script"] + read.tags["img"] == 0
     printed = tmp_path / "dossier.pdf"
     visit(page, f"--print-to-pdf={printed}", "--no-pdf-header-footer")

@@ -35,7 +35,7 @@ def _imports(path):
 
 def test_the_verifier_is_exactly_these_files():
     assert set(verifier.MODULES) == {
-        "proof_errors.py", "units.py", *(f"evidence/{name}.py" for name in ("canonical_json", "completeness", "grants", "hardware_kinds", "index", "merkle", "note", "policy", "policy_file", "prover", "statement", "trust", "trust_fields", "trust_platforms", "trust_rotation", "verify", "verify_common", "verify_dossier", "verify_log", "verify_receipt", "verify_report")),
+        "proof_errors.py", "units.py", *(f"evidence/{name}.py" for name in ("canonical_json", "completeness", "grants", "hardware_kinds", "index", "merkle", "note", "oversight", "policy", "policy_file", "prover", "statement", "trust", "trust_fields", "trust_platforms", "trust_rotation", "verify", "verify_common", "verify_dossier", "verify_log", "verify_receipt", "verify_report")),
     }  # fmt: skip
 
 

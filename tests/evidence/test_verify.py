@@ -53,6 +53,7 @@ def test_a_whole_life_verifies():
     report = _verify(samples.dossier(LIFE))
     document = report.to_dict()
     assert [(grant["state"], grant["closed"]) for grant in document.pop("grants")] == [("expired", True)]
+    assert (len(document.pop("audits")), len(document.pop("incidents"))) == (1, 2)
     assert document == {
         "verified": True,
         "kind": "dossier",

@@ -17,6 +17,7 @@ from mythos.evidence import receipt
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import encode64
+from mythos.evidence.oversight import WITHDRAWAL
 from mythos.evidence.predicates import Incident, ReceiptBatch, Usage
 from mythos.evidence.statement import Subject
 from mythos.hub.backends.seeds import SeedKeys, epoch_of
@@ -27,7 +28,7 @@ from mythos.watch.answers import CheckedAnswer
 from mythos.watch.audit import Result, Scope, conclude, draw, recheck, scope_of
 from mythos.watch.history import History
 from mythos.watch.hub_client import read_transcript
-from mythos.watch.incidents import WITHDRAWAL, standing
+from mythos.watch.incidents import standing
 from mythos.watch.leak import Assumptions, estimate
 from mythos.watch.margins import pooled, score
 

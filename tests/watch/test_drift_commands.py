@@ -2,7 +2,6 @@
 
 import json
 import random
-from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -14,14 +13,15 @@ from tests.watch.test_incidents import between_rounds
 from mythos.cli import cli
 from mythos.console.audits_page import audits_page
 from mythos.console.visitor import Visitor
+from mythos.dossier.acts import Act
 from mythos.errors import InputError, LogError
 from mythos.evidence.client import LogClient
+from mythos.evidence.oversight import DRIFT, DRIFT_SUITE, HARMLESS, REPORT
 from mythos.evidence.predicates import Audit, Incident
-from mythos.evidence.statement import Envelope
+from mythos.evidence.statement import Envelope, Subject
 from mythos.model.encoder import export_encoder
 from mythos.units import Digest, Instant
 from mythos.watch.drift.topics import Topics
-from mythos.watch.incidents import DRIFT, DRIFT_SUITE, HARMLESS, REPORT
 from mythos.weights import identify
 
 
@@ -125,7 +125,9 @@ def test_from_a_declared_end_use_to_a_reviewed_alarm(own, tiny, tmp_path, monkey
 
 def test_the_page_shows_an_alarm_with_its_topics_until_it_is_reviewed():
     def act(predicate):
-        return SimpleNamespace(index=7, leaf=leaf, predicate=predicate.to_dict(), organisations=["a"])
+        return Act(
+            7, leaf, predicate.NAME, (Subject("model", leaf),), predicate.to_dict(), ("a+1",), ("a",), ""
+        )
 
     leaf = Digest.of(b"")
     checks = [act(Audit("host", DRIFT_SUITE, (), 9, 9, DRIFT, None, WHEN))]

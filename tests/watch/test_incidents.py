@@ -12,12 +12,15 @@ from tests.watch.audited import audited
 from mythos.cli import watch
 from mythos.console.audits_page import audits_page
 from mythos.console.visitor import Visitor
+from mythos.dossier.acts import Act
 from mythos.errors import InputError
+from mythos.evidence.oversight import WITHDRAWAL
 from mythos.evidence.predicates import Audit, Incident
+from mythos.evidence.statement import Subject
 from mythos.regimes import shipped
 from mythos.units import Digest, Instant
 from mythos.watch.audit import VERDICTS
-from mythos.watch.incidents import WITHDRAWAL, deadlines
+from mythos.watch.incidents import deadlines
 
 
 def test_deadlines_follow_the_date_and_the_determination():
@@ -108,7 +111,9 @@ def test_the_page_keeps_alarms_visible_and_names_as_text():
             "tokens": 713,
         }
         predicate |= dict.fromkeys(("auditedAt", "reportedAt"), str(WHEN))
-        return SimpleNamespace(index=7, leaf=Digest.of(b""), predicate=predicate, organisations=["<i>"])
+        return Act(
+            7, Digest.of(b""), "incident", (Subject("model", Digest.of(b"")),), predicate, (), ("<i>",), ""
+        )
 
     audits = [act(verdict) for verdict in ("<i>", *reversed(VERDICTS))]
     incidents = [act("changed-model"), act("hub-unreachable"), act("engine-ended")]
@@ -125,8 +130,8 @@ def test_the_page_is_not_green_without_evidence_and_only_the_auditor_withdraws()
     def page(verdict, withdrawn_by):
         def act(predicate, signer="auditor+1"):
             leaf = Digest.of(getattr(predicate, "kind", "").encode())
-            return SimpleNamespace(
-                index=7, leaf=leaf, predicate=predicate.to_dict(), organisations=[], signers=[signer]
+            return Act(
+                7, leaf, predicate.NAME, (Subject("model", leaf),), predicate.to_dict(), (signer,), (), ""
             )
 
         alarm = act(Incident("changed-model", "critical", "host", "", (), WHEN, WHEN))

@@ -59,8 +59,8 @@ def command(
 ) -> None:
     r"""Verify PATH: a dossier.json, a receipt, a proof of `mythos connect`, or a log directory.
 
-    "Verified" means that the evidence is genuine and complete. A revoked grant is reported below that line,
-    and does not change the exit status, which is 1 on failure.
+    "Verified" means that the evidence is genuine and complete. Incidents, revoked grants and audits are
+    reported below that line. They do not change the exit status, which is 1 on failure.
 
     \b
     mythos verify dossier.json --policy trust.policy
@@ -89,7 +89,7 @@ def command(
         report, receipt = check_proof(path, policy_path, now=int(time.time()))
         if report.verified and "response" not in receipt["leaf"]["commitments"]:
             say(WEAKER)
-        _show_report(receipt, report, erasure, {"receipt": receipt})
+        _show_report(path, receipt, report, erasure, {"receipt": receipt})
     else:
         report = check_path(path, policy_path, answer, now=int(time.time()), request=request)
         is_receipt = report.verified and report.kind == "receipt"
@@ -97,7 +97,7 @@ def command(
             unchecked = [name for name, file in (("--request", request), ("--answer", answer)) if not file]
             say(f"not checked: {' and '.join(unchecked)}")
         receipt = strict_json.loads(path.read_bytes()) if is_receipt else dict[str, Any]()
-        _show_report(receipt, report, erasure, {})
+        _show_report(path, receipt, report, erasure, {})
     if not report.verified:
         sys.exit(1)
 
@@ -111,18 +111,31 @@ def _is_proof(path: Path) -> bool:
         return file.read(len(start)) == start
 
 
-def _show_report(receipt: dict[str, Any], report: Report, erasure: Path | None, more: dict[str, Any]) -> None:
+def _show_report(
+    path: Path, receipt: dict[str, Any], report: Report, erasure: Path | None, more: dict[str, Any]
+) -> None:
     lines = [f"{p.where}: {p.message} [{p.code}]" for p in report.told]
     if report.verified:
         cosigners = f"cosigned by {', '.join(report.witnesses) or 'nobody'}"
         lines = [f"verified: {report.kind}, {report.acts} acts in a log of {report.size}, {cosigners}"]
-        lines += _ended_grants(report)
+        lines += _standing(report, path)
     document = report.to_dict() | more
     if report.verified and report.kind == "receipt":
         _describe_receipt(receipt, report, erasure, lines, document)
     elif report.verified and erasure:
         raise InputError("--erasure goes with a receipt", found=report.kind)
     emit(document, "\n".join(lines))
+
+
+def _standing(report: Report, path: Path) -> list[str]:
+    """List what a reader must know although the evidence is genuine, with the alarms first."""
+    if report.kind == "receipt":
+        return []
+
+    from mythos.dossier.standing import standing_lines
+
+    concerns, audits = standing_lines(report, path)
+    return [*concerns, *_ended_grants(report), *audits]
 
 
 def _ended_grants(report: Report) -> list[str]:

@@ -8,9 +8,9 @@ from typing import Final
 from mythos.console.page import render
 from mythos.console.visitor import Visitor
 from mythos.dossier.acts import Act
+from mythos.dossier.parties import watch_acts
+from mythos.evidence.oversight import DRIFT, DRIFT_SUITE, reviews
 from mythos.watch.drift.evidence import clusters_in
-from mythos.watch.history import key_name
-from mythos.watch.incidents import DRIFT, DRIFT_SUITE, HARMLESS, REPORT, WITHDRAWAL
 
 _TONES: Final = {
     "licensed-model": "clear",
@@ -31,23 +31,9 @@ _SHOWN: Final = 24
 def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visitor) -> bytes:
     """Render the latest verdicts on model and end use, then alarms and audits, newest first."""
     alarms = [act for act in incidents if act.predicate["kind"] in _TONES]
-    reports = (act.predicate for act in incidents if act.predicate["kind"] == REPORT)
-    states = {
-        leaf: "harmless" if report["description"].endswith(HARMLESS) else "reported"
-        for report in reports
-        for leaf in report["acts"]
-    }
-    withdrawn = {
-        str(alarm.leaf): alarm
-        for act in incidents
-        if act.predicate["kind"] == WITHDRAWAL
-        for alarm in alarms
-        if str(alarm.leaf) in act.predicate["acts"] and _signers(alarm) & _signers(act)
-    }
-    states |= dict.fromkeys(withdrawn, "withdrawn")
-    withdrawn_audits = {
-        (alarm.predicate["kind"], alarm.predicate["reportedAt"]) for alarm in withdrawn.values()
-    }
+    states = {str(leaf): review for leaf, review in reviews(watch_acts(incidents)).items()}
+    withdrawn = [alarm for alarm in alarms if states.get(str(alarm.leaf)) == "withdrawn"]
+    withdrawn_audits = {(alarm.predicate["kind"], alarm.predicate["reportedAt"]) for alarm in withdrawn}
 
     def result(audit: Act) -> str:
         verdict = audit.predicate["verdict"]
@@ -77,7 +63,3 @@ def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visito
         DRIFT=DRIFT,
         SHOWN=_SHOWN,
     )
-
-
-def _signers(act: Act) -> set[str]:
-    return set(map(key_name, act.signers))

@@ -1,7 +1,7 @@
 """Render dossier.html: a printable page for lawyers, without scripts or network requests.
 
-It shows the verdicts, their evidence, the fields that laws require, and finally what is not proven. The page
-depends only on the dossier, so anyone with dossier.json can regenerate it instead of trusting it.
+It shows a summary, the verdicts, their evidence, the fields that laws require, and what is not proven. The
+page depends only on the dossier, so anyone with dossier.json can regenerate it instead of trusting it.
 """
 
 from __future__ import annotations
@@ -13,11 +13,16 @@ from mythos._base import strict_json
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.build import Dossier
 from mythos.dossier.forms import answer, forms, shown_to
-from mythos.dossier.passport import Level, Passport, facts, level, when
+from mythos.dossier.parties import names_in
+from mythos.dossier.passport import Level, Passport, determinations, facts, level, when
+from mythos.dossier.summary import summary
 from mythos.dossier.values import total
-from mythos.dossier.verdicts import determinations, exposed_hubs, for_readers
-from mythos.regimes.verdict import NOT_APPLYING
+from mythos.dossier.verdicts import CONCERN, exposed_hubs, for_readers
+from mythos.regimes.pack import shipped
+from mythos.regimes.verdict import NOT_APPLYING, fact_words
+from mythos.texts import LANGUAGES, clean
 from mythos.units import Digest
+from mythos.wording.parties import route
 
 NEWEST: Final = 3
 """How many acts of each kind are shown. Older ones are only counted here; dossier.json has them."""
@@ -45,10 +50,15 @@ def render(dossier: Dossier, *, audience: str) -> str:
         dossier=dossier,
         passport=passport,
         audience=audience,
-        name=f"{passport.name} {passport.version}".strip() or passport.weights,
+        name=passport.name or passport.weights,
         at=passport.witnessed.at if passport.witnessed else None,
         digest=Digest.of(dossier.evidence),
-        verdicts=for_readers(passport),
+        summary=summary(dossier),
+        verdicts=[verdict for verdict in for_readers(passport) if verdict.question != CONCERN],
+        names=names_in(passport),
+        rule_title=_rule_title,
+        fact_title=_fact_title,
+        route=route,
         attested=any(act.predicate["request"].get("hardware") for act in granted),
         exposed=exposed_hubs(passport),
         determinations=[
@@ -70,6 +80,18 @@ def render(dossier: Dossier, *, audience: str) -> str:
         draw=draw,
         **_HELPERS,
     )
+
+
+def _rule_title(name: str) -> dict[str, str] | None:
+    """Return a rule's title in each language. The log has none, so only this release's rules do."""
+    for rule in shipped().instruments:
+        if rule.id == name:
+            return {language: rule.title.say(language) for language in LANGUAGES}
+    return None
+
+
+def _fact_title(name: str) -> dict[str, str]:
+    return {language: clean(fact_words(name, language, shipped())) for language in LANGUAGES}
 
 
 def _obligations(document: bytes | None) -> dict[str, list[str]]:

@@ -193,6 +193,11 @@ def fold(
     )
 
 
+def determinations(passport: Passport) -> list[Act]:
+    """Return the newest determination of each route."""
+    return list({str(act.predicate["legs"]): act for act in passport.of("determination")}.values())
+
+
 def facts(act: Act) -> list[Fact]:
     """Return an act's facts: its non-empty fields that are listed in `acts.yaml`."""
     values = ((field, _field_value(act, field)) for field in KINDS[act.kind]["fields"])
@@ -271,7 +276,7 @@ def _relevant_acts(log: Sequence[Act], trusted: Sequence[Act], family: set[Diges
             case "directive":
                 return act.index in orders
             case "directive-acknowledgement":
-                return body["index"] in orders
+                return any(order <= body["index"] for order in orders)  # it covers all earlier directives
             case "grant":
                 return body["request"].get("replaces") in grants
             case "decision-root":

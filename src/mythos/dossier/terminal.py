@@ -12,8 +12,9 @@ from rich.text import Text
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.build import Dossier
 from mythos.dossier.passport import Passport, when
+from mythos.dossier.summary import summary
 from mythos.dossier.values import show
-from mythos.dossier.verdicts import for_readers, verdicts
+from mythos.dossier.verdicts import CONCERN, for_readers, verdicts
 from mythos.evidence.canonical_json import Json
 from mythos.texts import LANGUAGES, TEXTS, Phrase, clean, phrase
 from mythos.units import Digest, Instant
@@ -24,9 +25,11 @@ _STYLES: Final = {"good": "green", "open": "yellow", "bad": "red", "plain": ""}
 def picture(dossier: Dossier) -> RenderableType:
     """What `mythos dossier show` prints."""
     passport = dossier.passport
-    title = clean(f"{passport.name} {passport.version}".strip() or "unnamed")
+    title = clean(passport.name or "unnamed")
     answers = Table(box=None, show_header=False, padding=(0, 2, 0, 0))
     for verdict in for_readers(passport):
+        if verdict.question == CONCERN:
+            continue
         question = phrase("dossier.verdicts", verdict.question).text("en")
         answers.add_row(question, Text(verdict.answer.text("en"), style=_STYLES[verdict.tone]))
     notes = [phrase("dossier.missing", code).text("en") for code in passport.missing]
@@ -37,10 +40,17 @@ def picture(dossier: Dossier) -> RenderableType:
     problems = (Text(f"✕ {p.where}: {clean(p.message)} [{p.code}]", style="red") for p in dossier.problems)
     return Group(
         Text.assemble((title, "bold"), f"\n{passport.weights}\n"),
+        *_summary(dossier),
         *(answers, Text(), _acts(passport)),
         *(Text(f"? {note}", style="yellow") for note in notes),
         *problems,
     )
+
+
+def _summary(dossier: Dossier) -> list[Text]:
+    lead = summary(dossier)
+    concerns = [Text(notice.cited(), style=_STYLES[notice.tone]) for notice in (lead.headline, *lead.further)]
+    return [*concerns, Text(lead.permission.text("en")), Text()]
 
 
 def _acts(passport: Passport) -> Table:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Final, Literal
+from typing import Final
 
 from mythos.compute.lineage import method_rank
 from mythos.dossier.acts import Act
-from mythos.dossier.passport import Passport, level
+from mythos.dossier.concerns import audits, concerns
+from mythos.dossier.parties import names_in
+from mythos.dossier.passport import Passport, determinations, level
 from mythos.dossier.reach import Reach, State, is_closed
 from mythos.dossier.values import show
 from mythos.evidence.predicates.regimes import Determination
@@ -16,9 +18,25 @@ from mythos.regimes.pack import shipped
 from mythos.regimes.verdict import Verdict as LegalVerdict
 from mythos.texts import Phrase, clean, phrase
 from mythos.units import Instant
+from mythos.wording.oversight import Tone
+from mythos.wording.parties import PartyNames, country, route
 
-Tone = Literal["good", "open", "bad", "plain"]
-_ORDER: Final = ("identity", "place", "allowed", "revoked", "reach", "basis", "law", "compute", "missing")
+CONCERN: Final = "concern"
+"""The question of the verdicts that warn a reader. There is one for each concern, worst first."""
+
+_ORDER: Final = (
+    CONCERN,
+    "identity",
+    "place",
+    "allowed",
+    "revoked",
+    "reach",
+    "basis",
+    "audit",
+    "law",
+    "compute",
+    "missing",
+)
 _NAMED: Final = 3
 """How many grants a verdict names. The table of grants has them all."""
 _LEGAL_TONES: Final[dict[str, Tone]] = {"barred": "bad", "clear": "good"}
@@ -46,17 +64,14 @@ def verdicts(passport: Passport) -> tuple[Verdict, ...]:
         _place(passport),
         _allowed(passport),
         _basis(passport),
+        _audit(passport),
+        *(Verdict(CONCERN, notice.tone, notice.sentence, notice.acts) for notice in concerns(passport)),
     )
 
 
 def for_readers(passport: Passport) -> list[Verdict]:
     """The verdicts, in the order in which a page or a terminal shows them."""
     return sorted(verdicts(passport), key=lambda verdict: _ORDER.index(verdict.question))
-
-
-def determinations(passport: Passport) -> list[Act]:
-    """The newest determination of each route."""
-    return list({str(act.predicate["legs"]): act for act in passport.of("determination")}.values())
 
 
 def _answer(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
@@ -68,7 +83,7 @@ def _identity(passport: Passport) -> Verdict:
     if not acts:
         return Verdict("identity", "bad", _answer("identity-unknown"))
     answer = _answer(
-        "identity-known",
+        "identity-known" if passport.version else "identity-unversioned",
         name=passport.name,
         version=passport.version,
         by=", ".join(acts[-1].organisations),
@@ -83,7 +98,7 @@ def _law(passport: Passport) -> list[Verdict]:
 
 def _determined(act: Act) -> Verdict:
     verdict = LegalVerdict.of(Determination.from_dict(act.predicate))
-    values = {"route": show(act.predicate["legs"]), "on": verdict.on}
+    values = {"route": route(act.predicate["legs"]), "on": verdict.on}
     answer = _LegalAnswer("dossier.verdicts", "law-is", values, verdict)
     return Verdict("law", _LEGAL_TONES.get(verdict.kind, "open"), answer, (act.index,))
 
@@ -105,6 +120,7 @@ def _readable(passport: Passport) -> Verdict:
     last = tuple(reach.acts for reach in passport.reach)
     if not last:
         return Verdict("reach", "plain", _answer("reach-none"))
+    names = names_in(passport)
     states = [(reach, reach.state(at)) for reach in passport.reach]
     leases = sorted(
         (reach for reach, state in states if state is State.READABLE), key=lambda one: one.until or Instant(0)
@@ -112,19 +128,20 @@ def _readable(passport: Passport) -> Verdict:
     readable = list({reach.hub: reach for reach in leases}.values())  # each hub's longest lease
     allowed = [(reach, state) for reach, state in states if not is_closed(reach, grants[reach.grant])]
     unsure = [
-        _answer("reach-hub", hub=reach.hub, until=show(str(grants[reach.grant].last_lease_end)))
+        _answer("reach-hub", hub=names.hub(reach.hub), until=show(str(grants[reach.grant].last_lease_end)))
         for reach, state in allowed
         if state in {State.WIPED, State.ENDED} and reach.hub not in {other.hub for other in readable}
     ]
+    open_leases = tuple(_until(reach, names) for reach in readable)
     if readable and unsure:
-        answer = _answer("reach-both", hubs=tuple(map(_until, readable)), others=tuple(unsure))
+        answer = _answer("reach-both", hubs=open_leases, others=tuple(unsure))
         return Verdict("reach", "open", answer, last)
     if readable:
-        return Verdict("reach", "plain", _answer("reach-open", hubs=tuple(map(_until, readable))), last)
+        return Verdict("reach", "plain", _answer("reach-open", hubs=open_leases), last)
     if unsure:
         return Verdict("reach", "open", _answer("reach-unconfirmed", hubs=tuple(unsure)), last)
-    if names := ", ".join(reach.hub for reach, state in allowed if state is State.GRANTED):
-        return Verdict("reach", "plain", _answer("reach-granted", hubs=names), last)
+    if hubs := names.hubs(reach.hub for reach, state in allowed if state is State.GRANTED):
+        return Verdict("reach", "plain", _answer("reach-granted", hubs=hubs), last)
     return Verdict("reach", "plain", _answer("reach-over"), last)
 
 
@@ -145,7 +162,7 @@ def _used(passport: Passport) -> list[Reach]:
 def _with_exposure(verdict: Verdict, passport: Passport) -> Verdict:
     """Add to the verdict on where the weights are readable whether confidential hardware protects them."""
     if hubs := exposed_hubs(passport):
-        answer = _answer("reach-exposed", answer=verdict.answer, hubs=", ".join(hubs))
+        answer = _answer("reach-exposed", answer=verdict.answer, hubs=names_in(passport).hubs(hubs))
         return replace(verdict, tone="open", answer=answer)
     return (
         replace(verdict, answer=_answer("reach-attested", answer=verdict.answer))
@@ -176,7 +193,9 @@ def _place(passport: Passport) -> Verdict:
     def describe(act: Act) -> Phrase:
         hub = act.predicate["request"]["hub"]
         key = "place-hub" if hub.get("country") else "place-unstated"
-        return _answer(key, hub=hub["name"], operator=hub["organisation"], country=hub.get("country") or "")
+        return _answer(
+            key, hub=hub["name"], operator=hub["organisation"], country=country(hub.get("country") or "")
+        )
 
     return _about_grants(passport, "place", describe)
 
@@ -206,15 +225,28 @@ def _basis(passport: Passport) -> Verdict:
     host = "exposed" if exposed_hubs(passport) else "attested" if _used(passport) else "none"
     answer = _answer(
         "basis-log",
-        names=", ".join(witnessed.names),
+        names=names_in(passport).witnesses(witnessed.names),
         at=show(str(witnessed.at)),
         host=_answer(f"basis-{host}"),
     )
     return Verdict("basis", "open" if host == "exposed" else "plain", answer)
 
 
-def _until(reach: Reach) -> Phrase:
-    return _answer("reach-hub", hub=reach.hub, until=show(str(reach.until)))
+def _audit(passport: Passport) -> Verdict:
+    """Give the latest audits, with the tone of the worst."""
+    notices = audits(passport)
+    answer = notices[0].sentence
+    for notice in notices[1:_NAMED]:
+        answer = _answer("audit-next", answer=answer, next=notice.sentence)
+    if notices[_NAMED:]:
+        answer = _answer("audit-more", answer=answer, n=str(len(notices) - _NAMED))
+
+    acts = tuple(index for notice in notices for index in notice.acts)
+    return Verdict("audit", notices[0].tone, answer, acts)
+
+
+def _until(reach: Reach, names: PartyNames) -> Phrase:
+    return _answer("reach-hub", hub=names.hub(reach.hub), until=show(str(reach.until)))
 
 
 def _revoked(passport: Passport) -> Verdict:
@@ -224,7 +256,7 @@ def _revoked(passport: Passport) -> Verdict:
         count = sum(status.state == "revoked" or str(status.grant) in named for status in grants)
         answer = _answer("revoked-yes", n=str(count), on=on)
         if hubs := sorted({status.terms.hub for status in grants if status.state == "granted"}):
-            answer = _answer("revoked-others", answer=answer, hubs=", ".join(hubs))
+            answer = _answer("revoked-others", answer=answer, hubs=names_in(passport).hubs(hubs))
         return Verdict("revoked", "bad", answer, tuple(act.index for act in acts))
     if (at := passport.clear_until) is None:
         return Verdict("revoked", "open", _answer("revoked-unknown"))

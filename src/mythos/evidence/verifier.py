@@ -22,6 +22,7 @@ MODULES: Final = (
     "evidence/index.py",
     "evidence/merkle.py",
     "evidence/note.py",
+    "evidence/oversight.py",
     "evidence/policy.py",
     "evidence/policy_file.py",
     "evidence/prover.py",

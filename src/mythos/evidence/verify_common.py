@@ -17,6 +17,7 @@ from mythos.evidence.canonical_json import binary, items
 from mythos.evidence.grants import KINDS, GrantAct, GrantHistory, GrantStatus, WitnessedTime
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import Checkpoint, Note, VerifyKey
+from mythos.evidence.oversight import WATCH_KINDS, WatchAct
 from mythos.evidence.policy import Policy, Repeats, Trust, admit
 from mythos.evidence.prover import Tree
 from mythos.evidence.verify_report import Report
@@ -169,6 +170,11 @@ def grant_statuses(report: Report) -> list[GrantStatus]:
 
     history = GrantHistory(acts, trust_roots)
     return [history.status(leaf, report.cosigned) for leaf in history.grants]
+
+
+def watch_acts(report: Report) -> list[WatchAct]:
+    """Return the audits, incidents and unopened receipts among the report's trusted entries."""
+    return [WatchAct.of(entry) for entry in report.entries if entry.trusted and entry.act in WATCH_KINDS]
 
 
 def parse_hashes(value: Any) -> list[bytes]:

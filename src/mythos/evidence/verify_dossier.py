@@ -24,6 +24,7 @@ from mythos.evidence.completeness import IndexProof, judges, keys_about
 from mythos.evidence.index import NOTHING, Head, Index, KeySummary, is_counted, payload_of
 from mythos.evidence.merkle import joint_root, leaf_hash
 from mythos.evidence.note import Checkpoint, Note
+from mythos.evidence.oversight import Oversight
 from mythos.evidence.policy import Entry, Policy
 from mythos.evidence.statement import commit
 from mythos.evidence.verify_common import (
@@ -36,6 +37,7 @@ from mythos.evidence.verify_common import (
     refuse_supplied,
     require_policy,
     require_same_hash,
+    watch_acts,
 )
 from mythos.evidence.verify_report import Report
 from mythos.proof_errors import (
@@ -100,6 +102,7 @@ def check_dossier(
         # These keys of the index include the digests of the model and of all weights derived from it.
         model_keys = keys_about(dossier["weights"], entries)
         report.grants = [grant for grant in grant_statuses(report) if str(grant.terms.weights) in model_keys]
+        report.oversight = Oversight.of([act for act in watch_acts(report) if str(act.weights) in model_keys])
 
 
 def _check_inclusion(

@@ -14,6 +14,7 @@ from typing import Final
 from mythos.evidence.canonical_json import MAX_ENTRY
 from mythos.evidence.merkle import TILE, split_hashes, tile_path, unpack
 from mythos.evidence.note import MAX_NOTE
+from mythos.evidence.oversight import Oversight
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
 from mythos.evidence.verify_common import (
@@ -25,6 +26,7 @@ from mythos.evidence.verify_common import (
     read_limited,
     refuse_supplied,
     require_policy,
+    watch_acts,
 )
 from mythos.evidence.verify_report import Report
 from mythos.proof_errors import InconsistentError
@@ -77,6 +79,7 @@ def _check_log(report: Report, checkpoint_file: Path, policy: Policy, now: int) 
 
     if report.verified:
         report.grants = grant_statuses(report)
+        report.oversight = Oversight.of(watch_acts(report))
 
 
 def read_entries(folder: Path, size: int) -> list[bytes]:

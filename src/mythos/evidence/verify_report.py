@@ -9,6 +9,7 @@ from typing import Final
 
 from mythos.evidence.canonical_json import Json
 from mythos.evidence.grants import GrantStatus, WitnessedTime
+from mythos.evidence.oversight import Oversight
 from mythos.evidence.policy import Entry, Trust
 from mythos.proof_errors import MythosError
 
@@ -31,7 +32,7 @@ class Report:
 
     `judges` are the organisations that certified that a dossier omits no entry about its model; a whole log
     needs no such signature. `grants` has the status of each grant at the time when the checkpoint was
-    `cosigned`.
+    `cosigned`, and `oversight` the standing incidents and the latest audits.
     """
 
     kind: str
@@ -45,6 +46,7 @@ class Report:
     judges: list[str] = field(default_factory=list[str])
     cosigned: WitnessedTime | None = field(default=None, init=False)
     grants: list[GrantStatus] = field(default_factory=list[GrantStatus], init=False)
+    oversight: Oversight = field(default_factory=Oversight, init=False)
 
     @property
     def verified(self) -> bool:
@@ -68,6 +70,7 @@ class Report:
             "acts": self.acts,
             "judges": self.judges,
             "grants": [status.to_dict() for status in self.grants],
+            **self.oversight.to_dict(),
             "problems": [asdict(problem) for problem in self.told],
         }
 

@@ -17,6 +17,7 @@ from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
 from mythos.errors import FormatError, InputError, MalformedError
 from mythos.evidence.canonical_json import canonical
+from mythos.evidence.oversight import DRIFT, HARMLESS, REPORT, WITHDRAWAL, key_name
 from mythos.evidence.predicates import Incident
 from mythos.home.key_pairs import hpke_key
 from mythos.home.law import law_of
@@ -29,9 +30,9 @@ from mythos.watch.acceptance import Calibration, Exact, Rule, Tolerance
 from mythos.watch.audit import Report
 from mythos.watch.drift.check import State, open_request
 from mythos.watch.folder import AuditFolder
-from mythos.watch.history import History, Logged, key_name
+from mythos.watch.history import History, Logged
 from mythos.watch.hub_client import HubClient
-from mythos.watch.incidents import DRIFT, HARMLESS, REPORT, WITHDRAWAL, Deadline
+from mythos.watch.incidents import Deadline
 from mythos.watch.leak import Assumptions, Leak, estimate
 from mythos.watch.reference import open_reference
 from mythos.watch.scorers import open_scorer
@@ -214,10 +215,13 @@ def incidents(auditor: Auditor) -> list[IncidentSummary]:
         raise InputError(
             f"this log has no grant to a hub {auditor.hub!r}", advice="Check --log and --hub-key."
         )
-    reviews, withdrawals = follow_up.reviews(history), follow_up.withdrawals(history)
+
+    withdrawals = follow_up.withdrawals(history)
+    reviews = follow_up.reviews(history)
+    harmless = {leaf: review == "harmless" for leaf, review in reviews.items() if review != "withdrawn"}
     return [
         IncidentSummary(
-            logged, reviews.get(logged.leaf), withdrawals.get(logged.leaf), _deadlines(logged, history, pack)
+            logged, harmless.get(logged.leaf), withdrawals.get(logged.leaf), _deadlines(logged, history, pack)
         )
         for logged in follow_up.alarms(history)
     ]
@@ -262,6 +266,12 @@ def report(
             "--harmless is only for drift alarms",
             found=logged.predicate.kind,
             advice=f"If the alarm was false: mythos watch withdraw {number} --reason TEXT",
+        )
+    if harmless and key_name(auditor.party.key.id) not in logged.signers:
+        raise InputError(
+            "only the auditor who raised an alarm can find it harmless",
+            expected=" or ".join(logged.signers),
+            found=key_name(auditor.party.key.id),
         )
     note = f"Found harmless.\n{note}" if harmless else note
     lines = follow_up.report_lines(logged, _deadlines(logged, history, law_of(auditor.party.home)), note)

@@ -15,6 +15,7 @@ import numpy as np
 
 from mythos._base.files import write_atomic
 from mythos.errors import InputError
+from mythos.evidence.oversight import DRIFT
 from mythos.home.keys import signing_key
 from mythos.home.layout import Home, hub_folder
 from mythos.hub import open_store
@@ -25,7 +26,6 @@ from mythos.watch.drift.check import DriftCheck, State
 from mythos.watch.drift.classifier import FLAGGED, SHIPPED, Classifier
 from mythos.watch.drift.encoder import Encoder, excerpt, open_encoder
 from mythos.watch.drift.monitor import Scorer
-from mythos.watch.incidents import DRIFT
 from mythos.watch.watcher import Watcher
 
 _LOG: Final = logging.getLogger(__name__)

@@ -13,6 +13,7 @@ from mythos.custody.record import Record, hub_name
 from mythos.custody.related import Relations
 from mythos.errors import EvidenceError
 from mythos.evidence.note import VerifyKey
+from mythos.evidence.oversight import Oversight, WatchAct
 from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Determination, Grant, GrantRequest, Incident, Revocation, Seal
 from mythos.regimes import Pack
@@ -126,7 +127,11 @@ def _determinations(
 
 
 def _incidents(related: Relations, record: Record) -> Iterator[Phrase]:
-    for entry in (entry for entry in (record.acts or {}).values() if entry.act == Incident.NAME):
+    """Describe the incidents that stand against a request's model or hub."""
+    entries = {entry.index: entry for entry in (record.acts or {}).values() if entry.act == Incident.NAME}
+    oversight = Oversight.of([WatchAct.of(entries[index]) for index in sorted(entries)])
+
+    for entry in (entries[act.index] for act in oversight.incidents):
         with contextlib.suppress(EvidenceError):  # a host's malformed incident must not block approvals
             incident = Incident.of(entry.statement)
             if incident.hub in related.hubs or related.is_about_model(entry):

@@ -1,6 +1,7 @@
 # Every sentence of the dossier, in English and Japanese. {names} are filled with escaped values.
 headings:
-  verdicts: {en: "Verdicts", ja: "結論"}
+  summary: {en: "Where things stand", ja: "現状"}
+  verdicts: {en: "Questions and answers", ja: "問いと答え"}
   law: {en: "What the law says about the route", ja: "経路に対する法令の適用"}
   map: {en: "Where the weights are readable", ja: "重みを読める場所"}
   terms: {en: "Terms of the newest grants", ja: "最新の許諾の条件"}
@@ -24,7 +25,7 @@ labels:
   grant: {en: "Grant", ja: "許諾"}
   hub: {en: "Hub", ja: "ハブ"}
   index: {en: "Index", ja: "番号"}
-  instrument: {en: "Instrument", ja: "法令"}
+  instrument: {en: "Rule", ja: "法令"}
   level: {en: "Evidence", ja: "証拠の水準"}
   log: {en: "Log", ja: "ログ"}
   subject: {en: "About", ja: "対象"}
@@ -53,6 +54,8 @@ labels:
 
 page:
   title: {en: "Dossier", ja: "調書"}
+  version: {en: "Version {version}", ja: "バージョン{version}"}
+  as-of: {en: "As of {at}", ja: "{at}時点"}
   about: {en: "What one log says about one model, for {audience}", ja: "一つのモデルについてログが示す事実({audience}向け)"}
   witnessed: {en: "Witnessed up to {at} by {names}", ja: "{names}が{at}までを確認"}
   unwitnessed: {en: "Not witnessed: no quorum of the reader's policy cosigned this log head", ja: "未確認:読み手の方針が求める証人の定足数に達していない"}
@@ -86,7 +89,7 @@ states:
   unused: {en: "Never released.", ja: "引き渡されなかった。"}
   readable: {en: "Readable at {hub} until {until}.", ja: "{hub}で{until}まで読める。"}
   ended: {en: "The last lease that {hub} logged ended at {until}. No statement that the weights were wiped.", ja: "{hub}が記録した最後のリースは{until}に終了。消去の記録はない。"}
-  wiped: {en: "Wiped, as the hub {hub} says.", ja: "{hub}が消去したと述べた。"}
+  wiped: {en: "Wiped, as {hub} says.", ja: "{hub}が消去したと述べた。"}
   reopens: {en: "The grant allows another opening until {closes}.", ja: "許諾は{closes}まで再開封を認める。"}
   replaced: {en: "Replaced by the grant in act {by}.", ja: "行為{by}の許諾に置き換えられた。"}
   revoked: {en: "Revoked by act {revoked}: no renewal, and what is open ends with its lease.", ja: "行為{revoked}により取消し。更新不可、リース終了まで。"}
@@ -113,26 +116,31 @@ outcomes:
   needs_fact: {en: "a fact is missing", ja: "事実が不足"}
 
 verdicts:
+  concern: {en: "What needs attention?", ja: "注意を要すること"}
+  audit: {en: "Has it been audited?", ja: "監査は行われたか"}
+  audit-next: {en: "{answer} {next}", ja: "{answer}{next}"}
+  audit-more: {en: "{answer} The timeline has {n} more.", ja: "{answer}ほか{n}件は「経過」に記載。"}
   identity: {en: "What are these weights?", ja: "この重みは何か"}
-  identity-known: {en: "{name} {version}, as {by} states. Anyone who holds the files can recompute the digest.", ja: "{by}によれば{name} {version}。ファイルがあれば誰でもダイジェストを再計算できる。"}
+  identity-unversioned: {en: "{name}, as {by} states. Anyone who holds the files can recompute the digest.", ja: "{by}によれば{name}。ファイルがあれば誰でもダイジェストを再計算できる。"}
+  identity-known: {en: "{name}, version {version}, as {by} states. Anyone who holds the files can recompute the digest.", ja: "{by}によれば{name}(バージョン{version})。ファイルがあれば誰でもダイジェストを再計算できる。"}
   identity-unknown: {en: "No trusted statement says what these weights are.", ja: "この重みが何かを述べる信頼できる行為はない。"}
   more: {en: "and {n} more", ja: "ほか{n}件"}
   place: {en: "Where may it run?", ja: "どこで動かせるか"}
   place-none: {en: "No grant allows it to run anywhere.", ja: "稼働を認める許諾はない。"}
   place-now: {en: "At {grants}.", ja: "{grants}。"}
   place-ended: {en: "No grant is in force. The last one was for {grants}.", ja: "有効な許諾はない。最後の許諾の対象は{grants}。"}
-  place-hub: {en: "the hub “{hub}” of {operator}, in {country} as the parties state", ja: "{operator}のハブ{hub}(当事者の申告では{country})"}
-  place-unstated: {en: "the hub “{hub}” of {operator}, whose country nobody has stated", ja: "{operator}のハブ{hub}(所在国の申告なし)"}
+  place-hub: {en: "{operator} (hub “{hub}”), in {country} as the parties state", ja: "{operator}のハブ「{hub}」(当事者の申告では{country})"}
+  place-unstated: {en: "{operator} (hub “{hub}”), whose country nobody has stated", ja: "{operator}のハブ「{hub}」(所在国の申告なし)"}
   allowed: {en: "Who allowed it?", ja: "誰が許可したか"}
   allowed-none: {en: "Nobody has: the log holds no grant.", ja: "誰も許可していない。ログに許諾はない。"}
   allowed-now: {en: "Approved by {grants}.", ja: "承認者: {grants}。"}
   allowed-ended: {en: "The last grant, which has ended, was approved by {grants}.", ja: "終了した最後の許諾の承認者: {grants}。"}
   allowed-nobody: {en: "nobody whose signature this dossier shows", ja: "本調書に署名のある者はいない"}
-  allowed-by: {en: "{who} (for “{hub}”, until {until})", ja: "{who}({hub}向け、{until}まで)"}
-  allowed-override: {en: "{who} (for “{hub}”, until {until}), overriding a legal finding: “{override}”", ja: "{who}({hub}向け、{until}まで。法令の判定を覆した理由:「{override}」)"}
+  allowed-by: {en: "{who} (for the hub “{hub}”, until {until})", ja: "{who}(ハブ「{hub}」向け、{until}まで)"}
+  allowed-override: {en: "{who} (for the hub “{hub}”, until {until}), overriding a legal finding: “{override}”", ja: "{who}(ハブ「{hub}」向け、{until}まで。法令の判定を覆した理由:「{override}」)"}
   basis: {en: "What does this rest on?", ja: "何に依拠しているか"}
   basis-unwitnessed: {en: "On the word of the log's operator alone, because the witnesses that you trust have not cosigned this log.", ja: "ログの運営者の言葉だけに依拠している。読み手が信頼する証人は、このログに連署していない。"}
-  basis-log: {en: "On signed statements in a log that {names} cosigned at {at}. {host}", ja: "{names}が{at}に連署したログの、署名付きの陳述に依拠している。{host}"}
+  basis-log: {en: "On signed statements in a log that these witnesses countersigned at {at}: {names}. {host}", ja: "{names}が{at}に連署したログの、署名付きの陳述に依拠している。{host}"}
   basis-none: {en: "A signature shows who said something, not that it is true.", ja: "署名が示すのは誰が述べたかであり、内容の真実性ではない。"}
   basis-exposed: {en: "That the host keeps to its lease and makes no copy is only the host's word.", ja: "ホストがリースを守り、写しを作らないことは、ホストの言葉にすぎない。"}
   basis-attested: {en: "That the host keeps to its lease rests on hardware evidence that the approvers say they checked; it is not in this dossier.", ja: "ホストがリースを守ることは、承認者が確認したと述べるハードウェアの証拠に依拠する。その証拠は本調書に含まれない。"}
@@ -143,16 +151,16 @@ verdicts:
   reach: {en: "Where are the weights readable?", ja: "重みはどこで読めるか"}
   reach-none: {en: "Nowhere, as far as this log knows: it has no grant. It says nothing of copies that were never encrypted.", ja: "このログには許諾がなく、読める場所の記録はない。暗号化されていない写しは対象外。"}
   reach-open: {en: "Readable at {hubs}.", ja: "{hubs}で読める。"}
-  reach-exposed: {en: "{answer} No confidential hardware is required at “{hubs}”, so the host's administrator can read the weights during a lease, and could keep a copy.", ja: "{answer}{hubs}には機密コンピューティング用ハードウェアが要求されていないため、ホストの管理者はリース中に重みを読め、写しを残すこともできる。"}
+  reach-exposed: {en: "{answer} No confidential hardware is required at {hubs}, so the host's administrator can read the weights during a lease, and could keep a copy.", ja: "{answer}{hubs}には機密コンピューティング用ハードウェアが要求されていないため、ホストの管理者はリース中に重みを読め、写しを残すこともできる。"}
   reach-attested: {en: "{answer} The grants require attested hardware, which does not stop somebody who can open the machine.", ja: "{answer}許諾は構成証明済みのハードウェアを要求している。ただし、機器を物理的に開けられる者は防げない。"}
-  reach-hub: {en: "{hub} until {until}", ja: "{hub}({until}まで)"}
+  reach-hub: {en: "{hub} until {until}", ja: "{until}まで{hub}"}
   reach-granted: {en: "Granted to {hubs}; no release in the log.", ja: "{hubs}に許諾済み。引き渡しの記録はない。"}
   reach-unconfirmed: {en: "Not known. The host reports no open lease, but the approvers allow one at {hubs}.", ja: "不明。ホストは有効なリースを報告していないが、承認者は{hubs}でのリースを認めている。"}
   reach-both: {en: "Readable at {hubs}. The approvers also allow a lease at {others}, whose host reports none.", ja: "{hubs}で読める。承認者は{others}でのリースも認めているが、そのホストは報告していない。"}
   reach-over: {en: "No lease is open, up to the last witnessed time.", ja: "最後に確認された時点で有効なリースはない。"}
   revoked: {en: "Has anything been revoked?", ja: "取り消されたものはあるか"}
   revoked-yes: {en: "Revoked. Grants withdrawn: {n}; the last on {on}.", ja: "{n}件の許諾が取り消された(最終{on})。"}
-  revoked-others: {en: "{answer} Other grants have not ended, to: {hubs}.", ja: "{answer}終了していない許諾もある(ハブ: {hubs})。"}
+  revoked-others: {en: "{answer} Other grants have not ended, to: {hubs}.", ja: "{answer}終了していない許諾もある: {hubs}。"}
   revoked-no: {en: "Not revoked up to {at}, the last witnessed time. Nothing is known after it.", ja: "最後に確認された{at}までは取消しなし。それ以後は不明。"}
   revoked-unheard: {en: "The log holds no revocation up to {at}, the last witnessed time. One made while the log was away would be missing; not confirmed by {who}.", ja: "最後に確認された{at}まで、ログに取消しの記録はない。ログの停止中になされた取消しは含まれない場合がある({who}の確認なし)。"}
   revoked-unknown: {en: "Not known: the log head is not witnessed, or holds an act that may be a revocation and cannot be read.", ja: "不明:ログが未確認か、取消しの可能性がある読めない行為を含む。"}

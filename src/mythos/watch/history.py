@@ -11,6 +11,7 @@ from mythos.errors import EvidenceError, InconsistentError, InputError
 from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import Frontier, leaf_hash
 from mythos.evidence.monitor import PAGE, act_of
+from mythos.evidence.oversight import key_name
 from mythos.evidence.policy import Repeats, admit
 from mythos.evidence.predicates import (
     Audit,
@@ -38,11 +39,6 @@ class Logged(Generic[_P]):
     signers: tuple[str, ...]
     subject: Subject
     predicate: _P
-
-
-def key_name(key: str) -> str:
-    """The name in a key or key id. It stays the same when a key is replaced."""
-    return key.partition("+")[0]
 
 
 class History:

@@ -10,6 +10,8 @@ from typing import Final
 from mythos._base import strict_yaml
 from mythos._base.records import Reader
 from mythos.errors import RegimeError
+from mythos.evidence import oversight
+from mythos.evidence.oversight import DRIFT, WITHDRAWAL, WatchAct
 from mythos.evidence.predicates import Determination, Incident
 from mythos.evidence.predicates.codec import Record
 from mythos.regimes import Pack
@@ -17,20 +19,7 @@ from mythos.units import Digest, Instant
 from mythos.watch.audit import Finding, Report
 from mythos.watch.history import History, Logged
 
-REPORT: Final = "incident-report"
-"""The kind of the statement that signs a report."""
-
-WITHDRAWAL: Final = "incident-withdrawal"
-"""The kind of the statement by which an auditor takes back an incident of its own."""
-
-HARMLESS: Final = " (harmless)"
-"""Ends the description of a report that finds a drift alarm harmless."""
-
 UNREACHABLE: Final = "hub-unreachable"
-DRIFT: Final = "end-use-drift"
-
-DRIFT_SUITE: Final = "end-use/1"
-"""The suite of the audit statements that end-use checks log."""
 
 _FIRST_STEP: Final = {
     "changed-model": "Ask the host which weights, settings and software it ran.",
@@ -83,26 +72,31 @@ class Deadline(Record):
         return f"{self.instrument} ({self.outcome}): {due}"
 
 
-def reviews(history: History) -> dict[Digest, bool]:
-    """For each incident with a signed report, by leaf hash: whether the latest one finds it harmless."""
-    reports = (one.predicate for one in history.incidents if one.predicate.kind == REPORT)
-    return {leaf: report.description.endswith(HARMLESS) for report in reports for leaf in report.acts}
+def reviews(history: History) -> dict[Digest, oversight.Review]:
+    """Say what became of each incident that has a report or was withdrawn, by its leaf hash."""
+    return oversight.reviews([_watch_act(logged) for logged in history.incidents])
+
+
+def _watch_act(logged: Logged[Incident]) -> WatchAct:
+    body = logged.predicate.to_dict()
+    return WatchAct(logged.index, logged.leaf, Incident.NAME, body, logged.signers, logged.subject.digest)
 
 
 def alarms(history: History) -> list[Logged[Incident]]:
     """List the incidents themselves, without the reports and withdrawals that follow them."""
-    return [logged for logged in history.incidents if logged.predicate.kind not in {REPORT, WITHDRAWAL}]
+    return [logged for logged in history.incidents if oversight.is_alarm(_watch_act(logged))]
 
 
 def withdrawals(history: History) -> dict[Digest, str]:
     """For each incident that its own auditor has withdrawn, by leaf hash: what the withdrawal says."""
+    reviewed = reviews(history)
     signers = {logged.leaf: set(logged.signers) for logged in alarms(history)}
     return {
         leaf: logged.predicate.description
         for logged in history.incidents
         if logged.predicate.kind == WITHDRAWAL
         for leaf in logged.predicate.acts
-        if signers.get(leaf, set()).intersection(logged.signers)
+        if reviewed.get(leaf) == "withdrawn" and signers[leaf].intersection(logged.signers)
     }
 
 

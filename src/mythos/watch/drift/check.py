@@ -14,6 +14,7 @@ from mythos._base.files import write_private
 from mythos._base.records import Reader, exactly
 from mythos.errors import FormatError, MalformedError
 from mythos.evidence.merkle import leaf_hash
+from mythos.evidence.oversight import DRIFT, DRIFT_SUITE
 from mythos.evidence.predicates import Audit, GrantRequest, Incident
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import Envelope
@@ -27,7 +28,7 @@ from mythos.watch.drift.texts import text_of
 from mythos.watch.drift.topics import COVERED
 from mythos.watch.folder import AuditFolder
 from mythos.watch.hub_client import HubClient
-from mythos.watch.incidents import DRIFT, DRIFT_SUITE, reviews, withdrawals
+from mythos.watch.incidents import reviews
 from mythos.watch.watcher import Watcher
 
 VERDICTS: Final = {
@@ -151,10 +152,11 @@ class DriftCheck:
 
     def _apply_reviews(self, state: State) -> bool:
         """Resume the streams whose alarm has a report or was withdrawn; whether there were any."""
-        reports = reviews(self.watcher.history) | dict.fromkeys(withdrawals(self.watcher.history), True)
-        done = [leaf for leaf in state.waiting if Digest.parse(leaf) in reports]
+        reviewed = reviews(self.watcher.history)
+        done = [leaf for leaf in state.waiting if Digest.parse(leaf) in reviewed]
         for leaf in done:
-            state.monitor.detector(state.alarms[leaf].tenant).release(harmless=reports[Digest.parse(leaf)])
+            is_harmless = reviewed[Digest.parse(leaf)] != "reported"
+            state.monitor.detector(state.alarms[leaf].tenant).release(harmless=is_harmless)
         state.waiting = tuple(leaf for leaf in state.waiting if leaf not in done)
         return bool(done)
 
