@@ -1,6 +1,6 @@
 """Write docs/reference from the code; with --check, fail when a page is not what the code says.
 
-Pages: every command's help, the error codes, the statements, the instruments of law, the modules, the attacks
+Pages: every command's help, the error codes, the statements, the instruments of law, the Python API, the attacks
 that the tests try.
 """
 
@@ -23,6 +23,7 @@ from mythos.cli import COMMANDS, SECTIONS, cli
 sys.path.insert(0, str(Path(__file__).parent))
 import codes
 import law_pages
+import python_api
 
 HERE = Path(__file__).parent / "reference"
 SOURCE = Path(__file__).parents[1] / "src" / "mythos"
@@ -32,7 +33,6 @@ COMMON = {
     "--log ADDRESS": "The log service, unix:PATH or http://HOST:PORT. Default: the data directory's own.",
     "--json": "Print one JSON document on standard output.",
 }
-LIBRARIES = "evidence dossier regimes weights custody access compute data model train hub client".split()
 MADE = "<!-- Made by docs/generate.py from the code; edit the code instead. -->\n\n"
 
 
@@ -110,43 +110,6 @@ def instruments() -> str:
     return law_pages.instruments(importlib.import_module("mythos.regimes").shipped())
 
 
-def modules() -> str:
-    """Every module with the first sentence of its docstring."""
-    lines = ["# Modules\n", "```text"]
-    for folder in sorted({path.parent for path in SOURCE.rglob("*.py")}):
-        for path in sorted(folder.glob("*.py")):
-            sentence = summary(ast.parse(path.read_text(encoding="utf-8"))).split(". ")[0].rstrip(".")
-            name = str(path.relative_to(SOURCE.parent)).removesuffix("__init__.py")
-            lines.append(f"{name:44} {sentence[:110]}")
-    return "\n".join([*lines, "```"])
-
-
-def python_api() -> str:
-    """The functions and classes that each package exports. Read from the source, so no extra is needed."""
-    lines = [
-        "# Python API\n",
-        "These names keep working in later releases; other modules may move. `help()` on a package shows\n"
-        "how its parts fit together, and [examples](../../examples) has whole programs.",
-    ]
-    for library in LIBRARIES:
-        package = importlib.import_module(f"mythos.{library}")
-        tree = ast.parse((SOURCE / library / "__init__.py").read_text(encoding="utf-8"))
-        lines += [f"\n## {package.__name__}\n\n{summary(tree)}\n", "| name | |", "|---|---|"]
-        imports = (node for node in ast.walk(tree) if isinstance(node, ast.ImportFrom))
-        origins = {alias.name: node.module or "" for node in imports for alias in node.names}
-        for name in sorted(origins.keys() & set(package.__all__)):
-            file = f"src/{origins[name].replace('.', '/')}.py"
-            for node in ast.parse((SOURCE.parents[1] / file).read_text(encoding="utf-8")).body:
-                if getattr(node, "name", None) == name:
-                    lines.append(f"| [`{name}`](../../{file}) | {summary(node)} |")
-    return "\n".join(lines)
-
-
-def summary(node: ast.AST) -> str:
-    """The first paragraph of a docstring, on one line."""
-    return " ".join((ast.get_docstring(node) or "").split("\n\n")[0].split())
-
-
 def marked() -> Iterator[tuple[Path, ast.FunctionDef, str, str, str]]:
     """Every attack that a test is marked with: the test, who tries what, and the error."""
     for path in sorted(TESTS.rglob("test_*.py")):
@@ -178,8 +141,7 @@ PAGES = {
     "dossier-fields.md": dossier_fields,
     "errors.md": error_codes,
     "instruments.md": instruments,
-    "modules.md": modules,
-    "python-api.md": python_api,
+    "python-api.md": python_api.page,
     "statements.md": statements,
 }
 

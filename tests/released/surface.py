@@ -13,6 +13,7 @@ import inspect
 import json
 import pkgutil
 import re
+import runpy
 import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
@@ -37,7 +38,7 @@ def surface() -> Surface:
     return {
         "commands": dict(commands()),
         "routes": routes(),
-        "names": {module: names(module) for module in modules()},
+        "names": exported(),
         "statements": statements(),
         **lists(),
     }
@@ -147,6 +148,14 @@ def routes() -> dict[str, list[str]]:
             "release": of(release_app, metrics_route),
             "directives": of(directives_app),
         }
+
+
+def exported() -> dict[str, dict[str, Any]]:
+    """What the modules export, and the names that the manual and the examples use."""
+    offered = {module: names(module) for module in modules()}
+    for module, taught in runpy.run_path(str(ROOT / "docs" / "python_api.py"))["taught_names"]().items():
+        offered[module] = offered.get(module, {}) | names(module, taught)
+    return offered
 
 
 def modules() -> list[str]:

@@ -1,5 +1,6 @@
 """What a release offered is still there and means the same. A failure names the command, route or name that broke."""
 
+import asyncio
 import copy
 import functools
 import json
@@ -9,16 +10,19 @@ from typing import Any, Final
 import pytest
 
 import mythos
+from mythos.hub import open_store
 
-from . import surface
+from . import members, surface
 
+GOLDEN: Final = Path(__file__).parents[1] / "golden" / "released"
 RELEASES: Final[dict[str, Any]] = {
-    path.parent.name: json.loads(path.read_bytes())
-    for path in sorted((Path(__file__).parents[1] / "golden" / "released").glob("*/surface.json"))
+    path.parent.name: json.loads(path.read_bytes()) | {"names": members.promised_names(path.parent)}
+    for path in sorted(GOLDEN.glob("*/surface.json"))
 }
 MEANT: Final = {
     "--port: most is 65535, was not so": "a larger one could not be bound",
     "--slots: least is 1, was not so": "without a slot, no request was ever answered",
+    "Store.keep: the argument request is now number 2, positional or keyword": "both forms work, as tested below",
 }
 """Changes that correct a wrong result, with their reason, by the sentence that names them."""
 
@@ -58,6 +62,56 @@ def test_a_module_exports_what_it_did(release, module):
             raise
         pytest.skip(f"extra missing: {error.name}")
     assert not _left(surface.broken_names(module, released, now))
+
+
+@functools.cache
+def _members_now(qualified_name):
+    module, _, name = qualified_name.rpartition(".")
+    return members.of_module(module, [name])[name]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_released_classes_keep_their_members_and_arguments(release):
+    problems = []
+    for qualified_name, released in json.loads((GOLDEN / release / "members.json").read_bytes()).items():
+        try:
+            now = _members_now(qualified_name)
+        except ModuleNotFoundError as error:
+            if str(error.name).startswith("mythos"):
+                raise
+            continue  # the class needs an extra, and is compared where that is installed
+
+        name = qualified_name.rpartition(".")[2]
+        problems += [f"{name}.{problem}" for problem in members.broken(released, now, surface.broken_call)]
+
+    assert not _left(problems)
+
+
+@pytest.mark.parametrize(
+    ("now", "sentence"),
+    [
+        ({}, "send: gone"),
+        ({"send": members.VALUE}, "send: was called, and is not now"),
+        ({"send": ["async", []]}, "send: was plain, is async"),
+        ({"send": ["plain", [["to", "keyword_only", False]]]}, "send: the new argument to must be given"),
+    ],
+)
+def test_a_member_that_breaks_a_caller_is_found(now, sentence):
+    assert list(members.broken({"send": ["plain", []]}, now, surface.broken_call)) == [sentence]
+
+
+def test_a_store_keeps_a_request_in_each_released_form_of_the_call(tmp_path):
+    async def keep_in_four_ways(store):
+        return [
+            await store.keep(b"0"),
+            await store.keep(request=b"1"),
+            await store.keep("receipt", b"2"),
+            await store.keep(name="receipt", request=b"3"),
+        ]
+
+    with open_store(tmp_path, exclusive=False) as store:
+        locations = asyncio.run(keep_in_four_ways(store))
+        assert [store.requests.read(location) for location in locations] == [b"0", b"1", b"2", b"3"]
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -62,7 +62,7 @@ class _PlainCustodian:
 
         raise CustodyError("a drill has no grants", found=str(frame["kind"]))
 
-    switch_grant = new_release_key
+    switch_grant = ask_anew = go_on = new_release_key
 
     def renew(self, frame: Frame) -> Frame:  # noqa: ARG002 (the engine's protocol)
         return {"until": ""}

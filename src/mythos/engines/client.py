@@ -298,6 +298,23 @@ class Engine:
         await asyncio.shield(self.ended)
         return True
 
+    @classmethod
+    async def take_up(cls, ours: socket.socket) -> Self:
+        """Call `reattach`, which was released under this name."""
+        return await cls.reattach(ours)
+
+    async def ask_anew(self, part: int) -> Frame:
+        """Call `new_release_key`, which was released under this name."""
+        return await self.new_release_key(part)
+
+    async def go_on(self, message: Frame) -> Frame:
+        """Call `switch_grant`, which was released under this name."""
+        return await self.switch_grant(message)
+
+    async def emptied(self) -> bool:
+        """Call `wait_until_empty`, which was released under this name."""
+        return await self.wait_until_empty()
+
     async def _ask(self, message: Frame) -> Frame:
         name, queue = self._register()
         try:

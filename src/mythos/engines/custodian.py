@@ -304,6 +304,14 @@ class SealedCustodian:
         """
         return {"request": str(self._current_lease().release_request)}
 
+    def ask_anew(self, frame: Frame) -> Frame:
+        """Call `new_release_key`, which was released under this name."""
+        return self.new_release_key(frame)
+
+    def go_on(self, frame: Frame) -> Frame:
+        """Call `switch_grant`, which was released under this name."""
+        return self.switch_grant(frame)
+
     def _current_lease(self) -> Lease:
         """Return the lease, which exists only once the weights were opened."""
         if self._lease is None:

@@ -82,6 +82,14 @@ class Custodian(Protocol):
         """Seconds until the lease ends, by a clock the host cannot set. Raises `LeaseError` when over."""
         ...
 
+    def ask_anew(self, frame: Frame) -> Frame:
+        """Call `new_release_key`, which was released under this name."""
+        return self.new_release_key(frame)
+
+    def go_on(self, frame: Frame) -> Frame:
+        """Call `switch_grant`, which was released under this name."""
+        return self.switch_grant(frame)
+
 
 _C = TypeVar("_C", bound=Custodian)
 

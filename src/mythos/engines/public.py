@@ -46,7 +46,7 @@ class PublicCustodian:
         """There is no lease to renew."""
         raise LeaseError("a public model has no lease", found=frame["kind"][:40])
 
-    new_release_key = switch_grant = renew
+    new_release_key = switch_grant = ask_anew = go_on = renew
 
     def held(self) -> Frame:
         """Return no release request, because there is none."""

@@ -309,9 +309,13 @@ class MessagesWriter:
         """Send a ping."""
         return [_event("ping")]
 
+    def problem(self, problem: Problem) -> Event:
+        """Write the error event."""
+        return "error", error_of(problem)
+
     def abort(self, problem: Problem) -> list[Event]:
         """Send the error event."""
-        return [("error", error_of(problem))]
+        return [self.problem(problem)]
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
         """Write the message in one document."""

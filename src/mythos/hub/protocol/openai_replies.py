@@ -183,6 +183,10 @@ class Writer(Protocol):
         """Show that the answer goes on, without adding to it."""
         ...
 
+    def problem(self, problem: Problem) -> Event:
+        """Write the event that reports an error."""
+        ...
+
     def abort(self, problem: Problem) -> list[Event]:
         """End the answer early."""
         ...

@@ -270,16 +270,16 @@ class ResponsesWriter:
         progress = self._response("in_progress", [*self._done], None)
         return self.begin(0) or [self._event("response.in_progress", response=progress)]
 
+    def problem(self, problem: Problem) -> Event:
+        """Write the error event, in OpenAI's form and in that of Open Responses."""
+        flat = {"code": problem.code, "message": problem.message, "param": problem.param}
+        return self._event("error", **flat, **problem.to_dict())
+
     def abort(self, problem: Problem) -> list[Event]:
         """Report the error twice: some clients look only at the response, others only at the error event."""
         error = {"code": _failure_code(problem), "message": problem.message}
         failed = self._response("failed", self._done, None) | {"error": error}
-        flat = {"code": problem.code, "message": problem.message, "param": problem.param}
-        return [
-            *self.begin(0),
-            self._event("response.failed", response=failed),
-            self._event("error", **flat, **problem.to_dict()),  # OpenAI's form, and that of Open Responses
-        ]
+        return [*self.begin(0), self._event("response.failed", response=failed), self.problem(problem)]
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
         """Write the response in one document."""

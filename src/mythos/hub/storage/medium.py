@@ -85,7 +85,7 @@ class Files(Medium):
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._segments = segments.SegmentFiles(path.with_name(segments.FOLDER))
+        self.segments = segments.SegmentFiles(path.with_name(segments.FOLDER))
 
     def connect(self) -> Database:
         """Open the file."""
@@ -102,15 +102,15 @@ class Files(Medium):
 
     async def keep(self, receipt: str, request: bytes) -> SegmentLocation:  # noqa: ARG002
         """Append the request to the file of this hour."""
-        return await self._segments.append(request)
+        return await self.segments.append(request)
 
     def read(self, receipt: str, location: SegmentLocation) -> bytes | None:  # noqa: ARG002
         """Read the request from its file."""
-        return self._segments.read(location)
+        return self.segments.read(location)
 
     def close(self) -> None:
         """Wait for the requests that are being appended."""
-        self._segments.close()
+        self.segments.close()
 
 
 _mounted: Final[dict[Path, Medium]] = {}

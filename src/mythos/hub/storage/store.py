@@ -29,7 +29,7 @@ from mythos._base.files import lock
 from mythos.errors import HubError
 from mythos.evidence.note import Note
 from mythos.hub.storage import segments
-from mythos.hub.storage.medium import medium_of
+from mythos.hub.storage.medium import Files, medium_of
 from mythos.hub.storage.moves import Moves
 from mythos.hub.storage.quotas import NO_QUOTA, Quota
 from mythos.hub.storage.retention import RetentionTerms, empty_journal, erase_due
@@ -251,8 +251,21 @@ class Store:
         except sqlite3.Error as error:
             raise self._failure(error) from error
 
-    async def keep(self, name: str, request: bytes) -> segments.SegmentLocation:
-        """Write a receipt's large request beside the database; raises `HubError` as `run` does."""
+    @property
+    def requests(self) -> segments.SegmentFiles:
+        """The files of the large requests. Raises `HubError` in a confidential pod, which has none."""
+        if not isinstance(self._medium, Files):
+            raise HubError("this hub keeps its large requests on an encrypted disk, and not in files")
+        return self._medium.segments
+
+    async def keep(self, name: str | bytes = "", request: bytes = b"") -> segments.SegmentLocation:
+        """Write a receipt's large request beside the database; raises `HubError` as `run` does.
+
+        `keep(request)`, without the receipt's name, is a released form of the call.
+        """
+        if isinstance(name, bytes):
+            return await self.keep("", name)
+
         try:
             return await self._medium.keep(name, request)
         except (OSError, sqlite3.Error) as error:
