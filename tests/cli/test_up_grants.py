@@ -13,6 +13,7 @@ import pytest
 from click.testing import CliRunner
 from tests.custody.test_recipe import RECIPE
 from tests.estate import Notes, settled
+from tests.regimes.test_silence import as_released_before_0_6_0
 from tests.watch.models import write_model
 
 from mythos._base.files import lock
@@ -295,6 +296,13 @@ def test_the_egress_setting_takes_effect_once_and_is_stated_in_tokens(grants):
 def facts_for(folder, route, **changes):
     facts = {"model_name": "m", "weights": "closed", "subject_to_ear": False, "us_developer": False}
     facts |= {"ops": 10**15, "flop": 10**15, "end_use": "civil", "data_jp_personal": False}
+    facts |= {
+        "recipient_hq": "JP",
+        "controlled_from": "JP",
+        "recipient_listed": False,
+        "listed_owner_share": 0,
+    }
+    facts |= {"data_us_personal": False, "fefta_listed": False}
     (folder / "facts.yaml").write_text(json.dumps({"route": route, "facts": facts | changes}))
     return LegalFacts(folder / "facts.yaml")
 
@@ -317,6 +325,23 @@ def test_a_route_that_needs_review_is_announced_and_then_overridden_by_the_setti
     ends_in(grants, 3000)
     with pytest.raises(GrantError, match="the override was written before these findings"):
         grants.renew_if_due()
+
+
+@pytest.mark.parametrize("renews_at_start", [False, True])
+def test_a_renewal_is_excused_what_an_earlier_release_did_not_ask(grants, tmp_path, renews_at_start):
+    grants.facts = facts_for(tmp_path, "US:JP:weights", end_use=None)
+    with as_released_before_0_6_0():
+        first = obtain(grants, asked=True).leaf
+    assert obtain(grants).leaf == first
+    assert "will not be renewed" not in grants.journal.progress.read()
+
+    ends_in(grants, 3000)
+    obtain(grants) if renews_at_start else grants.renew_if_due()
+    assert noted(grants)["grant"] != str(first)
+    assert "is excused facts that a new grant needs: end_use" in grants.journal.progress.read()
+
+    with pytest.raises(GrantError, match="facts are missing: end_use"):
+        obtain(grants, asked=True)
 
 
 @pytest.mark.parametrize("route", ["US:IR:weights", None])

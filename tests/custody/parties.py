@@ -88,7 +88,7 @@ FACTS = {
     "model_name": "model", "weights": "closed", "ops": "3e24", "flop": "3e24", "us_developer": True,
     "subject_to_ear": True, "us_state_nexus_ca": False, "us_state_nexus_ny": False, "us_state_nexus_il": False,
     "recipient_hq": "JP", "recipient_hq_d5": False, "recipient_listed": False, "end_use": "civil",
-    "data_jp_personal": False,
+    "controlled_from": "JP", "listed_owner_share": "0", "data_jp_personal": False, "data_us_personal": False,
 }  # fmt: skip
 HOLD = """id: MINISTRY-HOLD
 title: {en: "Hold on transfers of weights", ja: "移転の停止"}

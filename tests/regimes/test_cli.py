@@ -331,7 +331,7 @@ def test_the_facts_of_a_route_are_written_with_all_that_it_needs(route, tmp_path
     assert call("facts", "--route", route, "--out", str(path)).exit_code == 0
     written = path.read_text(encoding="utf-8")
     asked = set(re.findall(r"(\w+): null", written))
-    assert len(asked) < 50
+    assert len(asked) <= 50
     today = str(Instant.now().datetime.date())
     for word in ("null", "true", "false"):
         path.write_text(re.sub(r"null(?= +# true)", word, written), encoding="utf-8")

@@ -62,10 +62,9 @@ def test_an_embargo_bars_on_any_day_and_whoever_sends(act, on):
 
 
 @pytest.mark.parametrize("on", [DAY, date(2027, 1, 11), date(2040, 1, 1)])
-def test_new_facts_and_old_records_bar_nothing(on):
-    result = ask("US:JP:weights", on=on)
+def test_old_records_bar_nothing(on):
+    result = ask("US:JP:weights", KNOWN, on)
     assert bars(result) == ()
-    assert {("", "end_use"), ("", "recipient_listed")} <= states(result, "not_stated")
     assert ("US", "embargoes") in states(result, "out_of_date")
 
 
@@ -85,9 +84,9 @@ def test_only_facts_that_can_change_the_answer_are_missed():
 
 
 def test_unexamined_export_law_needs_an_override_and_other_gaps_do_not():
-    assert [bar.instrument for bar in bars(ask("VN:JP:weights"))] == ["VN:export_models"]
+    assert [bar.instrument for bar in bars(ask("VN:JP:weights", KNOWN))] == ["VN:export_models"]
     for route in ("US:VN:weights", "VN:VN:api", "SG:SG:api"):
-        assert bars(ask(route)) == ()
+        assert bars(ask(route, KNOWN | {"serves_d5": False, "owner_refused": False})) == ()
     verdict = ask("US:VN:weights", KNOWN).verdict()
     assert verdict.reasons("en") == ["Not examined: VN (duties of AI providers, personal data)."]
     assert verdict.reasons("ja") == ["未調査：VN(AI提供者の義務、個人データ)。"]

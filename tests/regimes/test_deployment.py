@@ -9,7 +9,6 @@ from datetime import date
 
 import pytest
 from click.testing import CliRunner
-from tests.custody.parties import stage
 
 from mythos.cli import cli
 from mythos.errors import GrantError, MythosError
@@ -21,7 +20,6 @@ from mythos.regimes import shipped
 from mythos.regimes.deployment import PARTY_FACTS, determine_case, is_restricted, route_legs, with_defaults
 from mythos.regimes.determine import read_route
 from mythos.regimes.verdict import KINDS, Verdict
-from mythos.units import Instant
 
 from .test_verdict import ALARMING
 
@@ -89,19 +87,6 @@ def as_columns(party, headquarters):
     return {headquarters if name == "recipient_hq" else name: value for name, value in party.items()}
 
 
-@pytest.fixture(scope="module")
-def staged():
-    with stage() as made:
-        yield made
-
-
-@pytest.fixture
-def estate(staged):
-    estate = staged.estate()
-    estate.now = Instant.parse(f"{DAY}T12:00:00Z")
-    return estate
-
-
 def request(estate, facts, *options):
     """Request a grant, and return the logged verdict and whether the request was refused."""
     argv = [
@@ -133,7 +118,11 @@ def request(estate, facts, *options):
 
 def by_grant(deal, folder, estate):
     verdict, refused = request(estate, deal.file(folder, with_customer=True))
-    assert refused or verdict not in {"barred", "needs_review"}
+    assert (
+        refused
+        or verdict not in {"barred", "needs_review", "needs_fact"}
+        or deal.customer.get("owner_refused")
+    )
     return verdict
 
 
@@ -240,8 +229,11 @@ def test_the_owner_is_told_what_the_approvers_will_miss(estate, tmp_path):
         return " ".join(line for line in estate.warnings if "facts" in line.lower())
 
     complete = MODEL | screened("JP")
+    incomplete = complete | {"end_use": None}
     assert warnings(complete) == ""
-    assert re.search("Facts are missing.*state end_use in", warnings(complete | {"end_use": None}))
+    assert re.search(
+        "Facts are missing.*state end_use in", warnings(incomplete, "--override", "Ann: we know")
+    )
     assert "end_use: military" in warnings(complete, "--end-use", "defence")
 
 
@@ -250,12 +242,12 @@ def test_an_approver_is_shown_the_facts_about_each_customer(estate, tmp_path):
     assert "customer 1, in JP: the end use: civil" in estate.approve("approver-b", tmp_path / "request.json")
 
 
-def test_a_route_to_customers_whom_nobody_described_is_not_clear_and_blocks_no_grant():
+def test_a_route_to_customers_whom_nobody_described_needs_them():
     def verdict(route, **facts):
         return determine_case(read_route(route), MODEL | screened("JP") | facts, DAY, shipped()).verdict()
 
     undescribed = verdict("US:JP:weights,JP:JP:api", serves_d5=False)
-    assert (undescribed.kind, undescribed.needs, undescribed.unstated) == ("needs_fact", (), ("customers",))
+    assert (undescribed.kind, undescribed.needs) == ("needs_fact", ("customers",))
     assert verdict("DE:JP:weights,JP:SG:api", end_use="wmd", subject_to_ear=False, us_developer=False).barred
     assert verdict("JP:JP:api", serves_d5=False).kind == "clear"  # its only recipient is the customer
 

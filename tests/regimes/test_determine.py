@@ -24,6 +24,10 @@ CLEAN = {
     "recipient_hq": "JP",
     "recipient_hq_d5": False,
     "recipient_foreign": True,
+    "controlled_from": "JP",
+    "recipient_listed": False,
+    "listed_owner_share": "0",
+    "end_use": "civil",
     "model_name": "Small",
     "meti_inform": False,
     "modifier": False,
@@ -126,7 +130,7 @@ def test_a_float_is_refused() -> None:
 
 
 def test_what_was_not_asked_is_said() -> None:
-    found = of(determine(CLEAN, TODAY, shipped()), "US-EAR-744.22")
+    found = of(determine(CLEAN | {"end_use": None}, TODAY, shipped()), "US-EAR-744.22")
     assert (found.outcome, found.unstated) == ("not_examined", ("end_use",))
 
 
@@ -217,7 +221,7 @@ def test_a_route_asks_each_leg() -> None:
     assert [leg["JP-FEFTA-INFORM"] for leg in by_leg] == ["out_of_scope", "out_of_scope", "applies"]
     assert of(found, "JP-FEFTA-INFORM").outcome == "applies"
     assert of(found, "US-EAR-4E091").outcome == "applies_not_enforced"
-    assert [(bar.reason, bar.instrument, bar.leg) for bar in bars(found)] == [
+    assert [(bar.reason, bar.instrument, bar.leg) for bar in bars(found) if not bar.needs] == [
         ("barred", "JP-FEFTA-INFORM", 2)
     ]
 

@@ -54,7 +54,7 @@ from mythos.home.law import law_of
 from mythos.home.layout import hub_folder
 from mythos.home.party import Party
 from mythos.home.processes import is_locked
-from mythos.operations import inbox, own_law
+from mythos.operations import inbox, missing_facts, own_law
 from mythos.operations.request_review import history_of, objections_to, plain_values, terms_in
 from mythos.units import Digest, Instant
 from mythos.wording.terms import Term, rows, say
@@ -219,6 +219,8 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
     write_atomic(out, request_bytes(wanted))
     if wanted.software_only:
         _LOG.warning("%s", say("software-only").text("en"))
+    if not wanted.override and (excused := missing_facts.left_out_of(wanted, record)):
+        _LOG.warning("this renewal is excused facts that a new grant needs: %s", ", ".join(excused))
     return wanted
 
 
@@ -227,7 +229,27 @@ def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
         check_request(wanted, record)
         or check_country_and_release(wanted, record)
         or check_approvable(wanted, record)
+        or missing_facts.check_stated(wanted, _renewed_by(wanted, record), record)
     )
+
+
+def renewed_on(terms: Terms, record: Record) -> Digest | None:
+    """Return the grant that a request on these terms would renew without changing anything."""
+    return _renewed_by(_draft(terms, record), record)
+
+
+def _renewed_by(wanted: GrantRequest, record: Record) -> Digest | None:
+    """Return the grant that a request replaces, if it has the same weights, hub, route and terms."""
+
+    def deal(request: GrantRequest) -> tuple[object, ...]:
+        # Early requests say neither `hardware` nor `software_only`, and mean the latter.
+        terms = terms_of(request) | {"software_only": not request.hardware}
+        return request.weights, hub_name(request), request.hub.organisation, request.legs, terms
+
+    replaced = record.act(wanted.replaces, Grant) if wanted.replaces else None
+    if replaced and deal(replaced[1].request) == deal(wanted):
+        return wanted.replaces
+    return None
 
 
 def read_recipe(path: Path) -> Recipe:
@@ -359,7 +381,8 @@ def review(party: Party, file: Path) -> Review:
 def review_in(party: Party, record: Record, wanted: GrantRequest) -> Review:
     """Like `review`, with a log that was already read. The party's own legal rules are applied too."""
     law = law_of(party.home)
-    own, terms = own_law.judge(party, wanted, record, law), terms_in(record, wanted, law)
+    own = own_law.judge(party, wanted, record, law, renewed=_renewed_by(wanted, record))
+    terms = terms_in(record, wanted, law)
     place = next(index for index, term in enumerate(terms) if term.topic == "law")
     terms[place:place] = own.terms[:1]  # the approver's own verdict comes before the owner's
     terms += [*own.terms[1:], *history_of(wanted, record, law)]

@@ -359,7 +359,7 @@ def _cautious(leg: Leg, on: date, pack: Pack) -> dict[str, object]:
     for name, value in {**dict.fromkeys(_CAUTIOUS, True), "placed_on_market": str(on)}.items():
         if any(name in finding.needs for finding in result.findings):
             trial = determine({**assumed, name: value})
-            blocking = {bar.instrument for bar in bars(trial)}
+            blocking = {bar.instrument for bar in bars(trial) if bar not in trial.unanswered}
             if not any(name in rule.reads() for rule in pack.instruments if rule.id in blocking):
                 assumed[name] = value
                 result = trial

@@ -16,14 +16,14 @@ from mythos.custody.record import Record
 from mythos.evidence.canonical_json import mapping
 from mythos.evidence.predicates import Determination, GrantRequest
 from mythos.home.party import Party
-from mythos.operations import inbox
+from mythos.operations import inbox, missing_facts
 from mythos.operations.regimes import LegalCase
 from mythos.regimes import Leg, Pack
 from mythos.regimes.deployment import CUSTOMERS, customers_in
 from mythos.regimes.report import ACTS, act, document
 from mythos.regimes.verdict import Verdict, fact_words
 from mythos.texts import Phrase
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 from mythos.wording.request import verdict_sentence
 from mythos.wording.terms import Term, say, translated
 
@@ -38,14 +38,20 @@ class OwnJudgement:
     refused: Refused | None
 
 
-def judge(party: Party, request: GrantRequest, record: Record, law: Pack) -> OwnJudgement:
-    """Determine a request's route as of today. Without the owner's facts, the route alone is judged."""
+def judge(
+    party: Party, request: GrantRequest, record: Record, law: Pack, *, renewed: Digest | None = None
+) -> OwnJudgement:
+    """Determine a request's route as of today. Without the owner's facts, the route alone is judged.
+
+    `renewed` is the grant that the request renews on the same terms, if there is one.
+    """
     if (logged := record.act(request.determination, Determination)) is None:
         return OwnJudgement([], None)  # the request is refused for that already
     owners, now = logged[1], max(Instant.now(), record.time)
     data = inbox.stated_facts(party, record, owners.facts)
     facts = None if data is None else mapping(strict_json.loads(data), what="the stated facts")
-    own = _determine(facts or {}, owners, now, law)
+    case = missing_facts.for_renewal(_case(facts or {}, owners), renewed, record)
+    own = _determine(case, owners, now, law)
     # Without the owner's facts, the verdict counts only if the route is barred or the approver has installed
     # a pack of its own. In the second case the owner could otherwise evade that pack by sending no facts.
     counts = facts is not None or law.edition is not None or own.barred
@@ -61,9 +67,13 @@ def judge(party: Party, request: GrantRequest, record: Record, law: Pack) -> Own
     )
 
 
-def _determine(facts: Mapping[str, Any], owners: Determination, now: Instant, law: Pack) -> Determination:
+def _case(facts: Mapping[str, Any], owners: Determination) -> LegalCase:
     legs = tuple(Leg(leg.from_, leg.to, _TRANSFERS.get(leg.act, leg.act)) for leg in owners.legs)
-    return act(document(LegalCase(facts, legs).determine(now.datetime.date(), law), owners.facts), legs, now)
+    return LegalCase(facts, legs)
+
+
+def _determine(case: LegalCase, owners: Determination, now: Instant, law: Pack) -> Determination:
+    return act(document(case.determine(now.datetime.date(), law), owners.facts), case.legs, now)
 
 
 def _fact_terms(facts: Mapping[str, Any], law: Pack) -> Iterator[Term]:
@@ -97,7 +107,7 @@ def _refusal(
     barring = {name for name in mine.applying if "applies" in law[name].bars_when}
     unseen = (
         (mine.barred and not (theirs.barred and barring <= set(theirs.applying)))
-        or not set(mine.needs) <= set(theirs.needs)
+        or not set(mine.needs) <= {*theirs.needs, *theirs.unstated}
         or not set(mine.review) <= set(theirs.review)
     )
     if is_named_override(request.override) and not own.embargoes and not unseen:

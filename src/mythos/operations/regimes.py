@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.files import private_folder, write_atomic, write_private
+from mythos.custody.approval import route_objection
+from mythos.custody.record import Record
 from mythos.errors import InputError
 from mythos.evidence import predicates
 from mythos.evidence.canonical_json import canonical
@@ -18,15 +20,15 @@ from mythos.evidence.statement import Subject
 from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.regimes import Determination, Leg, Pack
+from mythos.regimes.coverage import ROUTE_FACTS
 from mythos.regimes.deployment import (
     CUSTOMERS,
     PARTY_FACTS,
-    ROUTE_FACTS,
     determine_case,
     route_legs,
     route_of,
 )
-from mythos.regimes.determine import read_route
+from mythos.regimes.determine import excusing, read_route
 from mythos.regimes.pack import load
 from mythos.regimes.picture import draw
 from mythos.regimes.report import act, document
@@ -43,11 +45,15 @@ _TEMPLATE_DAYS: Final = 366
 
 @dataclass(frozen=True, slots=True)
 class LegalCase:
-    """The stated facts of a case, and its route as legs (transfers from one country to another), if any."""
+    """The stated facts of a case, and its route as legs (transfers from one country to another), if any.
+
+    `excused` are the missing facts that a renewal may do without; see `missing_facts`.
+    """
 
     facts: Mapping[str, Any]
     legs: tuple[Leg, ...] = ()
     name: str = ""
+    excused: frozenset[str] = frozenset()
 
     @property
     def route(self) -> tuple[Leg, ...]:
@@ -56,7 +62,7 @@ class LegalCase:
 
     def determine(self, on: date, pack: Pack) -> Determination:
         """Evaluate the pack on a day for the route, and for the serving that its weights are sent for."""
-        return determine_case(self.legs, self.facts, on, pack)
+        return excusing(determine_case(self.legs, self.facts, on, pack), self.excused)
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,20 +210,37 @@ def warn_of_verdict(party: Party, request: predicates.GrantRequest) -> None:
         )
 
 
-def append(party: Party, question: LegalCase, body: dict[str, Any], subject: Subject) -> LoggedDetermination:
-    """Sign a determination into the log, and keep its document and its facts in the party's folder."""
+def append(
+    party: Party, question: LegalCase, body: dict[str, Any], subject: Subject, record: Record | None = None
+) -> LoggedDetermination:
+    """Sign a determination into the log, and keep its document and its facts in the party's folder.
+
+    A determination that is in the log already is not logged twice, unless `record` shows that another one has
+    objected since. A request could not cite the older entry then.
+    """
     folder = private_folder(party.home.party(party.name) / "documents")
     text = canonical(body)
     digest = Digest.of(text)
     for content in (text, canonical(dict(question.facts))):  # the facts are rechecked when the law changes
         if not (path := folder / f"{Digest.of(content).hex}.json").exists():
             write_private(path, content)
-    appended = party.act(
-        f"determination:{subject.digest}:{digest}",
-        lambda: act(body, question.route, Instant.now()).statement(subject),
-    )
+
+    key = f"determination:{subject.digest}:{digest}"
+    if record and (objection := _last_objection(record, subject, apart_from=digest)):
+        key += f":{objection}"
+
+    appended = party.act(key, lambda: act(body, question.route, Instant.now()).statement(subject))
     leaf = f"sha256:{appended.leaf_hash.hex()}"
     return LoggedDetermination(appended.index, leaf, str(digest), str(folder / f"{digest.hex}.json"))
+
+
+def _last_objection(record: Record, subject: Subject, *, apart_from: Digest) -> int | None:
+    """Return the log index of the newest determination that objects to a route of these weights."""
+    for entry, logged in reversed(record.all(predicates.Determination)):
+        is_same_weights = entry.statement.subjects[0].digest == subject.digest
+        if is_same_weights and logged.document != apart_from and route_objection(logged):
+            return entry.index
+    return None
 
 
 def sweep_over(

@@ -16,7 +16,7 @@ from mythos.evidence.statement import Subject
 from mythos.home import names
 from mythos.home.law import law_of
 from mythos.home.party import Party
-from mythos.operations import grants, inbox, regimes
+from mythos.operations import grants, inbox, missing_facts, regimes
 from mythos.regimes import Leg
 from mythos.regimes.report import ACTS
 from mythos.units import Digest, Instant
@@ -57,8 +57,14 @@ def complete(
 
     if "determination" not in terms:
         case = regimes.read_question(facts) if facts else _earlier_case(party, record, old, model)
+        if old and old.weights == model.digest:
+            # Until today's determination is logged, the old one stands in for it.
+            draft = grants.successor_terms(old, {**terms, "determination": str(old.determination)}, reset)
+            case = missing_facts.for_renewal(case, grants.renewed_on(draft, record), record)
+
         body = regimes.answer(case, Instant.now().datetime.date(), law_of(party.home))
-        terms["determination"] = regimes.append(party, case, body, Subject(terms["name"], model.digest)).index
+        subject = Subject(terms["name"], model.digest)
+        terms["determination"] = regimes.append(party, case, body, subject, record).index
 
     return grants.successor_terms(old, terms, reset) if old else grants.Terms(**terms)
 

@@ -213,6 +213,8 @@ class _Checker:
 
         # What a rule on personal data stops is the prompts, which travel against the answers.
         on_data = {rule.id for rule in self._pack.instruments if rule.binds == "data_holder"}
+        # A plan forecasts customers whom nobody can describe yet, so it only names the unanswered questions.
+        forecast = replace(result, unanswered=())
         obstacles = frozenset(
             Obstacle(
                 bar.instrument,
@@ -221,7 +223,7 @@ class _Checker:
                 bar.cite,
                 bar.needs,
             )
-            for bar in bars(result)
+            for bar in bars(forecast)
         )
         return obstacles, result.coverage[0]
 

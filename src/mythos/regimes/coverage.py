@@ -17,7 +17,7 @@ from mythos.texts import TEXTS
 
 SUBJECTS: Final = {name: Words(**words) for name, words in TEXTS["law.subjects"].items()}
 _EXPORTS: Final = {"weights": "export_models", "api": "export_models", "hardware": "export_chips"}
-_ROUTE: Final = ("origin", "dest", "transfer")
+ROUTE_FACTS: Final = ("origin", "dest", "transfer")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ def presume(facts: Facts, reach: Mapping[str, LawTrigger]) -> tuple[Facts, list[
     Returns:
         The facts, and a sentence for each stated fact that the route contradicts.
     """
-    origin, dest, transfer = (facts.values.get(name) for name in _ROUTE)
+    origin, dest, transfer = (facts.values.get(name) for name in ROUTE_FACTS)
     if origin is None or dest is None:
         return facts, []
     presumed: dict[str, bool] = {}
@@ -68,7 +68,7 @@ def presume(facts: Facts, reach: Mapping[str, LawTrigger]) -> tuple[Facts, list[
 
 
 def _touched_subjects(facts: Facts, reach: Mapping[str, LawTrigger]) -> Iterator[tuple[str, str]]:
-    origin, dest, transfer = (str(facts.values.get(name, "")) for name in _ROUTE)
+    origin, dest, transfer = (str(facts.values.get(name, "")) for name in ROUTE_FACTS)
     export, abroad = _EXPORTS.get(transfer, ""), origin != dest
     if export:
         leaving = ("embargoes", "listed_parties", export) if abroad else ("listed_parties",)
@@ -101,7 +101,6 @@ def covered(
     def known(country: str, subject: str, entry: Examined) -> Coverage:
         return dated(country, subject, max(entry.until(instruments, on), reviewed_to or date.min), on)
 
-    yield from (Coverage("", name, "not_stated") for name in _ROUTE if name not in facts.values)
     origin, dest = facts.values.get("origin"), facts.values.get("dest")
     for country, subject in dict.fromkeys(pair for pair in _touched_subjects(facts, reach) if all(pair)):
         if entry := examined.get(country, {}).get(subject):

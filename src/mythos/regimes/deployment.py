@@ -16,6 +16,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from mythos.errors import InputError
+from mythos.regimes.coverage import ROUTE_FACTS
 from mythos.regimes.determine import Determination, Leg, determine, determine_route
 from mythos.regimes.facts import Facts
 from mythos.regimes.pack import Pack
@@ -32,7 +33,6 @@ PARTY_FACTS: Final = (HEADQUARTERS | CONTROL).union(
 )
 """The facts that describe one recipient, and say nothing about any other."""
 
-ROUTE_FACTS: Final = ("origin", "dest", "transfer")
 CUSTOMERS: Final = "customers"
 """The key under which a file of facts describes customers."""
 

@@ -13,7 +13,7 @@ from typing import Any, Final, Literal, cast, get_args
 
 from mythos.errors import InputError
 from mythos.evidence.predicates.regimes import Coverage
-from mythos.regimes.coverage import SUBJECTS, covered, dated, gaps, presume
+from mythos.regimes.coverage import ROUTE_FACTS, SUBJECTS, covered, dated, gaps, presume
 from mythos.regimes.derived import DERIVED
 from mythos.regimes.facts import Facts
 from mythos.regimes.instrument import (
@@ -88,8 +88,7 @@ class Finding:
 class Leg:
     """One step of a route. `act` is what moves: `weights`, `api`, `hardware` or `none`.
 
-    `unknown` names what is open about the leg although no fact stands for it. It keeps the verdict at "facts
-    are missing" or worse, and blocks no grant.
+    `unknown` names what is open about the leg although no fact stands for it. It counts as a missing fact.
     """
 
     from_: str
@@ -104,7 +103,8 @@ class Determination:
     """The result of an evaluation: the findings for each leg, and the digest of the pack that was used.
 
     `strangers` are the names of stated facts that the pack does not know. `coverage` says for each leg how
-    far the law that it touches was examined.
+    far the law that it touches was examined. `unanswered` has the questions that every deal must answer, and
+    that the facts leave open although some answer would stop the route.
     """
 
     on: date
@@ -113,6 +113,7 @@ class Determination:
     contradictions: tuple[str, ...]
     pack: Digest
     coverage: tuple[tuple[Coverage, ...], ...] = field(default=(), kw_only=True)
+    unanswered: tuple[Bar, ...] = field(default=(), kw_only=True)
 
     @property
     def gaps(self) -> tuple[Coverage, ...]:
@@ -212,17 +213,24 @@ def _determination(
     d5_macau = pack.places["us-ear-d5-macau"].codes
     legs: list[tuple[Leg | None, tuple[Finding, ...]]] = []
     coverage: list[tuple[Coverage, ...]] = []
+    unanswered: list[Bar] = []
     strangers: set[str] = set()
     contradictions: list[str] = []
-    for leg, stated in questions:
+
+    for number, (leg, stated) in enumerate(questions):
         facts, route_conflicts = presume(Facts.parse(stated, pack.vocabulary), pack.reach)
         facts = facts.presuming(_implied(facts, stated, pack))
         findings = tuple(_evaluate_cached(instrument, facts, on, pack) for instrument in pack.instruments)
         legs.append((leg, tuple(without_defaults(finding, facts, on, pack) for finding in findings)))
-        unknown = [Coverage("", name, "not_stated") for name in (leg.unknown if leg else ())]
-        coverage.append(tuple(dict.fromkeys([*_coverage(findings, facts, on, pack), *unknown])))
+
+        open_questions = [*_open_route(number, leg, facts), *_open_rules(number, findings, facts, on, pack)]
+        unanswered += open_questions
+        not_stated = [Coverage("", name, "not_stated") for bar in open_questions for name in bar.needs]
+        coverage.append(tuple(dict.fromkeys([*_coverage(findings, facts, on, pack), *not_stated])))
+
         strangers.update(facts.strangers)
         contradictions += [*facts.contradictions(d5_macau), *route_conflicts]
+
     return Determination(
         on,
         tuple(legs),
@@ -230,7 +238,36 @@ def _determination(
         tuple(dict.fromkeys(contradictions)),
         pack.digest,
         coverage=tuple(coverage),
+        unanswered=tuple(unanswered),
     )
+
+
+def _open_route(number: int, leg: Leg | None, facts: Facts) -> Iterator[Bar]:
+    """Yield a bar if it is not known where a leg goes, what moves on it, or who receives it."""
+    missing = [name for name in ROUTE_FACTS if name not in facts.values]
+    if leg:
+        missing += leg.unknown
+
+    if missing:
+        yield Bar("needs_fact", "", "the route is not fully described", number, tuple(missing))
+
+
+def _open_rules(
+    number: int, findings: Sequence[Finding], facts: Facts, on: date, pack: Pack
+) -> Iterator[Bar]:
+    """Yield a bar for each rule that could prohibit a leg, depending on an expected fact that is missing."""
+    expected = pack.expected.union(name for name, cause in pack.expected_if.items() if facts.flag(cause))
+    with_required = replace(facts, required=expected)
+
+    for finding in findings:
+        rule = finding.instrument
+        if not rule.bars_when or expected.isdisjoint(finding.unstated):
+            continue
+
+        # Evaluated without the clauses' defaults, a rule needs only the facts that could change its outcome.
+        strict = _evaluate_cached(rule, with_required, on, pack)
+        if missing := expected.intersection(strict.needs).difference(finding.needs):
+            yield Bar("needs_fact", rule.id, strict.cite, number, _sorted(missing))
 
 
 def _implied(facts: Facts, stated: Collection[str], pack: Pack) -> dict[str, Scalar]:
@@ -248,8 +285,7 @@ def _implied(facts: Facts, stated: Collection[str], pack: Pack) -> dict[str, Sca
 def without_defaults(finding: Finding, facts: Facts, on: date, pack: Pack) -> Finding:
     """Change the outcome to `not_examined` if a rule was set aside only because a fact was not stated.
 
-    A clause's `unstated` default keeps such a fact from blocking the route, but does not show that the rule
-    does not apply.
+    A clause's `unstated` default does not show that the rule does not apply.
     """
     rule = finding.instrument
     if finding.outcome not in _SET_ASIDE or finding.bars or not finding.unstated:
@@ -263,7 +299,7 @@ def without_defaults(finding: Finding, facts: Facts, on: date, pack: Pack) -> Fi
 
 
 def _coverage(findings: Sequence[Finding], facts: Facts, on: date, pack: Pack) -> Iterator[Coverage]:
-    """List the subjects that a leg touches, the dates of the law, and the facts that were left open."""
+    """List the subjects that a leg touches, the dates of the law, and owners that were not named."""
     rules = {rule.id: rule for rule in pack.instruments}
     applying = {finding.instrument.id for finding in findings if finding.outcome == "applies"}
     yield from covered(facts, on, pack.reach, pack.coverage, rules, pack.reviewed_to, applying)
@@ -271,18 +307,12 @@ def _coverage(findings: Sequence[Finding], facts: Facts, on: date, pack: Pack) -
     grouped = {name for law in pack.coverage.values() for entry in law.values() for name in entry.instruments}
     if facts.flag("owner_refused"):  # whatever else is stated, somebody's owners are not known
         yield Coverage("", "owner_refused", "not_stated")
-    expected = pack.expected.union(name for name, cause in pack.expected_if.items() if facts.flag(cause))
-    with_required = replace(facts, required=expected)
     for finding in findings:
         rule = finding.instrument
         rule_entry = dated("", rule.id, max(rule.verified_to, pack.reviewed_to or date.min), on)
         reaches = finding.outcome != "out_of_scope" and rule.in_force(on)
         if reaches and rule.id not in grouped and rule_entry.state == "out_of_date":
             yield rule_entry
-        # Evaluated without the clauses' defaults, a rule needs only the facts that could change its outcome.
-        if rule.bars_when and expected.intersection(finding.unstated):
-            left_open = expected.intersection(_evaluate_cached(rule, with_required, on, pack).needs)
-            yield from (Coverage("", name, "not_stated") for name in sorted(left_open - set(finding.needs)))
 
 
 def matters(finding: Finding) -> bool:
@@ -340,7 +370,17 @@ def bars(determination: Determination) -> tuple[Bar, ...]:
         for gap in (entry for entry in coverage if entry.needs_override):
             reason = f"the law of {gap.country} on the {SUBJECTS[gap.subject].en} was not examined"
             blockers.append(Bar("needs_review", f"{gap.country}:{gap.subject}", reason, n, (), (reason,)))
-    return tuple(blockers)
+    return (*blockers, *determination.unanswered)
+
+
+def excusing(determination: Determination, facts: Collection[str]) -> Determination:
+    """Stop some unanswered questions from blocking the route. The verdict still names them as missing."""
+    remaining: list[Bar] = []
+    for bar in determination.unanswered:
+        if needs := tuple(fact for fact in bar.needs if fact not in facts):
+            remaining.append(replace(bar, needs=needs))
+
+    return replace(determination, unanswered=tuple(remaining))
 
 
 def evaluate(instrument: Instrument, facts: Facts, on: date) -> Finding:

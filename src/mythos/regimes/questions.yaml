@@ -14,7 +14,7 @@ facts:
   us_state_nexus_ct: {type: boolean, en: "Connecticut law reaches the developer", ja: "コネチカット州法が開発者に及ぶ"}
   data_us_personal: {type: boolean, en: "Personal data of people in the United States", ja: "米国内の個人の個人データ"}
 
-# Where one of these could lead to a prohibition and is not stated, the verdict is "facts are missing". Its absence blocks no grant.
+# Every deal must answer these. Where one could lead to a prohibition and is not stated, the verdict is "facts are missing".
 expected: [end_use, recipient_listed, listed_owner_share, foreign_user_list, fefta_listed, occupied_region, site_tpp, serves_d5, owner_refused, recipient_hq, recipient_controlled_d5, controlled_from, data_us_personal, data_jp_personal, parameters, cn_top_ten]
 # A fact on the left is expected in the same way, but only while the one on the right is true.
 expected_if: {jp_nonresident: fefta_listed, operator_hq: data_us_personal, us_federal_customer: built_on_deepseek, built_on_deepseek: us_federal_customer}

@@ -82,7 +82,7 @@ class Verdict:
 
     @property
     def unstated(self) -> tuple[str, ...]:
-        """The facts that could change the answer, but whose absence does not block a grant."""
+        """The facts that could change the answer, but that a renewal or an earlier release did without."""
         names = (entry.subject for entry in self._entries("not_stated"))
         return tuple(name for name in dict.fromkeys(names) if name not in self.needs)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,11 +23,18 @@ from mythos.home.hubs import grant_in_use, version_in_use
 from mythos.home.names import short
 from mythos.home.settings import FILE, read_settings
 from mythos.hub.backends.renewal import has_same_terms
-from mythos.operations import grants, inbox, sealing
+from mythos.operations import grants, inbox, missing_facts, sealing
 from mythos.operations.deployment import APPROVERS
 from mythos.operations.guarantees import egress_limit
 from mythos.operations.up.journal import Journal, sealed_folder
-from mythos.operations.up.law import TRIAL, LegalFacts, choose_override, determine, findings
+from mythos.operations.up.law import (
+    TRIAL,
+    LegalFacts,
+    choose_override,
+    determine,
+    findings,
+    log_determination,
+)
 from mythos.units import Bytes, Digest, Instant
 
 SOON: Final = 3600.0
@@ -165,8 +172,27 @@ class GrantManager:
                 changed = "the engine, its files or its isolation differ from those in the grant of this home"
                 raise self._new_grant_error(changed, "other_recipe")
             self._approve(law, before, continues=held.leaf)
-        elif _limits(before) != _limits(held.request) or self._wants_successor(held):
+        elif _limits(before) != _limits(held.request):
             self._approve(law, before, continues=held.leaf, replaces=True)
+        elif self._wants_successor(held):
+            facts = self._facts_for_renewal(held)
+            if facts.excused:
+                law = log_determination(self.journal, facts)
+            self._approve(law, before, continues=held.leaf, replaces=True)
+            self._warn_of_excused(facts)
+
+    def _facts_for_renewal(self, held: CurrentGrant) -> LegalFacts:
+        """Return the stated facts, with those that the next grant may lack because it only renews `held`."""
+        if self.facts.file is None or self._egress_changed():
+            return self.facts
+
+        case = missing_facts.for_renewal(self.facts.case(), held.leaf, self.view.update())
+        return replace(self.facts, excused=case.excused)
+
+    def _warn_of_excused(self, facts: LegalFacts) -> None:
+        if facts.excused:
+            names = ", ".join(sorted(facts.excused))
+            self.journal.say(f"warning: this renewal is excused facts that a new grant needs: {names}")
 
     def _finish_renewal(self) -> None:
         """Issue a renewal again that reached the log, but whose shares may not have reached the approvers."""
@@ -188,9 +214,11 @@ class GrantManager:
         journal = self.journal
         held = self._current_grant()
         if self._wants_successor(held):
-            today = self.facts.on(Instant.now().datetime.date(), journal.home)
+            facts = self._facts_for_renewal(held)
+            today = facts.on(Instant.now().datetime.date(), journal.home)
             self._override(today, held.request)  # fail here, or every check would print step 4 again
-            self._approve(determine(journal, self.facts), held.request, continues=held.leaf, replaces=True)
+            self._approve(determine(journal, facts), held.request, continues=held.leaf, replaces=True)
+            self._warn_of_excused(facts)
             held = self._current_grant()
         if self.started_with and version_in_use(journal.home.party("host"), self.started_with) != held.leaf:
             take(journal, held.leaf)
@@ -208,7 +236,8 @@ class GrantManager:
         if held.obstacle:
             return f"{ends}, because {held.obstacle}. {self._advice}"
         try:
-            self._override(self.facts.on(held.until.datetime.date(), self.journal.home), held.request)
+            facts = self._facts_for_renewal(held)
+            self._override(facts.on(held.until.datetime.date(), self.journal.home), held.request)
         except GrantError as error:
             return f"{ends}: {error}"
         return ""

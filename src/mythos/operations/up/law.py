@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 from typing import Final
@@ -32,15 +32,17 @@ class LegalFacts:
     Attributes:
         file: the file of facts. Without one this is a trial, in which the weights stay on this machine.
         country: where the hub is, if that is known.
+        excused: the missing facts that the renewal of a grant may do without.
     """
 
     file: Path | None
     country: str | None = None
+    excused: frozenset[str] = frozenset()
 
     def case(self) -> regimes.LegalCase:
         """Read the facts and the route."""
         if self.file:
-            return regimes.read_question(self.file)
+            return replace(regimes.read_question(self.file), excused=self.excused)
         return regimes.LegalCase({}, (Leg(self.country, self.country, "weights"),) if self.country else ())
 
     def hub_countries(self) -> list[str]:
@@ -56,22 +58,31 @@ class LegalFacts:
 
 def determine(journal: Journal, facts: LegalFacts) -> Determination:
     """Step 4: log which rules apply today to the model that the home serves."""
-    weights, name = journal.notes["serving"]["weights"], journal.notes["serving"]["name"]
     with journal.step(4, "Determination") as result:
-        now = Instant.now()
-        today, case = now.datetime.date(), facts.case()
-        body = regimes.answer(case, today, law_of(journal.home))  # this warns of misspelt facts
-        argv = ["regimes", "determine", str(facts.file or "/dev/null"), "--on", str(today), "--append"]
-        argv += ["--weights", weights, "--name", name]
-        if not facts.file and facts.country:
-            argv += ["--route", f"{facts.country}:{facts.country}:weights"]
-        with journal.command("owner", *argv) as owner:
-            logged = regimes.append(owner, case, body, Subject(name, Digest.parse(weights)))
-        journal.keep("determination", {"index": logged.index})
-        law = act(body, case.route, now)
+        law = log_determination(journal, facts)
         in_doubt = Verdict.of(law).kind != "clear" or Verdict.of(law).law_warns
         result(_summary(law) if facts.file else _summary_of_trial(facts), in_doubt=in_doubt)
     return law
+
+
+def log_determination(journal: Journal, facts: LegalFacts) -> Determination:
+    """Log today's determination, and note it as the one that the next request cites."""
+    serving = journal.notes["serving"]
+    now = Instant.now()
+    today = now.datetime.date()
+    case = facts.case()
+    body = regimes.answer(case, today, law_of(journal.home))  # this warns of misspelt facts
+
+    argv = ["regimes", "determine", str(facts.file or "/dev/null"), "--on", str(today), "--append"]
+    argv += ["--weights", serving["weights"], "--name", serving["name"]]
+    if not facts.file and facts.country:
+        argv += ["--route", f"{facts.country}:{facts.country}:weights"]
+    with journal.command("owner", *argv) as owner:
+        subject = Subject(serving["name"], Digest.parse(serving["weights"]))
+        logged = regimes.append(owner, case, body, subject, owner.follower(own=False).update())
+
+    journal.keep("determination", {"index": logged.index})
+    return act(body, case.route, now)
 
 
 def _summary(law: Determination) -> str:
