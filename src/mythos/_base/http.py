@@ -247,15 +247,24 @@ class Peer:
         tls: ssl.SSLContext | None = None,
         downloads: bool = False,
     ) -> None:
-        self.address = address
         self._tls = tls
         self._timeout = timeout
         self._downloads = downloads
         self._lock = threading.Lock()
 
-        is_direct = direct or address.startswith("unix:")
+        self._direct = direct
+        self._aim_at(address)
+
+    def _aim_at(self, address: str) -> None:
+        """Prepare an unopened connection to an address, through the proxy that applies to it."""
+        is_direct = self._direct or address.startswith("unix:")
         self._proxy = None if is_direct else proxy_for(where(address))
-        self._connection, self._prefix = connection(address, timeout, self._proxy, self._tls)
+        self._connection, self._prefix = connection(address, self._timeout, self._proxy, self._tls)
+        self.address = address
+
+    def _present_address(self) -> str:
+        """Return where the party is now. A subclass may know that it has moved."""
+        return self.address
 
     def request(
         self,
@@ -277,6 +286,10 @@ class Peer:
             timeout = self._timeout
 
         with self._lock:
+            if (address := self._present_address()) != self.address:
+                self._connection.close()
+                self._aim_at(address)
+
             deadline = min(time.monotonic() + timeout, _DEADLINE.get())
 
             # After a failure the connection is closed, so the second round is never repeated.
@@ -304,8 +317,9 @@ class Peer:
         if link.sock is not None:
             link.sock.settimeout(link.timeout)
 
-        response = self._send(link, method, path, body, headers)
-        content = _read_body(response)
+        with self._send(link, method, path, body, headers) as response:
+            content = _read_body(response)
+
         if len(content) > MAX_ANSWER:
             link.close()
             raise NetworkError(
@@ -359,7 +373,7 @@ class Peer:
 
     def another(self) -> Self:
         """Return a second connection to the same party, so that a long poll does not block this one."""
-        return type(self)(self.address, timeout=self._timeout, direct=self._proxy is None, tls=self._tls)
+        return type(self)(self.address, timeout=self._timeout, direct=self._direct, tls=self._tls)
 
     def close(self) -> None:
         """Close the connection; the next request opens another."""

@@ -79,13 +79,12 @@ def serve(
     from mythos.services import serve as run
 
     owner = Party(home, party)
-    peers = find_peers(home)
-    where = address or peers.listen_address("log")
+    where = address or find_peers(home).listen_address("log")
     log = open_log(owner, name, policy, Quota(quota))
     say(f"log {log.key.name}: {log.size} entries, {where}")
 
     replica = replica or replica_to_recover(home)
-    app = log_service(owner, log, witnesses or peers.witnesses, replica)
+    app = log_service(owner, log, witnesses, replica)
     with running_service(
         home, "log", ServiceStart("log", where, replica=replica and str(replica.absolute()))
     ):

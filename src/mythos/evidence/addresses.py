@@ -11,6 +11,7 @@ repeats them. They are comments there, because the policy's format has no line f
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, Self
 
@@ -24,6 +25,34 @@ _VERSION_LINE: Final = re.compile(r"^# trust-root ([0-9]{1,15})$", re.MULTILINE)
 _SERVICE_LINE: Final = re.compile(
     rf"^# service ([a-z]+) (\S+) https://\[?({HOST_NAME})\]?:([0-9]{{1,5}}) ([A-Za-z0-9+/=]+)$", re.MULTILINE
 )
+
+
+class ListedAddress(str):
+    """An address from the trust root, which can be looked up again, since a later root may move its service.
+
+    It is a string so that it passes wherever a typed address does. Whoever keeps a connection for long calls
+    `present_address` before using it.
+    """
+
+    __slots__ = ("look_up",)
+    look_up: Callable[[], str | None]
+
+    def __new__(cls, address: str, look_up: Callable[[], str | None]) -> Self:
+        """Join an address with the function that returns the present one, or None if it is not listed."""
+        listed = super().__new__(cls, address)
+        listed.look_up = look_up
+        return listed
+
+    def __getnewargs__(self) -> tuple[str, Callable[[], str | None]]:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return str(self), self.look_up
+
+
+def present_address(address: str) -> str:
+    """Return where the trust root now has the service at this address. A typed address never moves."""
+    if not isinstance(address, ListedAddress):
+        return address
+
+    return ListedAddress(address.look_up() or address, address.look_up)
 
 
 @dataclass(frozen=True, slots=True)

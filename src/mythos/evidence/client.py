@@ -20,6 +20,7 @@ from mythos._base import strict_json
 from mythos._base.http import Peer, Reply
 from mythos._base.tls import PARTIES
 from mythos.errors import EvidenceError, InputError, LogError, MythosError
+from mythos.evidence.addresses import present_address
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.merkle import leaf_hash, pack, unpack
 from mythos.evidence.note import SigningKey, decode64
@@ -75,6 +76,9 @@ class LogClient(Peer):
         tls: ssl.SSLContext | None = PARTIES,
     ) -> None:
         super().__init__(address, timeout=timeout, direct=direct, tls=tls)
+
+    def _present_address(self) -> str:
+        return present_address(self.address)
 
     def append(self, entries: Sequence[bytes], key: str = "") -> list[Appended]:
         """Append up to 4,096 envelopes in one transaction; returns once they are durable (acknowledged).

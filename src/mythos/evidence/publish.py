@@ -86,21 +86,39 @@ class Publisher:
         self._gathered: dict[int, Note] = {}
         self._load_cosignatures()
         self._target, self._since = self._published, clock()
-        self._feeders = [
-            _Feeder(self, w, Peer(w, timeout=PATIENCE, tls=PARTIES))
-            if isinstance(w, str)
-            else _Feeder(self, *w)
-            for w in witnesses
-        ]
+        self._feeders = [self._feeder(witness) for witness in witnesses]
         self._publish()
         self._thread = threading.Thread(target=self._run, name="publish", daemon=True)
         log.committed = self._wake
 
     def start(self) -> None:
         """Start the publishing and witness threads."""
-        self._thread.start()
-        for feeder in self._feeders:
-            feeder.thread.start()
+        with self._condition:
+            self._thread.start()
+            for feeder in self._feeders:
+                feeder.thread.start()
+
+    def _feeder(self, witness: str | tuple[str, Ask]) -> _Feeder:
+        if isinstance(witness, str):
+            return _Feeder(self, witness, Peer(witness, timeout=PATIENCE, tls=PARTIES))
+        return _Feeder(self, *witness)
+
+    def follow(self, witnesses: Sequence[str | tuple[str, Ask]]) -> None:
+        """Ask these witnesses from now on. Those that were asked before keep their state."""
+        with self._condition:
+            former = {feeder.address: feeder for feeder in self._feeders}
+            feeders: list[_Feeder] = []
+            for witness in witnesses:
+                feeder = former.pop(witness if isinstance(witness, str) else witness[0], None)
+                if feeder is None:
+                    feeder = self._feeder(witness)
+                    if self._thread.is_alive():
+                        feeder.thread.start()
+                feeders.append(feeder)
+
+            self._feeders = feeders
+            for feeder in former.values():
+                feeder.is_dismissed = True
 
     def close(self) -> None:
         """Publish what is acknowledged, and end the threads."""
@@ -313,6 +331,7 @@ class _Feeder:
         self.address = address
         self.problem = ""
         self.cosigned = 0
+        self.is_dismissed = False
         self._publisher = publisher
         self._witness = ask
         self._seen = 0
@@ -321,7 +340,7 @@ class _Feeder:
 
     def _run(self) -> None:
         pause = 0.05
-        while not self._publisher.closing:
+        while not self._publisher.closing and not self.is_dismissed:
             stale = self._publisher.now() - self._cosigned_at > FRESH
             # Claiming one entry less makes a stale checkpoint count as new.
             note = self._publisher.wanted(self.cosigned - stale, self._seen, 1.0)

@@ -104,7 +104,7 @@ def grant(
     to_revoke: bool = False,
     waiting: NamedDigests = (),
 ) -> Digest:
-    """Resolve a grant. A model's name means its one valid grant, or its only grant if none is valid.
+    """Resolve a grant. A model's name means its one valid grant, or its newest if none is valid.
 
     Args:
         text: what was typed.
@@ -132,7 +132,9 @@ def grant(
         else:
             valid = [leaf for leaf in requests if not isinstance(check(leaf, read, now), Refused)]
             served = {requests[leaf].model for leaf in valid}
-            named = [leaf for leaf in requests if leaf in valid or requests[leaf].model not in served]
+            newest = {(request.model, request.hub.name): leaf for leaf, request in requests.items()}
+            ended = [leaf for (model, _), leaf in newest.items() if model not in served]
+            named = [leaf for leaf in requests if leaf in valid or leaf in ended]
             own = {requests[leaf].model for leaf in named if requests[leaf].hub.name == hub}
             named = [
                 leaf for leaf in named if requests[leaf].hub.name == hub or requests[leaf].model not in own

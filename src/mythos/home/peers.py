@@ -7,20 +7,21 @@
 An address comes from the first of these that has it: a typed option (which the caller applies), mythos.toml,
 the trust root's hosts, and a socket in the data directory. The hosts are known without asking the log. The
 trust policy brings them, and `remember_peers` records those of every later trust root that is read.
+A running service follows them: see `ListedAddress` and `ReleaseAddresses`.
 """
 
 from __future__ import annotations
 
 import contextlib
 import ipaddress
-from collections.abc import Mapping
-from dataclasses import dataclass
-from functools import cached_property
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from mythos._base.files import write_atomic
-from mythos.evidence.addresses import LOG, Addresses, Service
+from mythos.evidence.addresses import LOG, Addresses, ListedAddress, Service
 from mythos.evidence.note import decode64
 from mythos.units import Digest
 
@@ -111,9 +112,15 @@ class Peers:
 
     def address(self, service: str) -> str:
         """Return the address at which a service is reached."""
+        if service in self._configured:
+            return self._configured[service]
+
         listed = self.listed(service)
-        usual = listed.address if listed else self.home.socket(service)
-        return self._configured.get(service, usual)
+        if listed is None:
+            return self.home.socket(service)
+
+        home = replace(self.home, path=self.home.path.absolute())
+        return ListedAddress(listed.address, partial(_listed_address, home, service))
 
     def listen_address(self, service: str) -> str:
         """Return the address on which one of this machine's services listens."""
@@ -150,6 +157,13 @@ class Peers:
         """The addresses of the witnesses that the trust root lists with a host."""
         return [service.address for service in self.services if service.kind == "witness"]
 
+    def host_name(self, service: str) -> str | None:
+        """Return the listed host of a service as an HTTP request names it."""
+        listed = self.listed(service)
+        if listed is None:
+            return None
+        return f"[{listed.host}]" if ":" in listed.host else listed.host
+
     @property
     def issuers(self) -> dict[str, bytes]:
         """The certificate that signs each host's TLS certificates, in DER, by the host's name."""
@@ -181,6 +195,38 @@ class Peers:
         if settings.log:
             addresses[LOG] = settings.log
         return addresses
+
+
+@dataclass(frozen=True, eq=False)
+class ReleaseAddresses(Mapping[str, str]):
+    """The address of each approver's release service by its key name, as the home knows it at each look.
+
+    Attributes:
+        typed: the addresses that were given as options, which win.
+    """
+
+    home: Home
+    typed: Mapping[str, str]
+    _seen: dict[str, str] = field(default_factory=dict[str, str])
+
+    def _read(self) -> dict[str, str]:
+        # An approver that has left stays known, because an open engine may have its share.
+        self._seen.update(find_peers(self.home).releases)
+        return {**self._seen, **self.typed}
+
+    def __getitem__(self, name: str) -> str:
+        return self._read()[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._read())
+
+    def __len__(self) -> int:
+        return len(self._read())
+
+
+def _listed_address(home: Home, service: str) -> str | None:
+    listed = find_peers(home).listed(service)
+    return listed.address if listed else None
 
 
 def find_peers(home: Home) -> Peers:

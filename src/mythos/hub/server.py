@@ -16,7 +16,7 @@ import secrets
 import socket
 import sqlite3
 import ssl
-from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -126,7 +126,7 @@ class Settings:
     log: str
     signer: SigningKey
     slots: int = 2
-    names: frozenset[str] = frozenset()
+    names: Container[str] = frozenset[str]()
     renew: bool = True
     retention_days: int = 7
     limits: Limits = field(default_factory=Limits)
@@ -266,7 +266,8 @@ async def serve(
         def unready() -> Problem | None:
             return _STOPPING if stop.is_set() else enforcement.refusal() if enforcement else None
 
-        hosts, open_load = _LOOPBACK | settings.names, settings.gateway_metrics
+        hosts = _WithLoopback(settings.names)
+        open_load = settings.gateway_metrics
         if settings.peers:
             more = (*more, readiness_route(keeper, store, unready, settings.peers))
         app: ASGIApp = EgressMiddleware(
@@ -341,10 +342,21 @@ async def _journal(
                 await peers.close()
 
 
+@dataclass(frozen=True, slots=True)
+class _WithLoopback:
+    """The loopback's host names, and others that may change while the hub runs."""
+
+    others: Container[str]
+
+    def __contains__(self, name: object) -> bool:
+        return name in _LOOPBACK or name in self.others
+
+
 async def _first_open(keeper: Keeper, receipts: Receipts, *, replica: bool) -> Serving | None:
     """Open the first engine. Nothing is published until the approvers confirm that this hub is no clone.
 
-    A replica whose grant is over stays up without an engine, because tenants still need its receipts.
+    A replica whose grant is over stays up without an engine, because tenants still need its receipts. So
+    does any hub whose grant has lapsed, because a late renewal must bring it back.
     """
     maybe_copy = False
     try:
@@ -353,7 +365,8 @@ async def _first_open(keeper: Keeper, receipts: Receipts, *, replica: bool) -> S
         maybe_copy = isinstance(keeper.state, Problem) and keeper.state.code == APPROVERS_AWAY
         raise
     except MythosError as error:
-        if replica and keeper.accept_final(error):
+        stays_up = replica or error.code == "expired"
+        if stays_up and keeper.accept_final(error):
             return None
         maybe_copy = error.code == "second_host" or isinstance(error, NetworkError)
         raise

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import logging
+import threading
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast, get_args
@@ -22,7 +24,7 @@ from mythos.evidence.witness import Witness
 from mythos.home.keys import keys_in, own_keys, read_policy
 from mythos.home.layout import Home
 from mythos.home.party import Party
-from mythos.home.peers import remember_peers
+from mythos.home.peers import find_peers, remember_peers
 from mythos.home.replicas import writable_replica
 from mythos.home.services import home_gauges
 from mythos.operations.keys import OWN_WITNESS, own_witness
@@ -54,7 +56,10 @@ def open_log(party: Party, name: str = "log", policy: Path | None = None, quota:
 
 
 def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path | None = None) -> Starlette:
-    """Build the HTTP service of an open log, which publishes checkpoints and collects cosignatures."""
+    """Build the HTTP service of an open log, which publishes checkpoints and collects cosignatures.
+
+    Without `witnesses`, it asks those that the newest trust root lists with a host.
+    """
     from mythos.services.inbox import inbox_routes
     from mythos.services.log import News, log_app  # only the service needs Starlette
     from mythos.services.metrics import metrics_route
@@ -64,18 +69,28 @@ def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path 
 
     known_trust = log.trust
     remember_peers(party.home, known_trust)
+    own = functools.cache(lambda: (OWN_WITNESS, _own_witness(party, log)))
+
+    def to_ask() -> list[str | tuple[str, Ask]]:
+        addresses = witnesses or find_peers(party.home).witnesses
+        return [*addresses, own()] if addresses else []  # none while a log is repaired
+
+    publisher: Publisher | None = None
+    following = threading.Lock()
 
     def changed() -> None:
         nonlocal known_trust
-        if log.trust is not known_trust:  # a party that joins is admitted from now on
-            known_trust = log.trust
-            remember_peers(party.home, known_trust)
+        with following:
+            if publisher and log.trust is not known_trust:  # a party that joins or moves counts from now on
+                known_trust = log.trust
+                remember_peers(party.home, known_trust)
+                publisher.follow(to_ask())
+
         news.notify()
         if copy is not None and copy.copy():
             _LOG.warning("log replica: %s", copy.problem or "writable again")
 
-    own = [(OWN_WITNESS, _own_witness(party, log))] if witnesses else []  # none while a log is repaired
-    publisher = Publisher(log, projection, cast(Policy, log.policy), [*witnesses, *own], changed)
+    publisher = Publisher(log, projection, cast(Policy, log.policy), to_ask(), changed)
     app = log_app(log, projection, publisher, news)
     app.router.routes += inbox_routes(party.home.party(party.name) / "inbox", lambda: log.trust)
     app.router.routes.append(metrics_route(lambda: _gauges(publisher, copy), lambda: home_gauges(party.home)))

@@ -91,7 +91,7 @@ def add(
     summary = f"{name} is {', '.join(held) or 'a spare key'}"
     if machines:
         root = hosts.with_hosts(root, machines)
-        summary += f", on {machines[0].name}; once this is published, restart the log and the hubs"
+        summary += f", on {machines[0].name}"
     return Draft(root, summary, tuple(held))
 
 

@@ -17,6 +17,7 @@ from mythos._base.tls import PARTIES
 from mythos.custody import Follower
 from mythos.engines import Ended
 from mythos.errors import MythosError, NetworkError
+from mythos.evidence.addresses import present_address
 from mythos.units import Digest
 
 _LONG_POLL_SECONDS = 50.0
@@ -34,6 +35,7 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
     peer, failures = AsyncPeer(follower.address, tls=PARTIES), 0
     try:
         while True:
+            peer = await _following(peer)
             try:
                 record = await asyncio.to_thread(follower.latest)
                 for grant in grants:
@@ -49,6 +51,16 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
                 failures += 1
     finally:
         await peer.close()
+
+
+async def _following(peer: AsyncPeer) -> AsyncPeer:
+    """Return a peer as it is, or its successor if the trust root has moved that service."""
+    address = present_address(peer.address)
+    if address == peer.address:
+        return peer
+
+    await peer.close()
+    return AsyncPeer(address, tls=PARTIES)
 
 
 async def announce_presence(approvers: Iterable[str], sign: Callable[[], bytes]) -> Ended:
@@ -75,6 +87,7 @@ async def _hold(address: str, sign: Callable[[], bytes]) -> Ended | None:
     peer, failures, refused = AsyncPeer(address, tls=PARTIES), 0, 0
     try:
         while True:
+            peer = await _following(peer)
             try:
                 status, body = await peer.request("POST", "/v1/present", sign(), seconds=_REPLY_SECONDS)
             except NetworkError:
@@ -86,7 +99,7 @@ async def _hold(address: str, sign: Callable[[], bytes]) -> Ended | None:
                 return Ended("revoked", problem.get("message", "").removeprefix("revoked: "))
             refused = refused + 1 if problem.get("code") == "second_host" else 0
             if refused == _MAX_REFUSALS:
-                return Ended("second_host", f"another host is present at {address}")
+                return Ended("second_host", f"another host is present at {peer.address}")
             failures = 0 if status == _ACCEPTED else failures + 1
             await asyncio.sleep(_BACKOFF[min(failures, len(_BACKOFF) - 1)] if failures else 0)
     finally:

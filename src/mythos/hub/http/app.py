@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
 from importlib.resources import files
@@ -75,7 +75,7 @@ _NO_DATA: Final = Problem(
 def create_app(
     parts: Parts,
     store: Store,
-    hosts: frozenset[str],
+    hosts: Container[str],
     more: Sequence[Route] = (),
     *,
     callers: Authenticator | None = None,
@@ -117,7 +117,7 @@ def create_app(
     return _guard(Starlette(routes=routes, exception_handlers=handlers), answering, hosts)
 
 
-def _guard(app: ASGIApp, answering: Mapping[str, Route], hosts: frozenset[str]) -> ASGIApp:
+def _guard(app: ASGIApp, answering: Mapping[str, Route], hosts: Container[str]) -> ASGIApp:
     """Check the Host header, and route generation requests around Starlette, which adds a cost per token."""
 
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:

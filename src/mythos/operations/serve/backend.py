@@ -28,7 +28,8 @@ from mythos.home import names
 from mythos.home.hubs import Switch, last_switch, version_in_use
 from mythos.home.keys import signing_key
 from mythos.home.layout import Home, hardware_folder, hub_folder
-from mythos.home.party import follower, release_services
+from mythos.home.party import follower
+from mythos.home.peers import ReleaseAddresses
 from mythos.home.settings import FILE, HomeSettings
 from mythos.hub import Opener
 from mythos.hub.backends.sealed import Release, Site
@@ -197,10 +198,10 @@ def slots(model: SealedModel | None, settings: HomeSettings, folder: Path, view:
     return recipe.slots if recipe else settings.slots * settings.engines
 
 
-def approvers(home: Home, settings: HomeSettings) -> dict[str, str]:
-    """Return the address of each approver's release service."""
+def approvers(home: Home, settings: HomeSettings) -> Mapping[str, str]:
+    """Return the address of each approver's release service, including those who join or move later."""
     named = (item.partition("=") for item in settings.releases)
-    return release_services(home) | {name: address for name, _, address in named}
+    return ReleaseAddresses(Home(home.path.absolute()), {name: address for name, _, address in named})
 
 
 def remote(settings: HomeSettings, signer: SigningKey) -> Opener:

@@ -34,6 +34,7 @@ from mythos.home.law import law_of
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.names import warn_of_unknown_approvers
 from mythos.home.party import Party, follower
+from mythos.home.peers import find_peers
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
@@ -72,6 +73,18 @@ class PodServices:
     routes: Sequence[Route] = ()
     save: Callable[[], None] | None = None
     starting: Callable[[Parts], None] = lambda _parts: None
+
+
+@dataclass(frozen=True, slots=True)
+class _HubNames:
+    """The host names under which a hub answers: those that it started with, and the trust root's newest."""
+
+    home: Home
+    party: str
+    at_start: frozenset[str]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self.at_start or name == find_peers(self.home).host_name(self.party)
 
 
 def serve_hub(
@@ -231,7 +244,7 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
         slots=settings.slots * settings.engines,
         tls=reloading_context(certificate, key) if certificate and key else None,
         renew=not settings.no_renew,
-        names=frozenset(name.lower() for name in (settings.host, *settings.names)),
+        names=_HubNames(home, party, frozenset(name.lower() for name in (settings.host, *settings.names))),
         origins=settings.origins,
         retention_days=settings.retention,
         enforce=orders.watched(enforce) if orders and enforce else None,
