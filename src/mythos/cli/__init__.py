@@ -17,7 +17,7 @@ from typing import Final
 import click
 
 from mythos import __version__
-from mythos.cli._late import keep_examples
+from mythos.cli._late import keep_examples, prepare
 from mythos.cli._output import say
 from mythos.errors import MythosError
 
@@ -121,7 +121,7 @@ class LazyGroup(click.Group):
         if file is None:
             return None
         command: click.Command = importlib.import_module(f"mythos.cli.{file}").command
-        keep_examples(command)
+        prepare(command)
         return command
 
     def invoke(self, ctx: click.Context) -> object:

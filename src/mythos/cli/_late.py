@@ -25,10 +25,18 @@ class LateGroup(click.Group):
         if cmd_name in self._late and cmd_name not in self.commands:
             module = importlib.import_module(self._late[cmd_name])
             command: click.Command = module.command
-            keep_examples(command)
+            prepare(command)
             self.add_command(command, cmd_name)
 
         return super().get_command(ctx, cmd_name)
+
+
+def prepare(command: click.Command) -> None:
+    """Give a command that was just imported, and its subcommands, what all commands have in common."""
+    from mythos.cli._options import refuse_addresses  # `mythos --help` does without it
+
+    keep_examples(command)
+    refuse_addresses(command)
 
 
 def keep_examples(command: click.Command) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar, cast
@@ -18,6 +19,9 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 END_USES = ("civil", "security", "life-sciences", "defence", "moderation")
 """What a grant can declare; `mythos.watch.drift.topics` has what each covers."""
+
+_ADDRESS = re.compile(r"[\w.+@:-]{2,}:/|[\w.-]+@[\w.-]+:")
+"""The start of a URL, or of a place on another machine as scp and rsync write it."""
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
@@ -155,3 +159,32 @@ def hub_option(function: _F) -> _F:
     """Add `--hub NAME`; the function receives `hub: str | None`, for `hub_folder`."""
     help_ = "The hub to use, if the data directory has several. Each has its own database and keys."
     return click.option("--hub", metavar="NAME", help=help_)(function)
+
+
+class _LocalPath(click.Path):
+    """A path that refuses an address, which would otherwise name a local folder such as `s3:`."""
+
+    def __init__(self, original: click.Path) -> None:
+        vars(self).update(vars(original))
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if isinstance(value, str) and _ADDRESS.match(value):
+            self.fail(
+                "this is an address, and the command needs a path on this machine. Use a local path, and "
+                "carry the files with the store's own tool, such as `aws s3 sync` or `rsync`. If you do "
+                "mean a local path, begin it with ./",
+                param,
+                ctx,
+            )
+        return super().convert(value, param, ctx)
+
+
+def refuse_addresses(command: click.Command) -> None:
+    """Make every path of a command and its subcommands refuse an address."""
+    for parameter in command.params:
+        if type(parameter.type) is click.Path:
+            parameter.type = _LocalPath(parameter.type)
+
+    if isinstance(command, click.Group):
+        for child in command.commands.values():
+            refuse_addresses(child)

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from mythos._base.disk import sole_writer
 from mythos.cli._options import FILE, json_option
 from mythos.cli._output import emit, say
 from mythos.cli._progress import progress
@@ -113,6 +114,9 @@ def try_(file: Path, model: Path, save_cache: Path | None) -> None:
 
     def echo(data: bytes) -> None:
         sys.stderr.write(data.decode(errors="replace"))
+
+    if save_cache is not None:
+        click.get_current_context().with_resource(sole_writer(save_cache))
 
     for line in cell.try_recipe(grants.read_recipe(file), model, echo, save_cache=save_cache):
         say(line)

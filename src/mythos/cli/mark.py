@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from mythos._base.disk import require_room
+from mythos._base.disk import require_room, sole_writer
 from mythos.cli._options import as_option, home_option, json_option
 from mythos.cli._output import emit, say
 from mythos.cli._progress import progress
@@ -92,6 +92,7 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str) -> None:
     \b
     mythos mark copy --original ./my-model.gguf --hub tokyo --out tokyo.gguf
     """
+    click.get_current_context().with_resource(sole_writer(out))
     if out.exists() or out.is_symlink():
         raise InputError(f"{out} already exists", advice="Choose another --out.")
     registry = Registry(home.path / party)
@@ -113,7 +114,6 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str) -> None:
 
     for name in original.left_out:
         say(f"left out of the copy, since it may hold unmarked weights: {name}")
-    out.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=f".{out.name}.", dir=out.parent) as folder:
         path = Path(folder) / "copy"
         with progress("marking") as report:

@@ -9,6 +9,7 @@ from typing import Final
 
 import click
 
+from mythos._base.disk import sole_writer
 from mythos.cli._actor import acting, reading
 from mythos.cli._options import FILE, json_option
 from mythos.cli._output import emit
@@ -43,7 +44,8 @@ def write_(values: Path, recipe: Path, out: Path, disk: Path | None) -> None:
     \b
     mythos pod write values.yaml --recipe recipe.json --out pod
     """
-    expected = write.write(values, grants.read_recipe(recipe), out, disk)
+    with sole_writer(out):
+        expected = write.write(values, grants.read_recipe(recipe), out, disk)
     if expected is None:
         emit({}, f"wrote {out / 'measured.env'}; `make guest` builds the guest and computes its registers")
         return

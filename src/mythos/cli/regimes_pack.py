@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from mythos._base.disk import sole_writer
 from mythos.cli._actor import acting
 from mythos.cli._consent import Consent, consent_options
 from mythos.cli._options import FILE, FOLDER, home_option, json_option
@@ -39,7 +40,8 @@ def draft(folder: Path, records: tuple[str, ...], home: Home) -> None:
     """Copy the installed pack's files, and the built-in RECORDS that you want to amend, into FOLDER."""
     from mythos.operations import law_packs
 
-    paths = [str(path) for path in law_packs.draft(home, folder, records)]
+    with sole_writer(folder):
+        paths = [str(path) for path in law_packs.draft(home, folder, records)]
     emit({"files": paths}, "\n".join(paths))
 
 

@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from mythos._base.disk import require_room
+from mythos._base.disk import require_room, sole_writer
 from mythos._base.files import sync_folder, write_atomic
 from mythos._base.parallel import map_ahead
 from mythos.custody.integrity import Segment, hash_segments, read_segments, segments_of
@@ -80,17 +80,18 @@ def copy(
     if data is None:
         raise SealError("there is no sealed folder", expected=MANIFEST, code="seal_missing")
     seal = SealManifest.parse(data)
-    _check_target(seal, data, target, manifest)
+    with sole_writer(target):
+        _check_target(seal, data, target, manifest)
 
-    count = sum(file.layout.segments for file in seal.files)
-    _check_room(seal, target, len(data) + count * LEAF)
-    digests = read_segments(seal, _read_whole(patient, SEGMENTS, count * LEAF))
-    digests |= _complete_files([file for file in seal.files if file.path not in digests], target)
+        count = sum(file.layout.segments for file in seal.files)
+        _check_room(seal, target, len(data) + count * LEAF)
+        digests = read_segments(seal, _read_whole(patient, SEGMENTS, count * LEAF))
+        digests |= _complete_files([file for file in seal.files if file.path not in digests], target)
 
-    leaves, read = _copy_files(patient, target, seal, digests, jobs, progress)
-    write_atomic(target / SEGMENTS, leaves)
-    write_atomic(target / MANIFEST, data)
-    sync_folder(target)
+        leaves, read = _copy_files(patient, target, seal, digests, jobs, progress)
+        write_atomic(target / SEGMENTS, leaves)
+        write_atomic(target / MANIFEST, data)
+        sync_folder(target)
     return CopyResult(seal, Bytes(seal.sealed_bytes - read), Bytes(read))
 
 

@@ -19,7 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from mythos._base.disk import require_room
+from mythos._base.disk import require_room, sole_writer
 from mythos._base.files import sync_folder
 from mythos.custody.encrypt import FileEncryption, write_all
 from mythos.custody.memory import wipe as wipe  # release 0.2.0 offered it under this module
@@ -111,12 +111,11 @@ def seal(
         files = {resource.name: _named(files, resource.name) for resource in identity.resources}
     else:
         root = identity
-    check_sealable(files, out)
 
     deks: dict[str, bytearray] = {}
     entries: dict[str, partial[SealedFile]] = {}
     jobs: dict[str, FileEncryption] = {}
-    with _staging_folder(out) as folder:
+    with sole_writer(out), _staging_folder(files, out) as folder:
         for number, (name, file) in enumerate(files.items()):
             dek_id = f"{release}.{number % DATA_KEYS}"
             if dek_id not in deks:
@@ -168,6 +167,7 @@ def check_sealable(files: Mapping[str, PlainFile], out: Path) -> None:
     """Refuse, without reading any file, what could not be sealed into `out`.
 
     What an interrupted seal left beside `out` is removed, so that it does not count against the free space.
+    So the caller must be the `sole_writer` of `out`.
 
     Raises:
         InputError: `out` is not empty, there are too many files, or a name is too long.
@@ -212,7 +212,7 @@ def finished(out: Path, weights: Digest, release: int) -> SealManifest | None:
     """The manifest when `out` already is the finished seal of this release; None when nothing is there.
 
     Raises:
-        InputError: `out` is the seal of something else.
+        InputError: `out` is the seal of something else, or lacks a part of this one.
     """
     if not (out / MANIFEST).exists():
         return None
@@ -224,6 +224,14 @@ def finished(out: Path, weights: Digest, release: int) -> SealManifest | None:
             found=f"release {manifest.release} of {manifest.weights.root}",
             advice="Choose another folder with --out.",
         )
+
+    for file in manifest.files:
+        path = file.within(out)
+        if not path.is_file() or path.stat().st_size != file.sealed_bytes:
+            raise InputError(
+                f"{out} holds this seal, but {path.name} is missing or has the wrong size",
+                advice="Repair it from another copy with `mythos custody copy`, or choose another --out.",
+            )
     return manifest
 
 
@@ -258,9 +266,9 @@ def _staging_path(out: Path) -> Path:
 
 
 @contextmanager
-def _staging_folder(out: Path) -> Generator[Path]:
+def _staging_folder(files: Mapping[str, PlainFile], out: Path) -> Generator[Path]:
     """Create a staging folder next to `out`, and remove it unless it has become `out`."""
-    out.parent.mkdir(parents=True, exist_ok=True)
+    check_sealable(files, out)
     folder = _staging_path(out)
     try:
         folder.mkdir(mode=0o700)

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from mythos._base.disk import sole_writer
 from mythos._base.files import write_private
 from mythos.errors import FormatError, HomeError, InputError
 from mythos.home.backup import (
@@ -59,8 +60,18 @@ def restore(
     """
     if not (available := backups(source)):
         raise InputError(f"there is no complete backup in {source}", advice="Make one: mythos backup FOLDER")
+
+    with sole_writer(home.path):
+        return _fill(home, Backup.read(available[-1]), replica, accept_loss, progress)
+
+
+def _fill(
+    home: Home, backup: Backup, replica: Path | None, accept_loss: bool, progress: Progress | None
+) -> RestoreResult:
     _require_empty(home.path)
-    backup, staged, new = Backup.read(available[-1]), Home(home.path / STAGING), not home.path.exists()
+    staged = Home(home.path / STAGING)
+    new = not home.path.exists()
+
     shutil.rmtree(staged.path, ignore_errors=True)
     try:
         # The home may be a mount point or a link, so it is filled and never replaced.

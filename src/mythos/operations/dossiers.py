@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.disk import sole_writer
 from mythos._base.files import write_atomic
 from mythos.dossier import standards
 from mythos.dossier.build import Capture, Dossier, build, find
@@ -98,8 +99,9 @@ def write(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]:
     from mythos.dossier.page import render  # only an export needs the templates
 
     page, passport = render(dossier, audience=audience), dossier.passport
-    write_atomic(out / "dossier.json", dossier.evidence)
-    write_atomic(out / "dossier.html", page.encode())
+    with sole_writer(out):
+        write_atomic(out / "dossier.json", dossier.evidence)
+        write_atomic(out / "dossier.html", page.encode())
     return {
         "dossier": str(out / "dossier.json"),
         "html": str(out / "dossier.html"),

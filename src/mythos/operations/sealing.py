@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from mythos._base.disk import sole_writer
 from mythos.custody import owner
 from mythos.custody import seal as encryption
 from mythos.custody.plaintext import PlainFile, hash_files, plain_files
@@ -91,12 +92,13 @@ def seal(
     name = name or model_name(model)
 
     original = coverage = None
-    if mark:
-        manifest, original, coverage = _seal_marked(job, model, name, weights)
-    else:
-        files = plain_files(model)
-        _check_before_reading(job, files)
-        manifest = _seal(job, model, files, _digest(job, model, weights))
+    with sole_writer(out):
+        if mark:
+            manifest, original, coverage = _seal_marked(job, model, name, weights)
+        else:
+            files = plain_files(model)
+            _check_before_reading(job, files)
+            manifest = _seal(job, model, files, _digest(job, model, weights))
 
     subject = Subject(name, manifest.weights.root)
     place = party.act(f"seal:{manifest.digest}", manifest.predicate().statement(subject))

@@ -30,6 +30,8 @@ from mythos.errors import FormatError, WeightsError
 from mythos.units import Bytes, Digest
 
 PREDICATE_TYPE: Final = "https://model_signing/signature/v1.0"
+_LOCK_SUFFIX: Final = ".mythos-lock"  # as in `_base.disk`, which the engine does not load
+
 IGNORED: Final = (".git", ".gitattributes", ".github", ".gitignore")
 SIDECAR_PATHS: Final = (".cache/huggingface", ".mdl", ".msc", ".mv", "model.sig")
 """The metadata of `hf download` and of ModelScope, and the signature file of OMS's reference tool."""
@@ -386,6 +388,8 @@ def model_files(path: Path) -> Iterator[tuple[str, Path]]:
                 name = prefix + entry.name
                 file = folder / entry.name
                 if name in IGNORED or name in SIDECAR_PATHS:
+                    continue
+                if name.endswith(_LOCK_SUFFIX):  # a command is writing its result into the model's folder
                     continue
 
                 if entry.is_dir(follow_symlinks=False):

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Final, Self
 
+from mythos._base.disk import sole_writer
 from mythos._base.files import private_folder, sync_folder
 from mythos.errors import DigestError, InputError, MachineError
 from mythos.units import Bytes, Digest
@@ -88,8 +89,14 @@ def fetch_repository(name: str, cache: Path, *, progress: Progress | None = None
     """
     source = Source.parse(name)
     note = private_folder(cache) / source.note
-    if note.is_file() and (known := cache / note.read_text(encoding="utf-8").strip()).exists():
-        return known
+    with sole_writer(note):
+        if note.is_file() and (known := cache / note.read_text(encoding="utf-8").strip()).exists():
+            return known
+        return _fetch(source, cache, note, progress)
+
+
+def _fetch(source: Source, cache: Path, note: Path, progress: Progress | None) -> Path:
+    """Download a model, move it to its place in the cache, and write that place into `note`."""
     commit, files = list_files(source.repository, source.revision)
     chosen = {name: files[name] for name in _choose(source, commit, files)}
     arriving = private_folder(cache / f"fetch-{source.note}-{commit[:12]}")
