@@ -7,13 +7,14 @@ from functools import cache
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509 import ReasonFlags
+from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.x509 import ReasonFlags, load_der_x509_crl
 from cryptography.x509.ocsp import OCSPCertStatus
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from mythos.custody.grant import platforms_of
-from mythos.custody.hardware import SHOW, examined, snp
+from mythos.custody.hardware import SHOW, Examiner, examined, snp
 from mythos.custody.hardware import platforms as rules
 from mythos.custody.hardware.evidence import encoded, judge, read
 from mythos.errors import MythosError
@@ -353,3 +354,70 @@ def test_a_list_is_read_as_people_save_it_and_never_misread(tmp_path) -> None:
         assert code(lambda text=text: drafted(text)) == refusal, text
     assert code(lambda: drafted(entry, "shift-jis")) == "format"
     assert code(lambda: drafted(ENTRY.format(chip, "SG"), root=root, name="singapore")) == "chip_twice"
+
+
+def test_a_tolerated_status_can_be_taken_back() -> None:
+    root = defined(evidence=seen(Guest(made("genoa"))), tolerated=["OutOfDate"])
+
+    def tolerated(*given):
+        return defined(root, tolerated=given).platforms["tokyo"].tolerated
+
+    assert tolerated("SWHardeningNeeded") == ("OutOfDate", "SWHardeningNeeded")
+    assert tolerated("none", "SWHardeningNeeded") == ("SWHardeningNeeded",)
+    assert tolerated("none") == ()
+
+
+@pytest.mark.parametrize("maker", ["genoa", "turin", "tdx"])
+@pytest.mark.attack("host", "gives evidence of old firmware for the next image's draft", "the minimum stays")
+def test_evidence_never_loosens_what_the_signers_have_set(maker) -> None:
+    draw = random.Random(maker)
+    first = seen(Guest(made(maker), [GPU()]))
+    listed = defined(evidence=first, allowed=[UNEVALUATED, UNASKED], least={"driver": "590.1"})
+    unlisted = replace(listed, platforms={"tokyo": made(maker).platform(least=first.quote.firmware, gpus=1)})
+
+    for root in (listed, unlisted) * 10:
+        before = root.platforms["tokyo"]
+        versions = {part: draw.randrange(100) for part in before.least}
+        registers = dict.fromkeys(first.quote.registers, draw.randbytes(48).hex())
+        quote = replace(first.quote, firmware=versions, registers=registers)
+        shown = replace(first, quote=quote, gpus=first.gpus[: draw.randrange(2)])
+
+        after = defined(root, evidence=shown, replace=draw.random() < 0.7).platforms["tokyo"]
+        assert all(after.least[part] >= version for part, version in before.least.items())
+        assert replace(after, images=before.images, least=before.least) == before
+
+
+def test_evidence_of_another_generation_does_not_replace_a_platform() -> None:
+    root = replace(ROOT(), platforms={"tokyo": made("genoa").platform()})
+    assert code(lambda: defined(root, evidence=seen(Guest(made("milan"))), replace=True)) == "input"
+
+
+def revocations():
+    """Yield a maker, and how to get the issuer and the certificate that it revokes."""
+    yield "genoa", lambda amd: (amd.root, amd.above)
+    yield "genoa", lambda amd: (amd.above, amd.signer)
+    yield "genoa", lambda _: (GPU().root, GPU().device)
+    yield "tdx", lambda intel: (intel.above, intel.signer)
+    yield "tdx", lambda intel: (intel.root, intel.above)
+    yield "tdx", lambda intel: (intel.root, intel.publisher)
+
+
+@pytest.mark.parametrize(("maker", "revocation"), list(revocations()))
+@pytest.mark.attack("host", "sends a list from before its certificate was revoked", "revoked_certificate")
+def test_an_approvers_own_list_counts_for_every_certificate_and_for_ever(tmp_path, maker, revocation) -> None:
+    guest = Guest(made(maker), [GPU()])
+    platform = listing(guest, allowed=(UNEVALUATED, UNASKED))
+    examiner = Examiner(tmp_path, guest.makers)
+    issuer, revoked = revocation(guest.processor)
+
+    def verdict_with(file):
+        (tmp_path / "maker.crl").write_bytes(file)
+        evidence = guest.prove(SHOW, [examiner.nonce(AT)])
+        return code(lambda: examiner.examine(evidence, SHOW, {"yes": platform}, AT, countries=["JP"]))
+
+    current = issuer.revoke(revoked)
+    assert verdict_with(issuer.revoke()) == "yes"
+    assert verdict_with(current) == "revoked_certificate"
+    assert verdict_with(load_der_x509_crl(current).public_bytes(Encoding.PEM)) == "revoked_certificate"
+    assert verdict_with(issuer.revoke(revoked, until=NOW - timedelta(hours=1))) == "revoked_certificate"
+    assert verdict_with(b"<html>Not found</html>") == "certificate"

@@ -92,9 +92,10 @@ class PlatformChange:
         evidence: evidence from a machine whose image is to be allowed. A new platform takes its defaults from
             it.
         pod: a pod whose image is to be allowed, instead of the evidence's image.
-        replace: drop the other images, and take the minimum firmware versions from the evidence.
+        replace: drop the other images, and raise the minimum firmware versions to those of the evidence.
         machines: the complete list of inspected machines.
         least: minimum versions by component, for the processor's firmware or the GPUs.
+        tolerated: Intel's statuses to accept besides those accepted so far, which `NONE` takes back.
         required: the complete list of required protections, or `NONE`.
         allowed: the complete list of accepted weaknesses, or `NONE`.
     """
@@ -241,18 +242,25 @@ def _with_image(known: Platform | None, change: PlatformChange) -> Platform:
             advice="Add --evidence FILE, or --pod FILE.",
         )
     [image] = fresh.images
-    if known.kind != fresh.kind and not (change.replace and known.machines is None):
+    if known.kind != fresh.kind:
         raise InputError(
             "the evidence is from a different kind of hardware than this platform",
             expected=known.kind,
             found=fresh.kind,
-            advice="Add it as a platform with another name.",
+            advice="Add it as a platform with another name, or first remove this one.",
         )
+
     if change.replace:
-        # Evidence made without --gpus must not remove the GPU requirement of a platform that lists machines.
-        gpus = fresh.gpus if known.machines is None else known.gpus
-        return replace(known, kind=fresh.kind, images=fresh.images, least=fresh.least, gpus=gpus)
+        least = _raised_minimums(known.least, fresh.least)
+        gpus = max(known.gpus, fresh.gpus) if known.machines is None else known.gpus
+        return replace(known, images=fresh.images, least=least, gpus=gpus)
+
     return known if image in known.images else replace(known, images=(*known.images, image))
+
+
+def _raised_minimums(agreed: Mapping[str, int], shown: Mapping[str, int]) -> dict[str, int]:
+    """Return the higher version of each part. Evidence is the operator's, so it never lowers a minimum."""
+    return {part: max(agreed.get(part, 0), shown.get(part, 0)) for part in {**agreed, **shown}}
 
 
 def _with_rules(platform: Platform, change: PlatformChange) -> Platform:
@@ -264,10 +272,15 @@ def _with_rules(platform: Platform, change: PlatformChange) -> Platform:
     return replace(
         platform,
         gpus=platform.gpus if change.gpus is None else change.gpus,
-        tolerated=tuple(sorted({*platform.tolerated, *change.tolerated})),
+        tolerated=_tolerated(change.tolerated, platform.tolerated),
         required=_names(change.required, platform.required, snp.FEATURES, "protection"),
         allowed=_names(change.allowed, platform.allowed, tuple(platforms.WEAKNESSES), "weakness"),
     )
+
+
+def _tolerated(given: Sequence[str], before: Sequence[str]) -> tuple[str, ...]:
+    kept = () if NONE in given else before
+    return tuple(sorted({*kept, *given} - {NONE}))
 
 
 def _names(given: Sequence[str], before: tuple[str, ...], known: Sequence[str], what: str) -> tuple[str, ...]:

@@ -70,10 +70,18 @@ _VERDICTS: Final = (
 @click.option(
     "--tolerate",
     multiple=True,
-    type=click.Choice(_VERDICTS),
-    help="An Intel TCB status to accept besides UpToDate. Repeatable.",
+    type=click.Choice([*_VERDICTS, platforms.NONE]),
+    metavar="STATUS",
+    help=f"An Intel TCB status to accept besides UpToDate: {', '.join(_VERDICTS)}. With none, those "
+    "tolerated before are taken back. Repeatable.",
 )
-@click.option("--replace", "only", is_flag=True, help="Replace the allowed images with this one.")
+@click.option(
+    "--replace",
+    "only",
+    is_flag=True,
+    help="Replace the allowed images with this one. Minimum versions rise to those of the evidence; only "
+    "--least lowers one.",
+)
 @click.option("--remove", is_flag=True, help="Remove the platform from the trust root.")
 @changes.draft_options
 def platform(

@@ -70,7 +70,7 @@ class _Body:
     validity: _Validity
     subject: asn1.TLV
     key: asn1.TLV
-    extensions: Annotated[list[_Extension], asn1.Explicit(3)]
+    extensions: Annotated[list[_Extension] | None, asn1.Explicit(3)]
 
 
 @asn1.sequence
@@ -227,15 +227,42 @@ def refuse_revoked(
 
     for certificate in certificates:
         if certificate.serial in revoked_serials.get(certificate.issuer, ()):
-            raise AttestationError(
-                "the vendor has revoked a certificate of this hardware",
-                found=f"serial number {certificate.serial:x}",
-                code="revoked_certificate",
-            )
+            raise _revoked(certificate)
 
     for issuer in certificates[-needed:]:
         if issuer.subject not in revoked_serials:
             raise _no_current_list(outdated_until.get(issuer.subject), now)
+
+
+def refuse_listed(verified: Sequence[bytes], lists: Iterable[bytes], now: Instant) -> None:
+    """Refuse a certificate that its issuer has put on one of a verifier's own lists, however old the list is.
+
+    Args:
+        verified: certificates whose signatures are verified, with their issuers, in DER.
+        lists: revocation lists in DER. Those of other issuers are ignored.
+        now: when the certificates are valid.
+
+    Raises:
+        AttestationError: `revoked_certificate`.
+    """
+    for der in lists:
+        certificates = [read(certificate, now) for certificate in verified]
+        issuer = _signer_of(der, certificates)
+        if issuer is None:
+            continue
+
+        revoked_serials = _read_revocation_list(der).serials
+        for certificate in certificates:
+            if certificate.issuer == issuer.subject and certificate.serial in revoked_serials:
+                raise _revoked(certificate)
+
+
+def _revoked(certificate: Certificate) -> AttestationError:
+    return AttestationError(
+        "the vendor has revoked a certificate of this hardware",
+        found=f"serial number {certificate.serial:x}",
+        code="revoked_certificate",
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -315,7 +342,7 @@ def read(data: bytes, now: Instant) -> Certificate:
         subject=asn1.encode_der(body.subject),
         issuer=asn1.encode_der(body.issuer),
         key=key,
-        extensions={extension.name.dotted_string: extension.value for extension in body.extensions},
+        extensions={extension.name.dotted_string: extension.value for extension in body.extensions or ()},
     )
 
 

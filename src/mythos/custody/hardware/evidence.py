@@ -18,6 +18,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Protocol
 
 from mythos.custody.hardware import nvidia, ocsp, snp, tdx
+from mythos.custody.hardware.certificates import refuse_listed
 from mythos.custody.hardware.platforms import match
 from mythos.custody.hardware.quote import Quote
 from mythos.custody.messages import LIMIT
@@ -136,7 +137,7 @@ def read(data: bytes) -> Evidence:
 
 
 def quote_of(evidence: Evidence, now: Instant, makers: Makers, lists: Sequence[bytes] = ()) -> Quote:
-    """Verify and return the processor's quote; `lists` are additional revocation lists.
+    """Verify and return the processor's quote; `lists` are the verifier's own revocation lists.
 
     Raises:
         AttestationError: as `snp.verify` and `tdx.verify`; `other_hardware` for a kind that is not known.
@@ -144,12 +145,17 @@ def quote_of(evidence: Evidence, now: Instant, makers: Makers, lists: Sequence[b
     report = decode64(evidence.report, what="the report")
 
     if evidence.kind == TDX:
-        return tdx.verify(report, evidence.collateral, now, makers.intel)
+        quote = tdx.verify(report, evidence.collateral, now, makers.intel)
+        if lists:
+            refuse_listed(tdx.signers(report, evidence.collateral), lists, now)
+        return quote
 
     if evidence.kind == SEV_SNP:
         certificates = [decode64(text, what="a certificate") for text in evidence.certificates]
         sent_lists = [decode64(text, what="a revocation list") for text in evidence.revocations]
-        return snp.verify(report, certificates, [*sent_lists, *lists], now, makers.amd)
+        quote = snp.verify(report, certificates, [*sent_lists, *lists], now, makers.amd)
+        refuse_listed(certificates, lists, now)
+        return quote
 
     raise AttestationError(
         "unknown kind of hardware", expected="sev-snp or tdx", found=evidence.kind[:40], code="other_hardware"
@@ -225,6 +231,8 @@ def judge(
 
     # Protocol 13, step 4: each GPU report verifies up to NVIDIA's root, and has the right nonce.
     devices = _verify_devices(evidence, about, now, makers, statuses)
+    for gpu in evidence.gpus:
+        refuse_listed(_certificates_of(gpu), lists, now)
 
     # Protocol 13, step 5: the machine matches one of the platforms.
     platform = match(quote, devices, platforms, countries)
@@ -273,12 +281,15 @@ def _verify_device(
             code="gpu_open",
         )
 
-    certificates = [decode64(text, what="a certificate") for text in gpu.certificates]
     report = decode64(gpu.report, what="a report")
-    device = nvidia.verify(report, certificates, nonce, now, makers.nvidia, statuses)
+    device = nvidia.verify(report, _certificates_of(gpu), nonce, now, makers.nvidia, statuses)
 
     # Older drivers do not sign the mode; then the mode that the attested guest reported is used.
     return replace(device, protected_pcie=device.protected_pcie or gpu.mode == PROTECTED_PCIE)
+
+
+def _certificates_of(gpu: GpuEvidence) -> list[bytes]:
+    return [decode64(text, what="a certificate") for text in gpu.certificates]
 
 
 def _split_devices(

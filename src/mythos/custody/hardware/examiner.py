@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from mythos.errors import AttestationError
 from mythos.evidence.canonical_json import Json
 from mythos.evidence.predicates import Platform
 from mythos.units import Instant
@@ -37,8 +38,8 @@ class Examiner:
     """Verifies evidence for one approver.
 
     Attributes:
-        lists: a folder with revocation lists (`*.crl`) and OCSP responses (`*.ocsp`), both DER, that count
-            besides those a host sends.
+        lists: a folder with revocation lists (`*.crl`, DER or PEM) and OCSP responses (`*.ocsp`, DER), which
+            count besides those that a host sends.
         makers: the vendor roots to trust; None for those of AMD, Intel and NVIDIA.
     """
 
@@ -93,10 +94,27 @@ class Examiner:
             now,
             asked=lambda nonce: self.asked(nonce, now),
             makers=self.makers or Makers(),
-            lists=self._read_files("*.crl"),
+            lists=self._revocation_lists(),
             statuses=self._read_files("*.ocsp"),
             countries=countries,
         )
+
+    def _revocation_lists(self) -> list[bytes]:
+        """Return the approver's own lists in DER. A file that holds none is refused, and not ignored."""
+        from mythos.custody.hardware.certificates import blocks
+
+        lists: list[bytes] = []
+        for data in self._read_files("*.crl"):
+            if not (in_file := blocks(data)):
+                raise AttestationError(
+                    "a file *.crl in this approver's folder `hardware` holds no revocation list",
+                    expected="DER or PEM",
+                    advice="The approver has to download that list again, or remove the file.",
+                    code="certificate",
+                )
+            lists += in_file
+
+        return lists
 
     def _read_files(self, pattern: str) -> list[bytes]:
         """Return the contents of the approver's own revocation files that match a pattern.

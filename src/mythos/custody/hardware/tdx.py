@@ -15,7 +15,7 @@ from typing import Any, Final, cast
 
 from mythos._base import strict_json
 from mythos._base.extras import install_command
-from mythos.custody.hardware.certificates import chain, refuse_revoked
+from mythos.custody.hardware.certificates import blocks, chain, refuse_revoked
 from mythos.custody.hardware.quote import Quote, host_access_error, nonzero_registers
 from mythos.errors import AttestationError, MachineError
 from mythos.units import Digest, Instant
@@ -132,6 +132,17 @@ def verify(quote: bytes, collateral: str, now: Instant, root: bytes | None = Non
         raise _refused("the quote is invalid", _code_for(str(error)), str(error)) from error
 
     return _to_quote(strict_json.loads(claims.to_json()))
+
+
+def signers(quote: bytes, collateral: str) -> list[bytes]:
+    """Return what a verified quote rests on, in DER: its chain, and the certificates of the collateral."""
+    document = strict_json.loads(collateral)
+
+    relied_on = certificates(quote)
+    for name in ("tcb_info_issuer_chain", "qe_identity_issuer_chain"):
+        relied_on += blocks(document[name].encode())[:1]
+
+    return relied_on
 
 
 def _code_for(library_message: str) -> str:
