@@ -84,7 +84,7 @@ def proxy(password=None):
 
         def relay(self, port, first):
             self.close_connection = True
-            with socket.create_connection(("127.0.0.1", port)) as server, contextlib.suppress(OSError):
+            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as server:
                 server.sendall(first)
                 other = {server: self.connection, self.connection: server}
                 while data := (source := select.select(other, [], [])[0][0]).recv(1 << 16):

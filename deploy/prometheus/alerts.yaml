@@ -16,6 +16,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The data directory's disk has {{ $value | humanize1024 }}B left. A full disk stops the log and the hub."
+      - alert: MythosBackupMissing
+        expr: mythos_backup_failed == 1 or mythos_backup_age_seconds > 2 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of the data directory failed, or is overdue. `mythos status` says which."
       - alert: MythosFileExpires
         expr: >-
           mythos_file_left_seconds{kind="certificate"} < 30 * 86400

@@ -338,10 +338,10 @@ def test_a_wrong_host_of_the_witness_is_named_at_its_machine_and_corrected(machi
     machines.run("ministry", f"trust sign {FIRST_ROOT}")
     assert re.search(r"the log does not answer .*Connection refused", warnings("ministry"))
 
-    log_service = machines.start("developer", "log")
+    machines.start("developer", "log")
     wait_until(lambda: "the log is empty" in warnings("ministry"))
 
-    machines.start("ministry", "release")
+    release_service = machines.start("ministry", "release")
     machines.start("ministry", "witness", "--address", f"https://127.0.0.3:{machines.port - 1}")
     wait_until(lambda: "If 127.0.0.9 is not this machine, correct its card" in warnings("ministry"))
     assert "mythos trust policy" not in warnings("developer")
@@ -353,12 +353,13 @@ def test_a_wrong_host_of_the_witness_is_named_at_its_machine_and_corrected(machi
         machines.run("ministry", "trust sign next --publish")
     machines.run("ministry", "trust sign moved.dsse --publish")
 
-    wait_until(lambda: machines.peers("developer").listed("witness").host == "127.0.0.3")
-    log_service.terminate()
-    log_service.wait()
-    machines.start("developer", "log")
     wait_until(lambda: machines.witnessed("ministry") == 2)
-    assert warnings("ministry") == ""
+    wait_until(lambda: status(machines.home("ministry")).warning_codes == ["service_misplaced"])
+
+    release_service.terminate()
+    release_service.wait()
+    machines.start("ministry", "release")
+    wait_until(lambda: warnings("ministry") == "")
 
 
 def test_a_country_on_an_approvers_card_does_not_cost_it_its_witness(machines, caplog):

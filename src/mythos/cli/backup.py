@@ -10,6 +10,7 @@ from mythos.cli._options import home_option, json_option
 from mythos.cli._output import emit
 from mythos.cli._progress import progress
 from mythos.home.backup import back_up
+from mythos.home.last_backup import recording_backup
 from mythos.home.layout import Home
 
 
@@ -23,13 +24,14 @@ def command(folder: Path, keep: int | None, home: Home) -> None:
 
     Unchanged files take no extra space. Keys that are not in a key store (`mythos keys store`) are copied
     unencrypted; in that case, protect FOLDER as you protect the data directory. Put FOLDER on another disk,
-    or upload it with a tool that encrypts, such as restic.
+    or upload it with a tool that encrypts, such as restic. `mythos status` warns if the last backup failed,
+    or is more than two days old.
 
     \b
     mythos backup /mnt/backup/mythos --keep 30
     mythos restore /mnt/backup/mythos --home /srv/mythos
     """
-    with progress("backing up") as show:
+    with recording_backup(home, folder, keep), progress("backing up") as show:
         backup, expired = back_up(home, folder, keep=keep, progress=show)
 
     size = backup.size

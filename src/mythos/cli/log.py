@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,7 @@ from mythos.cli._output import emit, say
 from mythos.errors import EvidenceError, FormatError, InputError
 from mythos.evidence.merkle import leaf_hash
 from mythos.home import names
+from mythos.home.keys import own_keys
 from mythos.home.layout import Home
 from mythos.home.party import Party, read_log
 from mythos.home.peers import find_peers
@@ -85,9 +87,9 @@ def serve(
 
     replica = replica or replica_to_recover(home)
     app = log_service(owner, log, witnesses, replica)
-    with running_service(
-        home, "log", ServiceStart("log", where, replica=replica and str(replica.absolute()))
-    ):
+    start = ServiceStart("log", where, replica=replica and str(replica.absolute()))
+    check = partial(own_keys, home, party, name)  # its key store must be there
+    with running_service(home, "log", start, check):
         run(app, where)
 
 

@@ -55,7 +55,11 @@ def serve(home: Home, party: str, log: str | None, mirrors: Sequence[str], addre
         with contextlib.suppress(MythosError):
             approver.follower.update()
 
-        with running_service(home, service_name, ServiceStart("release", address, log=log)):
+        def check() -> None:
+            _ = share_holder.key  # its key store must be there
+            approver.follower.update()
+
+        with running_service(home, service_name, ServiceStart("release", address, log=log), check):
             run(release_service.service(home, approver), address)
 
 

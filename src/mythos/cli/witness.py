@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import click
 
 from mythos.cli._options import address_option, as_option, home_option
 from mythos.cli._output import say
+from mythos.home.keys import own_keys
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers
 from mythos.home.services import ServiceStart, running_service
@@ -46,5 +48,6 @@ def serve(home: Home, party: str, name: str | None, address: str | None, policy:
     address = address or find_peers(home).listen_address(service_name)
     say(f"listening at {address}")
 
-    with running_service(home, service_name, ServiceStart("witness", address)):
+    check = partial(own_keys, home, party, name)  # its key store must be there
+    with running_service(home, service_name, ServiceStart("witness", address), check):
         run(app, address)

@@ -21,6 +21,7 @@ from mythos._base.databases import copy_database, is_database, newer
 from mythos._base.files import locked_folder, private_folder
 from mythos.errors import FormatError, HomeError, InputError
 from mythos.evidence.stores.keystore import is_stored, secrets_of
+from mythos.home.last_backup import LAST_BACKUP
 from mythos.home.layout import Home
 from mythos.units import Bytes, Instant
 
@@ -29,8 +30,8 @@ LOST_AND_FOUND: Final = "lost+found"
 """The folder that a file system keeps for itself at the top of a volume."""
 
 _MANIFEST: Final = "backup.json"
-_LEFT_OUT: Final = re.compile("run|[^/]+/marks/run|log/(tile|checkpoint|witnessed)")
-"""Not backed up: service logs, weights being watermarked, and files the log rebuilds."""
+_LEFT_OUT: Final = re.compile(f"run|{LAST_BACKUP}|[^/]+/marks/run|log/(tile|checkpoint|witnessed)")
+"""Not backed up: service logs, the last backup's outcome, weights being marked, and what the log rebuilds."""
 _LOCKS: Final = frozenset({"up.lock", "lock", "hub.lock"})
 _REHASH: Final = 64 << 20
 """Files up to this size are hashed at every backup. Larger ones (weights) are compared by size and mtime."""

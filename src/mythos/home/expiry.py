@@ -72,11 +72,25 @@ def expiring_files(home: Home, *hub_certificates: Path) -> list[Expiry]:
 
 def _own_certificates(*paths: Path) -> Iterator[Expiry]:
     """A chain ends with the first of its certificates."""
-    remedy = "After that nobody accepts its connections. Replace the file; no service needs a restart."
     for path in dict.fromkeys(path.absolute() for path in paths):
         if chain := _certificates_in(path):
             end = min(certificate.not_valid_after_utc for certificate in chain)
+            remedy = f"After that nobody accepts its connections. {_renewal_of(path, chain[0])}"
             yield Expiry(str(path), CERTIFICATE, Instant.of(end), remedy)
+
+
+def _renewal_of(path: Path, certificate: x509.Certificate) -> str:
+    """Say how to renew a certificate without being locked out."""
+    if certificate.issuer == certificate.subject:
+        return (
+            "The others trust this very certificate. Make a new one in another folder, and replace tls.crt "
+            "and tls.key only after every party has appended the new tls.crt to its own tls/ca.crt."
+        )
+
+    if path.with_name("issuer.crt").exists():
+        return "Mythos renews it as soon as it can use issuer.key, so bring back that file or its key store."
+
+    return "Replace it with a new one from the same authority; no service needs a restart."
 
 
 def _trusted_certificates(home: Home) -> Iterator[Expiry]:

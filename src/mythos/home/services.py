@@ -15,7 +15,7 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Final
@@ -24,6 +24,8 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic
 from mythos._base.prometheus import Gauge
 from mythos.home.layout import Home
+from mythos.home.peers import find_peers
+from mythos.home.self_check import checking_itself
 from mythos.units import Instant
 
 SERVICES: Final = "services"
@@ -42,6 +44,7 @@ class ServiceStart:
         replica: the folder of a log's replica.
         is_restored: whether the data directory was restored from a backup since.
         unit: the systemd unit that ran it, such as `mythos@log`.
+        listens_as_listed: whether `address` followed from the trust root, so that a restart may change it.
     """
 
     kind: str
@@ -50,6 +53,7 @@ class ServiceStart:
     replica: str | None = None
     is_restored: bool = False
     unit: str | None = None
+    listens_as_listed: bool = False
 
 
 def own_unit() -> str | None:
@@ -72,8 +76,13 @@ def own_unit() -> str | None:
 
 
 @contextlib.contextmanager
-def running_service(home: Home, name: str, start: ServiceStart) -> Generator[None]:
-    """Record a service's start, and show it as running until the block or the process ends."""
+def running_service(
+    home: Home, name: str, start: ServiceStart, check: Callable[[], object] | None = None
+) -> Generator[None]:
+    """Record a service's start, and show it as running until the block or the process ends.
+
+    `check` raises if the service cannot do its work. One on a socket serves this home alone, and needs none.
+    """
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):  # a full disk must not keep a service from starting
             private_folder(private_folder(home.path / SERVICES) / name)
@@ -81,7 +90,11 @@ def running_service(home: Home, name: str, start: ServiceStart) -> Generator[Non
             stack.callback(os.close, descriptor)
             # Others test this lock to see whether the service runs. The kernel frees it even after a kill.
             fcntl.flock(descriptor, fcntl.LOCK_SH)
-            record_service_start(home, name, replace(start, unit=own_unit()))
+            as_listed = start.address == find_peers(home).listen_address(name)
+            record_service_start(home, name, replace(start, unit=own_unit(), listens_as_listed=as_listed))
+
+        if check and not start.address.startswith("unix:"):
+            stack.enter_context(checking_itself(home, name, check))
 
         yield
 
@@ -119,13 +132,20 @@ def lock_of(home: Home, name: str) -> Path:
 
 
 def home_gauges(home: Home, *certificates: Path) -> Iterator[Gauge]:
-    """Measure what can stop any service of a data directory: its disk, and the files that expire."""
+    """Measure what can stop any service of a data directory: its disk, its backup, and what expires."""
     from mythos.home.expiry import expiring_files  # a service loads X.509 only if it is monitored
+    from mythos.home.last_backup import last_backup
 
     free = shutil.disk_usage(home.path).free
     yield Gauge("mythos_disk_free_bytes", "Free space on the disk of the data directory.", free)
 
     now = Instant.now()
+    if backup := last_backup(home):
+        yield Gauge("mythos_backup_failed", "1 if the last backup failed.", bool(backup.failure))
+        yield Gauge(
+            "mythos_backup_age_seconds", "Time since a backup was last tried.", round(backup.age(now))
+        )
+
     for expiry in expiring_files(home, *certificates):
         left = round(expiry.until.since(now))
         labels = {"file": expiry.name, "kind": expiry.kind}

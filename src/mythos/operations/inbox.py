@@ -294,7 +294,9 @@ def root_file(party: Party, target: str) -> Path:
         raise
 
     waiting = read_and_warn(party, record).roots
-    digest = names.resolve(target, "waiting trust roots", lambda: [(digest, "next") for digest in waiting])
+    notes = {digest: f"(signed by {', '.join(envelope.signers)})" for digest, envelope in waiting.items()}
+    named = [(digest, "next") for digest in waiting]
+    digest = names.resolve(target, "waiting trust roots", lambda: named, notes=notes)
     if digest not in waiting:
         raise InputError("no such trust root is waiting", found=str(digest))
     return keep(party, waiting[digest].to_bytes())

@@ -9,7 +9,7 @@ POST /v1/state      a pod's request and evidence; answers with the signed `state
 GET  /v1/nonce      {"nonce"}: the challenge for a host's attestation, valid for five minutes
 POST /v1/present    a hub's signed `present`; held open while the hub stays connected, for up to 50 s
 GET  /v1/index      {"checkpoint","index"}: the log's checkpoint, and the approver's signature over its index
-GET  /v1/status     {"approver"}, and {"missingShares"} if any are      GET /healthz
+GET  /v1/status     {"approver"}, and {"missingShares","lostShares"} if any are      GET /healthz
 
 If the grant requires attested hardware, the attestation evidence follows a release or renewal request on a
 separate line. A refusal is a 403 with a code, a message and a citation.
@@ -159,20 +159,29 @@ class _Endpoints:
         status: dict[str, object] = {"approver": self._approver.key.id}
 
         missing_shares = await run_in_threadpool(_missing_shares, self._approver)
-        if missing_shares:
-            status["missingShares"] = missing_shares
-
-        return JSONResponse(status)
+        return JSONResponse(status | missing_shares)
 
     async def health(self, _request: Request) -> Response:
         """Answer that the service runs."""
         return PlainTextResponse("ok\n")
 
 
-def _missing_shares(approver: Approver) -> list[str]:
-    """Name the grants in force whose share this approver lacks, so that their owner can deposit it again."""
+def _missing_shares(approver: Approver) -> dict[str, list[str]]:
+    """Name the grants in force whose share this approver lacks, so that their owner can deposit it again.
+
+    A share is lost if the approver lacks the key to which it is encrypted, since no deposit helps then.
+    """
     grants = grants_in_force(approver.follower.remembered(), approver.clock())
-    return [str(granted.leaf) for granted in without_share(grants, approver.folder)]
+    missing = without_share(grants, approver.folder)
+    if not missing:
+        return {}
+
+    own_keys = {approver.key.id, *(pair.key.id for pair in approver.every())}
+    lost = [granted for granted in missing if own_keys.isdisjoint(s.approver for s in granted.shares)]
+    return {
+        "missingShares": [str(granted.leaf) for granted in missing],
+        "lostShares": [str(granted.leaf) for granted in lost],
+    }
 
 
 @contextlib.asynccontextmanager

@@ -84,7 +84,8 @@ def command(
     signer = partial(Party, home, party, log)
     issue, revoke = (partial(_issue, signer), partial(_revoke, signer)) if sign else (None, None)
     say(f"directive service of {key.id}: {listen_address}")
-    with running_service(home, "directives", ServiceStart("directive", listen_address, log=log)):
+    start = ServiceStart("directive", listen_address, log=log)
+    with signer() as owner, running_service(home, "directives", start, owner.client().status):
         serve(directives_app(make_board, issue, revoke), listen_address)
 
 

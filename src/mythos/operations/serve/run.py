@@ -7,8 +7,8 @@ import logging
 import signal
 import socket
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -25,6 +25,7 @@ from mythos.console.orders import Orders
 from mythos.custody.hardware import Prover
 from mythos.custody.hardware.machine import LocalProver
 from mythos.errors import MythosError
+from mythos.evidence.addresses import ListedAddress, present_address
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import descriptor_sender, left
 from mythos.home.following_key import FollowingKey
@@ -34,7 +35,8 @@ from mythos.home.law import law_of
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.names import warn_of_unknown_approvers
 from mythos.home.party import Party, follower
-from mythos.home.peers import find_peers
+from mythos.home.peers import find_peers, interface_for
+from mythos.home.self_check import checking_itself
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
 from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
@@ -110,9 +112,10 @@ def serve_hub(
     """
     pod = enclosure or PodServices(LocalProver(hardware_folder(home, party)))
     engine = left(_ENGINE)
-    model = backend.sealed_model(home, party, hub, settings)
     log = logging.getLogger("mythos.hub" if settings.log_format == "json" else __name__)
     with ExitStack() as stack:
+        stack.enter_context(_checking_the_log(home, hub, settings, is_pod=bool(enclosure)))
+        model = backend.sealed_model(home, party, hub, settings)
         wired = _wire(home, party, settings, hub, example)
         wired = replace(wired, observers=_observers(settings, stack))
         proxy.announce(log)
@@ -165,6 +168,7 @@ def serve_hub(
                 def opener(receipts: Receipts) -> Opener:
                     grant, obeys = str(model.base[0]) if model else None, bool(settings.directives)
                     urls = {"url": _own_url(settings, sock), "local": _local_url(settings, sock)}
+                    urls["listed"] = _listed_url(home, party, sock)
                     record_start(wired.folder, **urls, **_needs(settings, model), grant=grant, obeys=obeys)
                     receipts.before_logging = pod.save
                     if model is None:
@@ -192,6 +196,22 @@ def serve_hub(
         log.info("the engine was wiped; stopped" if model else "stopped")
 
 
+def _checking_the_log(
+    home: Home, hub: str | None, settings: HomeSettings, *, is_pod: bool
+) -> AbstractContextManager[None]:
+    """Tell `mythos status` whether this process reaches a remote log. A pod has a status of its own."""
+    address = settings.log or home.address("log")
+    if is_pod or address.startswith("unix:"):
+        return nullcontext()
+
+    return checking_itself(home, f"hub-{hub}" if hub else "hub", partial(_ask_log, address))
+
+
+def _ask_log(address: str) -> None:
+    with LogClient(present_address(address)) as client:
+        client.status()
+
+
 def _attested_routes(attesting: AttestationEndpoint, pod: PodServices, parts: Parts) -> Sequence[Route]:
     pod.starting(parts)
     return attesting.routes(parts)
@@ -210,9 +230,21 @@ def _needs(settings: HomeSettings, model: backend.SealedModel | None) -> dict[st
     return {
         "log": settings.log,
         "unit": own_unit(),
-        "releases": dict(model.approvers) if model else {},
+        "releases": _fixed(model.approvers) if model else {},
         **{name: str(path.absolute()) for name, path in paths.items() if path},
     }
+
+
+def _fixed(addresses: Mapping[str, str]) -> dict[str, str]:
+    """Leave out the addresses that follow the trust root, since a record of them would grow stale."""
+    return {name: address for name, address in addresses.items() if not isinstance(address, ListedAddress)}
+
+
+def _listed_url(home: Home, party: str, sock: socket.socket) -> str:
+    """Return the hub's address in the trust root if it listens accordingly, and otherwise nothing."""
+    listed = find_peers(home).listed(party)
+    is_as_listed = listed and sock.getsockname()[:2] == (interface_for(listed.host), listed.port)
+    return listed.address if listed and is_as_listed else ""
 
 
 def _own_url(settings: HomeSettings, sock: socket.socket) -> str:

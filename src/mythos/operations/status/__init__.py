@@ -3,14 +3,19 @@
 A warning appears when, and only when, somebody must act, and at the home of the one who must. If that party's
 machine is down, it cannot warn, so the parties that depend on it are warned too.
 
-    services    this home's services, and the peers that it depends on
-    duties      what the owner and the approvers must do about grants, shares and the trust root
-    hub         the hub, its grant, its lease and its directives; loaded only where a hub has run
+    services        this home's stopped services, and the peers that it depends on
+    own_services    whether its running services can work, and are reached
+    identity        whether the trust root lists its keys and its TLS issuer
+    duties          what the owner and the approvers must do about grants, shares and the trust root
+    drafts          the changes of the trust root that wait for this home
+    hub             the hub, its grant, its lease and its directives; loaded only where a hub has run
 """
 
 from __future__ import annotations
 
 import contextlib
+import re
+import shlex
 import shutil
 from pathlib import Path
 from typing import Any, Final
@@ -18,21 +23,27 @@ from typing import Any, Final
 from mythos._base import strict_json
 from mythos._base.databases import disk_is_full
 from mythos.custody import Follower, Record
-from mythos.errors import EvidenceError, HomeError, MythosError
+from mythos.errors import EvidenceError, HomeError, MythosError, NotTrustedError, QuorumError
+from mythos.evidence.addresses import Addresses
 from mythos.evidence.clock import span
 from mythos.evidence.mirror import Mirror, Mirrored
 from mythos.home.expiry import expiring_files
+from mythos.home.last_backup import LAST_BACKUP, OVERDUE_SECONDS, last_backup
 from mythos.home.layout import Home
-from mythos.home.party import follower
+from mythos.home.party import Party, follower
 from mythos.home.peers import Peers, find_peers
 from mythos.home.services import ServiceStart, last_starts
 from mythos.home.settings import HomeSettings, read_settings
-from mythos.operations.status import duties, services
+from mythos.operations import trust
+from mythos.operations.status import duties, own_services, services
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey, last_read
 from mythos.units import Bytes, Instant
 
 _LOW_DISK: Final = 1 << 30
+_READS_THE_LOG: Final = re.compile(
+    r"mythos (trust (add|policy|rotate|sign|upgrade)|grant (approve|issue|request|revoke))\b"
+)
 
 
 def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
@@ -51,6 +62,8 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
     hub_start = _hub_start(home, folder)
     log = _log_address(peers, starts, hub_start)
 
+    is_log_typed = log != peers.address("log")
+
     report = Status(str(home.path), services.running(home, starts, folder), _disk(home))
     _check_names(report, home, folder, party, hub)
 
@@ -65,6 +78,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
         record = None if is_new else _read_log(report, view, is_reachable=is_log_reachable)
 
         known = record or (last_read(home, peers.parties, log) if view else None)
+        peers = find_peers(home)  # reading the log may have brought new addresses
         survey = Survey(home, peers, starts, folder, hub_start, log, known, Instant.now())
 
         if hub_start or settings.grant or "hub" in report.running:
@@ -73,8 +87,18 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
             examine_hub(report, survey, settings, view if record else None, party, hub)
 
     services.examine(report, survey, log_status)
+    if record and not isinstance(
+        log_status, MythosError
+    ):  # otherwise the services fail for a reason that has a warning of its own
+        own_services.report_self_checks(report, survey)
+        _examine_unwitnessed_root(report, survey, log_status)
+
     duties.examine(report, survey, is_log_reachable=is_log_reachable)
     _examine_files(report, survey, settings)
+    _examine_backup(report, survey)
+
+    if is_log_typed:
+        _add_log_to_advice(report, log)
     return report
 
 
@@ -135,12 +159,66 @@ def _read_log(report: Status, view: Follower | None, *, is_reachable: bool) -> R
     """Read the log, or its files. A log that does not answer has a warning of its own."""
     try:
         return view.update() if view else None
+    except (NotTrustedError, QuorumError) as error:
+        report.warn(
+            f"the log's checkpoint does not satisfy this home's trust policy ({error.message}), as after a "
+            "key of the log or of a witness was replaced. Bring the policy up to date: mythos trust policy",
+            code="policy_outdated",
+        )
+        return None
     except MythosError as error:
         if is_reachable or isinstance(error, EvidenceError):
             report.warn(
                 f"the state of the grant and the directives is unknown: {error}", code="log_unreadable"
             )
         return None
+
+
+def _examine_unwitnessed_root(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:
+    """Warn a witness that the log now asks at another address, by a trust root that waits for that witness.
+
+    A home learns addresses from witnessed trust roots, so it would never learn this one.
+    """
+    own = [service.address for service in survey.peers.own if service.kind == "witness"]
+    is_waiting = log_status["witnessed"] < log_status["acknowledged"]
+    if not is_waiting or all(address in log_status["witnesses"] for address in own):
+        return
+
+    with contextlib.suppress(MythosError), Party(survey.home, "owner", survey.log) as reader:
+        if Addresses.of(trust.trust_in_force(reader)).services != survey.peers.services:
+            report.warn(
+                "the log has a new trust root, which moves this machine's witness and is not witnessed yet. "
+                "Take its addresses: mythos trust policy",
+                code="policy_outdated",
+            )
+
+
+def _examine_backup(report: Status, survey: Survey) -> None:
+    backup = last_backup(survey.home)
+    if backup is None:
+        return
+
+    age = backup.age(survey.now)
+    if backup.failure:
+        report.warn(
+            f"the last backup failed {span(age)} ago: {backup.failure.removesuffix('.')}. "
+            f"Mend the cause, and repeat it: {backup.command}",
+            code="backup_failed",
+        )
+    elif age > OVERDUE_SECONDS:
+        report.warn(
+            f"the last backup is {span(age)} old. If you make none regularly, remove "
+            f"{survey.home.path / LAST_BACKUP}. Otherwise check its timer, and make one: {backup.command}",
+            code="backup_overdue",
+        )
+
+
+def _add_log_to_advice(report: Status, log: str) -> None:
+    """Give `--log` to the advised commands, in a home that knows its log only from its services' options."""
+    option = f"--log {shlex.quote(log)}"
+    report.warnings = [
+        _READS_THE_LOG.sub(lambda command: f"{command[0]} {option}", warning) for warning in report.warnings
+    ]
 
 
 def _disk(home: Home) -> dict[str, int]:

@@ -6,7 +6,7 @@ import contextlib
 from typing import Final
 
 from mythos.custody import Granted, Record, Refused, request_digest
-from mythos.custody.grant import approvals_of, check_approvals
+from mythos.custody.grant import approvals_of, check, check_approvals
 from mythos.custody.in_force import GRANT_NOTICE, opens_left, without_share
 from mythos.errors import MythosError
 from mythos.evidence.clock import span
@@ -15,16 +15,19 @@ from mythos.evidence.trust import ROOT_ROLE
 from mythos.home.names import short
 from mythos.home.party import Party
 from mythos.operations import inbox
+from mythos.operations.status import drafts, identity
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 from mythos.operations.trust_review import weaknesses
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 RENEWAL_PROBLEM: Final = "run/renewal-problem"
 """The file of a home in which a running `mythos up` says why it will not renew its hub's grant."""
 
 _FEW_OPENS: Final = 0.1
 """A warning appears when only this fraction of a grant's engine starts is left."""
+
+_LAPSE_SHOWN_SECONDS: Final = 30 * 86_400
 
 
 def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
@@ -47,13 +50,50 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
         for granted in without_share(survey.held, survey.home.path / party):
             warn_of_missing_share(report, party, granted, survey)
 
-    if is_log_reachable:
-        with contextlib.suppress(MythosError):  # a log of an earlier release has no inbox
-            _examine_requests(report, survey, record)
+    _examine_lapsed_grants(report, survey, record)
+
+    waiting = _read_inbox(survey, record) if is_log_reachable else inbox.Inbox(record)
+    _examine_requests(report, survey, waiting)
+    drafts.examine(report, survey, waiting)
+    identity.examine_keys(report, survey, record, drafts.drafts_in(waiting).values())
 
     if record.trust and _signs_trust_roots(survey, record):
         for weakness in weaknesses(record.trust):
             report.warn(weakness, code="trust_root_weak")
+
+
+def _read_inbox(survey: Survey, record: Record) -> inbox.Inbox:
+    with contextlib.suppress(MythosError), Party(survey.home, "owner", survey.log) as reader:  # signs nothing
+        return inbox.read(reader, record)
+
+    return inbox.Inbox(record)
+
+
+def _examine_lapsed_grants(report: Status, survey: Survey, record: Record) -> None:
+    """Warn the owner of a hub whose last grant for a model ran out, and was neither renewed nor revoked."""
+    if survey.is_home_of_up:  # its next start renews the grant
+        return
+
+    newest = {
+        (grant.request.model, grant.request.hub.name): (entry, grant.request)
+        for entry, grant in record.all(Grant)
+        if grant.request.purpose == "serve"
+    }
+    served = {(granted.request.model, granted.request.hub.name) for granted in survey.grants}
+
+    for (model, hub), (entry, request) in newest.items():
+        is_recent = survey.now.since(request.not_after) < _LAPSE_SHOWN_SECONDS
+        if (model, hub) in served or not is_recent or not survey.is_own(*entry.signers):
+            continue
+
+        verdict = check(Digest(entry.leaf), record, survey.now)
+        if isinstance(verdict, Refused) and verdict.code == "expired":
+            grant = short(Digest(entry.leaf))
+            report.warn(
+                f"the grant {grant} of {model} to {hub} has lapsed, so that hub serves nobody. If it was "
+                f"meant to end, revoke it. Otherwise renew it: mythos grant request --replaces {grant}",
+                code="grant_lapsed",
+            )
 
 
 def warn_of_end(
@@ -100,6 +140,27 @@ def warn_of_missing_share(report: Status, approver: str, granted: Granted, surve
     report.warn(f"{problem}, so a hub that needs it cannot start. {remedy}", code="share_missing")
 
 
+def warn_of_lost_share(report: Status, approver: str, granted: Granted, survey: Survey) -> None:
+    """Say that an approver lacks the key to its share, which only another grant replaces."""
+    listed = survey.record.keys if survey.record else {}
+    is_still_listed = any(
+        s.approver in listed for s in granted.shares if s.approver.startswith(f"{approver}+")
+    )
+
+    if granted not in survey.issued:
+        remedy = "Ask the owner to run `mythos status`."
+    elif is_still_listed:
+        remedy = "Its organisation must first replace that key, as its own `mythos status` says."
+    else:
+        remedy = f"Renew the grant: mythos grant request --replaces {short(granted.leaf)}"
+
+    report.warn(
+        f"{approver} has lost the key to its share of the grant {_title(granted)}, so a hub that needs it "
+        f"cannot start. {remedy}",
+        code="share_lost",
+    )
+
+
 def _examine_seal_keys(report: Status, granted: Granted, survey: Survey, record: Record) -> None:
     """A backup that is older than a seal lacks its keys. An adapter that a hub sealed has none here."""
     has_keys = any(survey.home.path.glob(f"*/seals/{granted.request.manifest.hex}.keys"))
@@ -114,8 +175,9 @@ def _examine_seal_keys(report: Status, granted: Granted, survey: Survey, record:
     )
 
 
-def _examine_requests(report: Status, survey: Survey, record: Record) -> None:
+def _examine_requests(report: Status, survey: Survey, waiting: inbox.Inbox) -> None:
     """Name the requests that this home's approvers must still answer, or that its owner must issue."""
+    record = waiting.record
     approvers = {
         key_id.partition("+")[0]: key.organisation
         for key_id, key in record.keys.items()
@@ -126,11 +188,6 @@ def _examine_requests(report: Status, survey: Survey, record: Record) -> None:
         for key_id in record.keys
         if survey.is_own(key_id) and record.trust and record.trust.may([key_id], Grant.NAME)
     ]
-    if not approvers and not owners:
-        return
-
-    with Party(survey.home, [*approvers, *owners][0], survey.log) as reader:
-        waiting = inbox.read(reader, record)
 
     for digest, request in waiting.requests.items():
         answers = waiting.answers_to_request(request)

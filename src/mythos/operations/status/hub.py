@@ -7,6 +7,7 @@ import ssl
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from mythos._base import strict_json
 from mythos._base.http import Peer
@@ -22,6 +23,7 @@ from mythos.home.hubs import last_crash, last_switch, version_in_use
 from mythos.home.settings import HomeSettings
 from mythos.hub.backends.renewal import renewal_of
 from mythos.operations.serve import obedience
+from mythos.operations.status.asking import ask
 from mythos.operations.status.duties import RENEWAL_PROBLEM, warn_of_end
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
@@ -38,7 +40,10 @@ def examine_hub(
     """Add a hub to a report. `view` is None if the log could not be read."""
     started = survey.hub_start
     if started or "hub" in report.running:
-        _ask_hub(report, started.get("url"), started.get("local"))
+        _ask_hub(report, survey, started.get("url"), started.get("local"))
+
+    if report.hub and report.hub["state"] == "refusing":
+        _examine_directive_address(report, survey, settings)
 
     sealed = started.get("sealed")
     switch = last_switch(survey.hub_folder) if sealed else None
@@ -62,7 +67,7 @@ def examine_hub(
         report.warn(f"the state of the grant and the directives is unknown: {error}", code="log_unreadable")
 
 
-def _ask_hub(report: Status, url: str | None, local: str | None) -> None:
+def _ask_hub(report: Status, survey: Survey, url: str | None, local: str | None) -> None:
     report.hub = {"url": url, "state": "stopped", "reason": None}
     if "hub" not in report.running:
         return
@@ -78,7 +83,7 @@ def _ask_hub(report: Status, url: str | None, local: str | None) -> None:
         if "error" not in document:
             report.hub["state"], report.model = "serving", {"name": document["model"], "weights": None}
             report.lease = {"until": document["lease_until"]} if document["lease_until"] else None
-            _warn_of_refusals(report, document.get("not_renewing", ()))
+            _warn_of_refusals(report, survey, document.get("not_renewing", ()))
             return
         if loading := document["error"].get("loading"):
             report.hub |= {"state": "loading", "loading": loading}
@@ -92,13 +97,40 @@ def _ask_hub(report: Status, url: str | None, local: str | None) -> None:
         )
 
 
-def _warn_of_refusals(report: Status, not_renewing: Iterable[dict[str, str]]) -> None:
+def _warn_of_refusals(report: Status, survey: Survey, not_renewing: Iterable[dict[str, str]]) -> None:
     for absent in not_renewing:
-        if absent["code"] != "network":  # each service is asked anew whether it answers
+        if absent["code"] != "network":
             report.warn(
                 f"the release service of {absent['approver']} refuses to renew the lease: {absent['reason']}",
                 code="renewal_refused",
             )
+        elif _answers(survey, absent["approver"]):  # otherwise another warning says that it is down
+            report.warn(
+                f"the hub did not reach the release service of {absent['approver']}, although that answers "
+                f"now: {absent['reason']} If this lasts, check the hub's own proxy.",
+                code="service_failing",
+            )
+
+
+def _answers(survey: Survey, approver: str) -> bool:
+    address = survey.releases.get(approver)
+    return address is not None and not isinstance(ask(address, "/healthz"), MythosError)
+
+
+def _examine_directive_address(report: Status, survey: Survey, settings: HomeSettings) -> None:
+    """Warn if a hub that refuses requests asks for directives at a host that the trust root does not list.
+
+    The trust root does not list the directive service, so this address cannot follow a move by itself.
+    """
+    url = urlsplit(settings.directives or "")
+    log = survey.peers.listed("log")
+    if log and url.scheme == "https" and url.hostname not in survey.peers.issuers:
+        report.warn(
+            f"the setting directives in mythos.toml names {url.hostname}, which the trust root does not "
+            f"list. If the owner has moved, write https://{survey.peers.host_name('log')}:{url.port} "
+            "there, and restart the hub.",
+            code="address_not_listed",
+        )
 
 
 def _read_crash(report: Status, survey: Survey) -> None:

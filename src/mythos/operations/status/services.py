@@ -4,20 +4,19 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_json
-from mythos._base.http import Peer, Reply
-from mythos._base.tls import PARTIES
+from mythos._base.http import Reply
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.evidence.clock import span
 from mythos.home.layout import Home
 from mythos.home.processes import is_locked
 from mythos.home.services import SERVICES, ServiceStart, lock_of
-from mythos.operations.status import duties
+from mythos.operations.status import duties, identity, own_services
+from mythos.operations.status.asking import ask, ask_all, cause_of, refuses_this_client
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
 from mythos.units import Instant
@@ -38,7 +37,7 @@ def running(home: Home, starts: Mapping[str, ServiceStart], hub_folder: Path) ->
 
     recorded = {name for name in starts if is_locked(lock_of(home, name))}
     sockets = {path.stem: f"unix:{path}" for path in home.runtime.glob("*.sock") if path.stem not in recorded}
-    others = {name for name, address in sockets.items() if isinstance(_ask(address, "/healthz"), Reply)}
+    others = {name for name, address in sockets.items() if isinstance(ask(address, "/healthz"), Reply)}
 
     return [*supervised, *sorted(recorded | others)]
 
@@ -82,15 +81,38 @@ def examine(report: Status, survey: Survey, log_status: dict[str, Any] | MythosE
             f"the hub is not running, so no tenant gets an answer. Start it: {command}", code="hub_stopped"
         )
 
+    identity.examine_certificate(report, survey)
+    own_services.examine_addresses(report, survey, log_status)
+
     if not isinstance(log_status, MythosError):
         _examine_log(report, survey, log_status)
     elif "log" not in stopped and (survey.home.policy.exists() or "hub" in report.running):
-        report.warn(
-            f"the log does not answer at {survey.log} ({_cause(log_status)}). {survey.without_checkpoints()}",
-            code="log_unreachable",
-        )
+        _warn_of_silent_log(report, survey, log_status)
 
     _examine_release_services(report, survey, own)
+
+
+def _warn_of_silent_log(report: Status, survey: Survey, error: MythosError) -> None:
+    """Warn that the log does not answer, with the remedy if this home's own files may be the cause."""
+    warning = f"the log does not answer at {survey.log} ({cause_of(error)}). {survey.without_checkpoints()}"
+    service = identity.listed_service(survey)
+    if service is None or survey.keeps_log or not survey.log.startswith("https:"):
+        report.warn(warning, code="log_unreachable")
+        return
+
+    if refuses_this_client(survey.log, error):
+        report.warn(
+            f"{warning} It ends the connection when it sees this machine's certificate. "
+            f"{identity.new_card(survey, service)}",
+            code="not_admitted",
+        )
+        return
+
+    report.warn(
+        f"{warning} If it has a new address or TLS issuer, ask its operator for the file of "
+        "`mythos trust policy --out FILE`, and install that with `mythos trust accept FILE`.",
+        code="log_unreachable",
+    )
 
 
 def _own_services(survey: Survey) -> dict[str, ServiceStart]:
@@ -161,7 +183,6 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
 
     if not survey.keeps_log:
         report.peers.append({"name": "log", "address": survey.log, "reachable": True})
-        _examine_own_witnesses(report, survey, log_status)
 
     if not log_status["acknowledged"] and survey.record is None:
         report.warn(
@@ -175,34 +196,19 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
         return
 
     problems = {address: witness["problem"] for address, witness in log_status["witnesses"].items()}
-    for address, reply in _ask_all(_witnesses_to_ask(survey, list(problems)), "/key").items():
+    for address, reply in ask_all(_witnesses_to_ask(survey, list(problems)), "/key").items():
         name = next(
             (service.name for service in survey.peers.services if service.address == address), "witness"
         )
         report.peers.append({"name": name, "address": address, "reachable": isinstance(reply, Reply)})
         if isinstance(reply, MythosError):
-            problems[address] = f"it does not answer ({_cause(reply)})"
+            problems[address] = f"it does not answer ({cause_of(reply)})"
 
     for address, problem in problems.items():
         if problem:
-            consequence = survey.without_checkpoints()
             report.warn(
-                f"the witness {address} does not cosign: {problem}. {_if_needed(consequence)}",
+                f"the witness {address} does not cosign: {problem}. {survey.without_witness()}",
                 code="witness_failing",
-            )
-
-
-def _examine_own_witnesses(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:
-    """Warn of a witness that runs here but that the log cannot use, as after a card with a wrong host."""
-    for service in survey.peers.own:
-        problem = log_status["witnesses"].get(service.address, {}).get("problem")
-        if problem and service.name in report.running:
-            report.warn(
-                f"the witness {service.name} runs, but the log gets no cosignature from it: {problem} "
-                f"{_if_needed(survey.without_checkpoints())} Open port {service.port} to the log. If "
-                f"{service.host} is not this machine, correct its card, as "
-                "docs/approver/change-the-parties.md describes.",
-                code="own_witness_failing",
             )
 
 
@@ -210,10 +216,6 @@ def _witnesses_to_ask(survey: Survey, known_to_log: list[str]) -> list[str]:
     """An idle log notices only after 15 minutes that a witness is gone, so ask those that are known here."""
     trusted = [*survey.peers.witnesses, *(known_to_log if survey.keeps_log else [])]
     return [address for address in known_to_log if address in trusted and address.startswith("http")]
-
-
-def _if_needed(consequence: str) -> str:
-    return f"If the quorum needs it: {consequence[0].lower()}{consequence[1:]}"
 
 
 def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, ServiceStart]) -> None:
@@ -224,15 +226,12 @@ def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, 
     ]
     holders = {share.approver.partition("+")[0] for granted in grants for share in granted.shares}
 
-    addresses = {
-        name: address for name, address in survey.peers.releases.items() if address.startswith("http")
-    }
-    addresses |= survey.hub_start.get("releases", {})
+    addresses = survey.releases
     others = {
         name: addresses[name] for name in sorted(holders & addresses.keys()) if _RELEASE + name not in own
     }
 
-    replies = _ask_all(list(others.values()), "/v1/status")
+    replies = ask_all(list(others.values()), "/v1/status")
     for name, address in others.items():
         reply = replies[address]
         report.peers.append(
@@ -241,26 +240,22 @@ def _examine_release_services(report: Status, survey: Survey, own: Mapping[str, 
 
         if isinstance(reply, MythosError):
             report.warn(
-                f"the release service of {name} does not answer at {address} ({_cause(reply)}). "
+                f"the release service of {name} does not answer at {address} ({cause_of(reply)}). "
                 f"{_without_release(name, survey, report.lease)} Tell its organisation.",
                 code="release_unreachable",
             )
             continue
 
-        missing = _missing_shares(reply)
         for granted in grants:
-            if str(granted.leaf) in missing:
+            if str(granted.leaf) in _grants_in(reply, "lostShares"):
+                duties.warn_of_lost_share(report, name, granted, survey)
+            elif str(granted.leaf) in _grants_in(reply, "missingShares"):
                 duties.warn_of_missing_share(report, name, granted, survey)
 
 
-def _cause(error: MythosError) -> str:
-    """Say why a peer gave no answer, such as a refused connection or an expired certificate."""
-    return error.found or error.message
-
-
-def _missing_shares(reply: Reply) -> list[str]:
+def _grants_in(reply: Reply, member: str) -> list[str]:
     with contextlib.suppress(ValueError, LookupError, TypeError):
-        return [str(grant) for grant in strict_json.loads(reply.body)["missingShares"]]
+        return [str(grant) for grant in strict_json.loads(reply.body)[member]]
     return []
 
 
@@ -280,18 +275,3 @@ def _without_release(approver: str, survey: Survey, lease: dict[str, Any] | None
 
     longest = min(granted.lease_seconds for granted in grants)
     return f"A hub that needs it cannot start, and stops when its lease ends, within {span(longest)}."
-
-
-def _ask_all(addresses: list[str], path: str) -> dict[str, Reply | MythosError]:
-    with ThreadPoolExecutor() as pool:
-        replies = {address: pool.submit(_ask, address, path) for address in addresses}
-
-    return {address: reply.result() for address, reply in replies.items()}
-
-
-def _ask(address: str, path: str) -> Reply | MythosError:
-    try:
-        with Peer(address, timeout=ANSWER_SECONDS, tls=PARTIES) as peer:
-            return peer.request("GET", path)
-    except MythosError as error:
-        return error

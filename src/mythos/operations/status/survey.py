@@ -78,6 +78,17 @@ class Survey:
 
         return f"No hub can start, and leases are renewed for only {span(left)} more."
 
+    def without_witness(self) -> str:
+        """Say what it means that one witness does not cosign."""
+        consequence = self.without_checkpoints()
+        return f"If the quorum needs it: {consequence[0].lower()}{consequence[1:]}"
+
+    @property
+    def releases(self) -> dict[str, str]:
+        """The addresses of other machines' release services, and those that the hub was given."""
+        known = {name: address for name, address in self.peers.releases.items() if address.startswith("http")}
+        return known | self.hub_start.get("releases", {})
+
     def is_own(self, *key_ids: str) -> bool:
         """Whether one of these keys belongs to a party of this home."""
         return any(key_id.partition("+")[0] in self.peers.parties for key_id in key_ids)

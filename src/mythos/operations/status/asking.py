@@ -1,0 +1,52 @@
+"""Ask services whether they answer, with this data directory's certificate."""
+
+from __future__ import annotations
+
+import contextlib
+import ssl
+from concurrent.futures import ThreadPoolExecutor
+
+from mythos._base.http import Peer, Reply, connection, where
+from mythos._base.proxy import proxy_for
+from mythos._base.tls import PARTIES
+from mythos.errors import MythosError
+from mythos.operations.status.report import ANSWER_SECONDS
+
+
+def ask(address: str, path: str) -> Reply | MythosError:
+    """Return a service's reply, whatever its status, or the reason why there is none."""
+    try:
+        with Peer(address, timeout=ANSWER_SECONDS, tls=PARTIES) as peer:
+            return peer.request("GET", path)
+    except MythosError as error:
+        return error
+
+
+def ask_all(addresses: list[str], path: str) -> dict[str, Reply | MythosError]:
+    """Ask several services at once."""
+    with ThreadPoolExecutor() as pool:
+        replies = {address: pool.submit(ask, address, path) for address in addresses}
+
+    return {address: reply.result() for address, reply in replies.items()}
+
+
+def refuses_this_client(address: str, error: MythosError) -> bool:
+    """Tell whether a request failed because the service does not admit this data directory's certificate.
+
+    In TLS 1.3 a client ends its handshake before the server judges it, and is then cut off. A relay or a
+    proxy with nothing behind it cuts a client off too, but during the handshake.
+    """
+    if not isinstance(error.__cause__, ssl.SSLError | ConnectionResetError | BrokenPipeError):
+        return False
+
+    link, _ = connection(address, ANSWER_SECONDS, proxy_for(where(address)), PARTIES)
+    with contextlib.closing(link), contextlib.suppress(OSError, MythosError):
+        link.connect()
+        return True
+
+    return False
+
+
+def cause_of(error: MythosError) -> str:
+    """Say why a peer gave no answer, such as a refused connection or an expired certificate."""
+    return error.found or error.message

@@ -1,0 +1,135 @@
+"""Find out whether a data directory's running services can work, and whether the others can reach them."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import Any
+from urllib.parse import urlsplit
+
+from mythos.errors import MythosError
+from mythos.evidence.addresses import Service
+from mythos.home.peers import interface_for
+from mythos.home.processes import is_locked
+from mythos.home.self_check import CHECKS, LOCK, PROBLEM, RETRY_SECONDS
+from mythos.operations.status.asking import ask, cause_of
+from mythos.operations.status.report import Status
+from mythos.operations.status.survey import Survey
+
+
+def report_self_checks(report: Status, survey: Survey) -> None:
+    """Warn of each running service whose own check fails, although this process can read the log."""
+    # A service may not have noticed yet that the log is back.
+    deadline = time.monotonic() + 2 * RETRY_SECONDS
+    while (problems := _problems(survey)) and time.monotonic() < deadline:
+        time.sleep(RETRY_SECONDS / 4)
+
+    for name, problem in problems.items():
+        report.warn(
+            f"the service {name} runs, but cannot do its work: {problem.removesuffix('.')}. If its settings "
+            f"are the cause, such as its proxy or its key store, correct them. {_restart(survey, name)}",
+            code="service_failing",
+        )
+
+
+def _problems(survey: Survey) -> dict[str, str]:
+    problems: dict[str, str] = {}
+    for path in sorted(survey.home.path.glob(f"{CHECKS}/*/{PROBLEM}")):
+        with contextlib.suppress(FileNotFoundError):  # the service has just recovered
+            if is_locked(path.with_name(LOCK)):
+                problems[path.parent.name] = path.read_text(encoding="utf-8")
+
+    return problems
+
+
+def examine_addresses(report: Status, survey: Survey, log_status: dict[str, Any] | MythosError) -> None:
+    """Warn of each running service that is not reached at the address that the trust root lists for it."""
+    witnesses = {} if isinstance(log_status, MythosError) else log_status["witnesses"]
+
+    for service in survey.peers.own:
+        name = _local_name(service)
+        if name not in report.running:
+            continue
+
+        problem_at_log = witnesses.get(service.address, {}).get("problem")
+        listening_at = _other_address(survey, service)
+        if service.kind in {"log", "hub"} and not listening_at:
+            continue  # the log was asked already, and a hub may have a certificate that is not known here
+
+        reply = ask(service.address, "/healthz")
+        if isinstance(reply, MythosError) and listening_at:
+            report.warn(
+                f"the service {name} listens at {listening_at}, but the trust root now lists it at "
+                f"{service.address}. {_restart(survey, name)}",
+                code="service_misplaced",
+            )
+        elif problem_at_log:
+            _warn_of_witness(report, survey, service, problem_at_log)
+        elif isinstance(reply, MythosError):
+            report.warn(
+                f"the service {name} runs, but does not answer at {service.address} ({cause_of(reply)}). "
+                f"Check its relay, if it has one. {_make_reachable(service)}",
+                code="service_unreachable",
+            )
+
+
+def _local_name(service: Service) -> str:
+    """Return the name by which `Status.running` calls a listed service."""
+    if service.kind == "release":
+        return f"release-{service.name}"
+    return "hub" if service.kind == "hub" else service.name
+
+
+def _other_address(survey: Survey, service: Service) -> str | None:
+    """Return where a service listens, if it would listen elsewhere after a restart."""
+    if service.kind == "hub":
+        listed_at_start = survey.hub_start.get("listed") or service.address
+        return (
+            survey.hub_start["local"] if _socket_of(listed_at_start) != _socket_of(service.address) else None
+        )
+
+    name = _local_name(service)
+    start = survey.starts.get(name)
+    if start and start.listens_as_listed and start.address != survey.peers.listen_address(name):
+        return start.address
+    return None
+
+
+def _socket_of(address: str) -> tuple[str, int | None]:
+    url = urlsplit(address)
+    return interface_for(url.hostname or ""), url.port
+
+
+def _warn_of_witness(report: Status, survey: Survey, service: Service, problem: str) -> None:
+    if _has_newer_key(survey, service.name):
+        remedy = f"Its key was replaced after its start. {_restart(survey, service.name)}"
+    else:
+        remedy = _make_reachable(service)
+
+    report.warn(
+        f"the witness {service.name} runs, but the log gets no cosignature from it: {problem} "
+        f"{survey.without_witness()} {remedy}",
+        code="own_witness_failing",
+    )
+
+
+def _has_newer_key(survey: Survey, name: str) -> bool:
+    started = survey.home.path / "services" / name / "started.json"
+    with contextlib.suppress(OSError):
+        key_files = survey.home.path.glob(f"*/keys/{name}.key")
+        return any(path.stat().st_mtime > started.stat().st_mtime for path in key_files)
+
+    return False
+
+
+def _make_reachable(service: Service) -> str:
+    return (
+        f"Open port {service.port} to the other parties. If {service.host} is not this machine, correct its "
+        "card, as docs/approver/change-the-parties.md describes."
+    )
+
+
+def _restart(survey: Survey, name: str) -> str:
+    start = survey.starts.get(name)
+    unit = start.unit if start else survey.hub_start.get("unit")
+    return f"Restart it: sudo systemctl restart {unit}" if unit else "Restart it."
