@@ -343,7 +343,8 @@ def test_a_wrong_host_of_the_witness_is_named_at_its_machine_and_corrected(machi
 
     release_service = machines.start("ministry", "release")
     machines.start("ministry", "witness", "--address", f"https://127.0.0.3:{machines.port - 1}")
-    wait_until(lambda: "If 127.0.0.9 is not this machine, correct its card" in warnings("ministry"))
+    wait_until(lambda: "own_witness_failing" in status(machines.home("ministry")).warning_codes)
+    assert "If 127.0.0.9 is not this machine, correct its card" in warnings("ministry")
     assert "mythos trust policy" not in warnings("developer")
 
     machines.card("ministry")
