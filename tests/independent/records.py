@@ -299,6 +299,7 @@ class Statement:
         self.raw_predicate = statement.predicate
         self.subject_name = statement.subject[0].name
         self.subject = "sha256:" + statement.subject[0].digest.sha256
+        self.further_subjects = [(one.name, "sha256:" + one.digest.sha256) for one in statement.subject[1:]]
 
     @classmethod
     def expecting(cls, kind, data, index=None):

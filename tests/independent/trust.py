@@ -228,6 +228,8 @@ def comes_into_force(new, old, policy):
     """True if `new` is now in force, false if it is an announcement; otherwise it is refused (5.3)."""
     version = old.record.version + 1 if old else 1
     require(new.record.version == version, "not_trusted", f"expected trust root {version}")
+    named = {digest for name, digest in new.statement.further_subjects if name == "previous"}
+    require(named <= {old and old.digest}, "not_trusted", "the trust root names another predecessor")
     if old is None:
         by_policy = new.statement.verified_signers(policy.roots)
     else:  # Anybody can add a line of a retired root key, so it neither counts nor spoils the root.

@@ -45,6 +45,7 @@ from mythos.evidence.trust_fields import (
 )
 from mythos.evidence.trust_platforms import check_platforms
 from mythos.proof_errors import MalformedError
+from mythos.units import Digest
 
 TRUST_ROOT: Final = predicate_type("trust-root")
 TRUST_ROOT_2: Final = predicate_type("trust-root", 2)
@@ -83,6 +84,7 @@ class Trust:
         rules: the rules by which the log is judged from this root on.
         veto: organisations that every grant needs, and that may revoke any grant.
         handover: the counted organisations of each earlier root whose quorums could still cosign a fork.
+        digest: that of the canonical predicate, by which the next root names this one.
     """
 
     version: int
@@ -101,6 +103,7 @@ class Trust:
     rules: int = 1
     veto: tuple[str, ...] = ()
     handover: frozenset[frozenset[str]] = frozenset()
+    digest: Digest | None = field(default=None, compare=False)
 
     @classmethod
     def parse(cls, predicate: Json) -> Self:
@@ -136,6 +139,7 @@ class Trust:
             witnesses=witnesses,
             verifier=predicate["verifier"],
             stated=stated,
+            digest=Digest.of(canonical(predicate)),
         )
         return trust._with_format_2_fields(predicate) if format_2 else trust
 

@@ -17,6 +17,9 @@ from mythos.evidence.trust import ROOT_ROLE, RULES, TRUST_ROOT, TRUST_ROOT_2, Tr
 from mythos.proof_errors import MalformedError, NotTrustedError
 from mythos.units import Digest
 
+PREVIOUS: Final = "previous"
+"""The name of the subject with which a trust root names its predecessor."""
+
 _MIN_NOTICE_COSIGNERS: Final = 2
 """How many organisations must vouch for each of a notice's two times."""
 
@@ -52,7 +55,7 @@ def rotate(
             "the trust root's format does not match its predicate type", found=statement.predicate_type
         )
 
-    # Protocol 5.3, step 2: its version is the next one.
+    # Protocol 5.3, step 2: its version is the next one, and it names no other predecessor.
     expected_version = 1 if before is None else before.version + 1
     if after.version != expected_version:
         raise NotTrustedError(
@@ -60,6 +63,7 @@ def rotate(
             expected=f"version {expected_version}",
             found=str(after.version),
         )
+    refuse_other_predecessor(statement, before)
 
     if before is None:
         _check_first_root(envelope, roots, threshold)
@@ -87,6 +91,23 @@ def rotate(
     if before is None or not after.has_format_2 or _is_agreed(before, after, signers, statement):
         return after, signers
     return before, signers
+
+
+def refuse_other_predecessor(statement: Statement, before: Trust | None) -> None:
+    """Refuse a trust root that was signed as a change to another root than `before`.
+
+    A signature is consent to a difference, and two roots of one version can exist if one was never published.
+    """
+    expected = before.digest if before else None
+
+    for subject in statement.subjects[1:]:
+        if subject.name == PREVIOUS and subject.digest != expected:
+            raise NotTrustedError(
+                "the trust root was signed as a change to another one than is in force",
+                expected=str(expected or "no predecessor"),
+                found=str(subject.digest),
+                advice="Compare `mythos trust show` with its author's, and have the change drafted again.",
+            )
 
 
 def _check_first_root(envelope: Envelope, roots: Collection[VerifyKey], threshold: int) -> None:

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
+from mythos._base.tls import is_loadable
 from mythos.errors import InputError
 from mythos.evidence.addresses import LOG, Addresses
 from mythos.evidence.note import decode64, encode64
@@ -141,7 +142,14 @@ def _check(host: Host, root: TrustRoot) -> None:
         raise InputError("a trust root of format 1 names no hosts", advice="Run: mythos trust upgrade")
     if parse_host(host.name) != (host.name, None):
         raise InputError("a card's host is misspelt", expected="lower case and no port", found=host.name)
-    certificates.check_issuer(decode64(host.issuer), host.name, Instant.now().datetime)
+
+    issuer = decode64(host.issuer)
+    certificates.check_issuer(issuer, host.name, Instant.now().datetime)
+    if not is_loadable(issuer, host.name):
+        raise InputError(
+            f"the TLS issuer of {host.name} is damaged",
+            advice="Ask its organisation for a new card: mythos keys card --host",
+        )
 
 
 def _merged(first: Host, second: Host) -> Host:

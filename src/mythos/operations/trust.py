@@ -14,10 +14,13 @@ from shamir_mnemonic.wordlist import WORDLIST
 
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic
+from mythos._base.http import time_limit
+from mythos.custody.keys import HpkePublicKey
 from mythos.errors import (
     EvidenceError,
     InputError,
     LogError,
+    MalformedError,
     MythosError,
     NetworkError,
     NoTrustError,
@@ -33,17 +36,23 @@ from mythos.evidence.estate import (
     policy_text,
     with_newest_rules,
 )
-from mythos.evidence.monitor import act_of
 from mythos.evidence.note import Checkpoint, Note, SigningKey, VerifyKey, decode64
-from mythos.evidence.policy import Policy, admitted
+from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import Platform, TrustRoot
 from mythos.evidence.recovery import RECOVERY, consequence_of_losing, fatal_losses, refuse_sole_control
-from mythos.evidence.statement import Envelope, Statement
-from mythos.evidence.trust import Trust
-from mythos.evidence.trust_rotation import cosigning_times, refuse_weakening, rotate
+from mythos.evidence.statement import Envelope, Statement, Subject
+from mythos.evidence.trust import RULES, Trust
+from mythos.evidence.trust_rotation import (
+    PREVIOUS,
+    cosigning_times,
+    refuse_other_predecessor,
+    refuse_weakening,
+    rotate,
+)
+from mythos.evidence.weak_keys import refuse_weak_keys
 from mythos.home.keys import keys_in, own_keys
 from mythos.home.layout import Home, check_party
-from mythos.home.party import LOG_CACHE, WITNESSED_LOG_CACHE, Party, policy_of, read_log
+from mythos.home.party import LOG_CACHE, WITNESSED_LOG_CACHE, Party
 from mythos.operations import first_root, hosts, trust_review
 from mythos.operations.keys import (
     OWN_WITNESS,
@@ -53,6 +62,7 @@ from mythos.operations.keys import (
     root_key_name,
 )
 from mythos.operations.keys import new as new_key
+from mythos.operations.trust_history import RootHistory, read_history, stored_history
 from mythos.texts import TEXTS, clean
 from mythos.units import Digest, Instant
 from mythos.wording import hardware
@@ -62,6 +72,8 @@ _START_TRIES: Final = 60
 _COSIGNING_TRIES: Final = 120
 _QUORUM_TRIES: Final = 20
 _HANDOVER_SECONDS: Final = 5.0
+_READING_SECONDS: Final = 300.0
+"""How long a signer reads the log, before it goes by its stored view."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +98,7 @@ class SignedRoot:
     @property
     def announced(self) -> bool:
         """Whether it only announces a change, which can be enacted after the notice period."""
-        return bool(self.root.without) and not self.root.notice
+        return _is_announcement(self.root)
 
 
 def init(
@@ -135,8 +147,9 @@ def init(
         )
         if earlier is None or _supersedes(root, earlier, path, home):
             parties = dict.fromkeys(party for party, _ in first_root.HOLDERS.values())
+            _refuse_unusable_keys(root, None)
             _examine(root, [Party(home, party) for party in parties], offline)
-            signed = _sign_with_all(root, home, *[offline] if offline else [])
+            signed = _sign_with_all(root, None, home, *[offline] if offline else [])
             write_atomic(home.policy, policy_text(root).encode())
             write_atomic(path, signed.to_bytes())
             if cards:
@@ -248,20 +261,20 @@ def upgrade(
     Returns:
         The trust root in force, or the file that others must still sign.
     """
-    current, _ = in_force(party)
+    history = _history_to_sign(party)
+    current, trust = history.current()
     wanted = (
         _as_format_2(party, current, organisations, notice) if current.notice_seconds is None else current
     )
     wanted = replace(with_newest_rules(wanted, veto), verifier=Digest.of(verifier.build()))
 
-    trust = trust_in_force(party)
     if wanted != current or trust.handover:
         wanted = replace(
             wanted, version=current.version + 1, issued_at=Instant.now(), without=(), notice=None
         )
-        _refuse_early_end_of_handover(party, trust, Trust.parse(wanted.to_dict()).succeeding(trust))
-        envelope = _sign_with_all(wanted, party.home)
-        _LOG.info("%s", "\n".join(_changes(current, wanted, envelope.signers)))
+        _refuse_early_end_of_handover(history, Trust.parse(wanted.to_dict()).succeeding(trust))
+        envelope = _sign_with_all(wanted, trust, party.home)
+        _LOG.info("%s", "\n".join(_changes(history, wanted, envelope.signers)).strip())
 
         path = out or _folder(party.home) / f"{wanted.version}.dsse"
         write_atomic(path, envelope.to_bytes())
@@ -283,10 +296,24 @@ def _as_format_2(party: Party, root: TrustRoot, organisations: Mapping[str, str]
     return in_format_2(root, witnessing, notice=notice, now=Instant.now(), witnesses=[own])
 
 
-def _changes(current: TrustRoot, root: TrustRoot, signers: Sequence[str]) -> list[str]:
-    """Tell a signer what the next trust root changes, and who loses a power by it."""
-    changed = [f"CHANGE {line}" for line in differences(current, root)]
-    return [*changed, *trust_review.losses(current, root, signers), *trust_review.cautions(current, root)]
+def _changes(history: RootHistory, root: TrustRoot, signers: Sequence[str]) -> list[str]:
+    """Tell a signer what a trust root changes, and who loses a power by it.
+
+    It is compared with the last root that the signer saw witnessed, and with a later one that the log shows.
+    """
+    shown: list[str] = []
+
+    for before in (*history.witnessed[-1:], *history.unwitnessed[-1:]):
+        shown.append("")
+        if history.unwitnessed:
+            state = "NOT WITNESSED yet" if before in history.unwitnessed else "the last that was witnessed"
+            shown.append(f"Against trust root {before.version}, which is {state}:")
+
+        shown += [f"CHANGE {line}" for line in differences(before, root)]
+        shown += trust_review.losses(before, root, signers)
+        shown += trust_review.cautions(before, root)
+
+    return shown
 
 
 def sign(
@@ -308,30 +335,41 @@ def sign(
         offline: the home that has the party's offline keys.
         confirm: is called with the digest and the signing keys' IDs before signing, and raises to refuse.
     """
-    existing, payload = _read_to_sign(file)
+    existing, statement = _read_to_sign(file)
     out = out or (file if existing else None)
     if out is None:
         raise InputError("no output file for the signatures", advice="Add --out FILE.")
+
+    root = TrustRoot.of(statement)
+    keys = _keys_for_roots(party, name, offline)
+    history = _history_to_sign(party, or_stored=True) if root.version > 1 else RootHistory()
+    current = history.roots[-1] if history.roots else None
+    if current:
+        _refuse_skipped_version(current, root)
+
+    # Whoever signs first names the predecessor. Later signers cannot change the bytes, and check them.
+    is_draft = existing is None and len(statement.subjects) == 1
     if out.exists() and out != file:
         existing = Envelope.parse(out.read_bytes())
-    root = TrustRoot.of(Statement.parse(payload))
-    keys = _keys_for_roots(party, name, offline)
-    current = _predecessor(party, keys) if root.version > 1 else None
+    if is_draft and existing and existing.statement().predicate == statement.predicate:
+        statement = existing.statement()
+    elif is_draft:
+        statement = _statement_of(root, history.trust)
+
+    payload = statement.to_bytes()
     if existing is not None and existing.payload != payload:
         raise InputError(
             f"{out} contains signatures for a different trust root", advice="Choose another --out."
         )
-    if current:
-        _refuse_skipped_version(current, root)
+
     signers = _signers(party, keys, root, current)
+    after = Trust.parse(root.to_dict()).succeeding(history.trust)
+    _require_predecessor(statement, after, history.trust)
+    _refuse_early_end_of_handover(history, after)
+    _refuse_unusable_keys(root, current)
     hosts.check_new_hosts(party.home, root, current)
 
-    before = trust_in_force(party) if current else None
-    after = Trust.parse(root.to_dict()).succeeding(before)
-    if before:
-        _refuse_early_end_of_handover(party, before, after)
-
-    changes = ["", *_changes(current, root, [key.id for key in signers])] if current else []
+    changes = _changes(history, root, [key.id for key in signers])
     shown = [*lines(root), *changes, "", *trust_review.outages(after), words_to_compare(payload)]
     _LOG.info("%s", "\n".join(shown))
     if current and root.platforms != current.platforms:
@@ -339,6 +377,7 @@ def sign(
     _LOG.info("digest: %s", Digest.of(payload))
     _examine(root, [party], offline)
     confirm(Digest.of(payload), ", ".join(key.id for key in signers))
+
     signed = existing or Envelope(payload, ())
     for key in signers:
         signed = signed.add_signature(key)
@@ -348,8 +387,46 @@ def sign(
     return SignedRoot(out, signed)
 
 
+def _history_to_sign(party: Party, *, or_stored: bool = False) -> RootHistory:
+    """Return the trust roots that a change builds on.
+
+    With `or_stored`, a log that cannot be read is no error, and the stored view alone counts.
+    """
+    with time_limit(_READING_SECONDS):
+        try:
+            history = read_history(party)
+        except (LogError, NetworkError, EvidenceError) as error:
+            if not or_stored:
+                raise
+            return _without_the_log(party, error)
+
+        # A handover ends only after a witnessed root, and the log may have taken that root a moment ago.
+        if history.unwitnessed and history.trust and history.trust.handover:
+            client = party.client()
+            with contextlib.suppress(MythosError):
+                client.wait(client.status()["acknowledged"], "witnessed", _HANDOVER_SECONDS)
+            history = read_history(party)
+
+    return history
+
+
+def _without_the_log(party: Party, error: MythosError) -> RootHistory:
+    """Return the stored trust roots, and tell the signer what it is shown in place of the log's."""
+    history = stored_history(party)
+    if history.witnessed:
+        _LOG.warning(
+            "the log cannot be read (%s), so the changes are shown against trust root %d, the last that this "
+            "data directory saw witnessed",
+            error.message,
+            history.witnessed[-1].version,
+        )
+    else:
+        _LOG.warning("the log does not answer, so the changes cannot be shown; read the whole trust root")
+    return history
+
+
 def _refuse_skipped_version(current: TrustRoot, root: TrustRoot) -> None:
-    """Refuse a trust root whose predecessor the log does not show (protocol 5.2).
+    """Refuse a trust root whose predecessor this party does not know (protocol 5.2).
 
     Raises:
         NotTrustedError: its version is beyond the next one, so nobody can tell what it would change.
@@ -363,27 +440,70 @@ def _refuse_skipped_version(current: TrustRoot, root: TrustRoot) -> None:
         )
 
 
-def _refuse_early_end_of_handover(party: Party, before: Trust, after: Trust) -> None:
+def _statement_of(root: TrustRoot, before: Trust | None) -> Statement:
+    """Return the statement to sign for a trust root, which names the root that it changes (protocol 5.2)."""
+    statement = root.statement()
+    if before is None or before.digest is None or _is_announcement(root):
+        return statement
+
+    return replace(statement, subjects=(*statement.subjects, Subject(PREVIOUS, before.digest)))
+
+
+def _is_announcement(root: TrustRoot) -> bool:
+    return bool(root.without) and not root.notice
+
+
+def _require_predecessor(statement: Statement, after: Trust, before: Trust | None) -> None:
+    """Refuse a trust root that names another predecessor than `before`, or under the rules 2 none.
+
+    An announcement names none, because a notice rebuilds its bytes. It changes nothing by itself.
+    """
+    if before is not None:
+        refuse_other_predecessor(statement, before)
+
+    names_one = any(subject.name == PREVIOUS for subject in statement.subjects[1:])
+    needs_none = after.version == 1 or after.rules < RULES or _is_announcement(TrustRoot.of(statement))
+    if not names_one and not needs_none:
+        raise NotTrustedError(
+            "this trust root does not name the one that it changes, so a signature could be used on another",
+            advice="Sign its draft first, with --out and while the log answers. The others then sign that "
+            "file, which they can do with any release.",
+        )
+
+
+def _refuse_early_end_of_handover(history: RootHistory, after: Trust) -> None:
     """Refuse to end a handover that the earlier witnesses have not cosigned (protocol 5.2).
 
     Raises:
         NotTrustedError: the trust root in force is not witnessed.
     """
-    if after.handover or not before.handover:
+    before = history.trust
+    if before is None or not history.unwitnessed:
         return
 
-    client = party.client()
-    with contextlib.suppress(LogError):  # the log may have taken that trust root a moment ago
-        client.wait(client.status()["acknowledged"], "witnessed", _HANDOVER_SECONDS)
-
-    witnessed = party.follower().latest().trust
-    if witnessed != before:
+    if before.handover and not after.handover:
         raise NotTrustedError(
             "the witnesses have changed, and too few of them have cosigned that change",
             expected=f"a witnessed checkpoint with trust root {before.version}",
             advice="See which witness is missing with `mythos log status`, and start it or remove it first.",
             code="quorum",
         )
+
+
+def _refuse_unusable_keys(root: TrustRoot, before: TrustRoot | None) -> None:
+    """Refuse a new key under which anybody can sign, or to which no key share can be encrypted."""
+    refuse_weak_keys(Trust.parse(root.to_dict()), before and Trust.parse(before.to_dict()))
+
+    for keyid, key in root.keys.items():
+        if key.hpke is None or (before and before.keys.get(keyid) == key):
+            continue
+        try:
+            HpkePublicKey.parse(key.hpke.public_key).wrap(b"", b"")
+        except MalformedError as error:
+            raise InputError(
+                f"the encryption key of {keyid} is damaged",
+                advice="Ask its organisation for a new card: mythos keys card",
+            ) from error
 
 
 def _trust_first_root(home: Home, signed: SignedRoot) -> None:
@@ -402,17 +522,6 @@ def _trust_first_root(home: Home, signed: SignedRoot) -> None:
 
     if signed.root.hosts and not waiting_for(signed.envelope, None):
         write_atomic(home.unpublished_root, signed.envelope.to_bytes())
-
-
-def _predecessor(party: Party, keys: Sequence[SigningKey]) -> TrustRoot | None:
-    """Return the current trust root, or None if the log is unreachable, as when signing offline."""
-    try:
-        return in_force(party)[0]
-    except (LogError, NetworkError):
-        if len({key.name for key in keys}) < len(keys) and party.home.key(party.name).exists():
-            raise  # only the log says whether a replaced key must sign too
-        _LOG.warning("the log does not answer, so the changes cannot be shown; read the whole trust root")
-        return None
 
 
 def _is_offline(party: Party) -> bool:
@@ -509,45 +618,16 @@ def announcement_checkpoint(path: Path) -> Path:
 
 
 def in_force(party: Party) -> tuple[TrustRoot, list[TrustRoot]]:
-    """Return the trust root in force according to the log, and any announced successors."""
-    roots = _roots(party)
-    current = _enacted(roots)[-1]
-    return current, [root for root, trusted in roots if not trusted and root.version > current.version]
+    """Return the trust root in force, and any announced successors."""
+    history = read_history(party)
+    current, _ = history.current()
+    return current, [root for root in history.announced if root.version > current.version]
 
 
 def trust_in_force(party: Party) -> Trust:
     """Return the trust root in force as readers apply it, which depends on the roots before it."""
-    trust, *later = (Trust.parse(root.to_dict()) for root in _enacted(_roots(party)))
-    for successor in later:
-        trust = successor.succeeding(trust)
+    _, trust = read_history(party).current()
     return trust
-
-
-def _enacted(roots: Sequence[tuple[TrustRoot, bool]]) -> list[TrustRoot]:
-    if enacted := [root for root, trusted in roots if trusted]:
-        return enacted
-    raise InputError("the log has no trust root yet", advice="Run: mythos trust publish")
-
-
-def _roots(party: Party) -> list[tuple[TrustRoot, bool]]:
-    """Read the log's trust roots, and whether each came into force.
-
-    Each is verified by its predecessor, starting from the policy's root keys. The checkpoint's signatures are
-    not required, because the log's own key may be the one that was lost. Without a policy nothing is
-    verified.
-    """
-    try:
-        acts = read_log(party.home, party.log).acts
-    except NotTrustedError:
-        acts = read_log(party.home, party.log or party.home.address("log")).acts  # no checkpoint check
-    entries = [(index, data) for index, data in acts if act_of(data) == TrustRoot.NAME]
-
-    if party.home.policy.exists():
-        verified = admitted(policy_of(party.home), entries)
-        return [(TrustRoot.of(entry.statement), entry.trusted) for entry in verified]
-
-    roots = (TrustRoot.of(Envelope.parse(data).statement()) for _, data in entries)
-    return [(root, bool(root.notice) or not root.without) for root in roots]
 
 
 def write_policy(party: Party, out: Path | None = None) -> str:
@@ -557,7 +637,9 @@ def write_policy(party: Party, out: Path | None = None) -> str:
         raise NoTrustError(
             f"no policy at {path}", advice="Install one that you were given: mythos trust accept"
         )
-    text = policy_text(*_enacted(_roots(party)))
+    history = read_history(party)
+    history.current()  # This raises if there is no trust root yet.
+    text = policy_text(*history.roots)
     write_atomic(out or path, text.encode())
     return text
 
@@ -602,7 +684,7 @@ def waiting_for(envelope: Envelope, before: TrustRoot | None) -> str:
     return ""
 
 
-def _sign_with_all(root: TrustRoot, *homes: Home) -> Envelope:
+def _sign_with_all(root: TrustRoot, before: Trust | None, *homes: Home) -> Envelope:
     """Sign a trust root with every key in these homes that it lists and whose signature may count."""
     listed = [key for home in homes for key in keys_in(home) if key.id in root.keys]
     root_keys = root.roles["root"].keys
@@ -612,7 +694,7 @@ def _sign_with_all(root: TrustRoot, *homes: Home) -> Envelope:
         for key in listed
         if key.id in root_keys or (root.version > 1 and root.keys[key.id].organisation not in spoken_for)
     ]
-    return Envelope.sign(root.statement(), *signers)
+    return Envelope.sign(_statement_of(root, before), *signers)
 
 
 def read_envelope(data: bytes) -> Envelope | None:
@@ -623,15 +705,15 @@ def read_envelope(data: bytes) -> Envelope | None:
         return None
 
 
-def _read_to_sign(path: Path) -> tuple[Envelope | None, bytes]:
-    """Return the file's envelope (None if it is unsigned) and the payload to sign."""
+def _read_to_sign(path: Path) -> tuple[Envelope | None, Statement]:
+    """Return the file's envelope (None if it is unsigned) and its statement."""
     data = path.read_bytes()
     if (envelope := read_envelope(data)) is not None:
-        return envelope, envelope.payload
+        return envelope, envelope.statement()
     try:
-        return None, Statement.parse(data).to_bytes()
+        return None, Statement.parse(data)
     except EvidenceError:
-        return None, read_draft(path).statement().to_bytes()
+        return None, read_draft(path).statement()
 
 
 def read_draft(path: Path) -> TrustRoot:
