@@ -37,6 +37,7 @@ from mythos.errors import (
     QuotaError,
 )
 from mythos.evidence import policy as policies
+from mythos.evidence.allowance import Allowance, fresh_signers, mark_row
 from mythos.evidence.client import MAX_BATCH, Appended
 from mythos.evidence.merkle import SIZE, Frontier, leaf_hash
 from mythos.evidence.note import Checkpoint, Note, SigningKey
@@ -46,6 +47,7 @@ from mythos.evidence.statement import Envelope, check_size
 from mythos.evidence.store import Connection, Head, IdempotentBatch, Store, connect
 from mythos.evidence.tree import StoredTree
 from mythos.evidence.trust_rotation import refuse_weakening
+from mythos.evidence.weak_keys import refuse_weak_keys
 
 GATHER: Final = 256
 """The most entries that are combined into one group commit."""
@@ -55,6 +57,8 @@ MAX_KEY: Final = 200
 
 class Quota:
     """Limits entries per signing key. Only verified signatures count.
+
+    A log with a quota also applies the limits of `mythos.evidence.allowance`.
 
     Args:
         per_minute: the rate, which is also the burst size.
@@ -91,6 +95,7 @@ class _Request:
     """One call to `append`, waiting to be committed."""
 
     __slots__ = (
+        "admitted",
         "after",
         "before",
         "caller_key",
@@ -100,9 +105,9 @@ class _Request:
         "error",
         "first",
         "key",
+        "marks",
         "restored",
         "roots",
-        "signers",
     )
 
     def __init__(
@@ -116,7 +121,8 @@ class _Request:
         self.before: Trust | None = None
         self.after: Trust | None = None
         self.roots: list[int] = []
-        self.signers = Counter[str]()
+        self.admitted: list[Entry] = []
+        self.marks: dict[str, int] = {}
         self.done = False
         self.first = 0
         self.error: MythosError | None = None
@@ -130,14 +136,17 @@ def _check_new(entry: Entry, trust: Trust | None) -> None:
     """Refuse what readers tolerate only because a log cannot drop an entry (protocol 6.1).
 
     Raises:
-        MalformedError: the predicate cannot be read.
+        MalformedError: the predicate cannot be read, or it is a trust root that adds a weak key.
         NotTrustedError: it is a trust root that weakens a protection without consent.
     """
     if entry.act in PREDICATES:
         PREDICATES[entry.act].of(entry.statement)
 
-    if entry.act == "trust-root" and trust is not None:
-        refuse_weakening(trust, Trust.parse(entry.statement.predicate), entry.signers)
+    if entry.act == "trust-root":
+        after = Trust.parse(entry.statement.predicate)
+        refuse_weak_keys(after, trust)
+        if trust is not None:
+            refuse_weakening(trust, after, entry.signers)
 
 
 class Log:
@@ -176,6 +185,12 @@ class Log:
         self.key = self._key_for(self.trust)
         self._check(head)
         self._checkpoint = self._sign(self._frontier)
+
+        self._allowance: Allowance | None = None
+        if quota is not None and policy is not None:
+            self._allowance = Allowance(store, quota._clock)  # noqa: SLF001 (both limits run on one clock)
+            with contextlib.suppress(LogFullError):  # A log on a full disk must still serve its readers.
+                self._allowance.mark_earlier_entries(self.size)
 
     @classmethod
     def open(
@@ -257,8 +272,6 @@ class Log:
         request = _Request(entries, key, self._scoped(entries, key))
         if not self._already_committed(request):
             self._admit(request, self.trust)
-            if self._quota is not None:
-                self._quota.take(request.signers)
             self._waiting.append(request)
             while not request.done:
                 with self._commit:
@@ -394,7 +407,7 @@ class Log:
         """Check a request's entries in order against `trust`, recording the trust before and after."""
         request.before = trust
         request.roots = []
-        request.signers = Counter[str]()
+        request.admitted = []
 
         for i, (data, _) in enumerate(request.entries):
             if self.policy is None:
@@ -408,7 +421,7 @@ class Log:
 
             if not request.restored:
                 _check_new(entry, trust)
-            request.signers.update(entry.signers)
+            request.admitted.append(entry)
             if after is not trust:
                 request.roots.append(i)
             trust = after
@@ -431,15 +444,53 @@ class Log:
                     continue
                 if request.before is not trust:
                     self._admit(request, trust)
+                if not self._mark(request, keys):
+                    self._waiting.appendleft(request)
+                    break
+                self._apply_limits(request)
             except MythosError as error:
                 request.error, request.done = error, True
+            if request.done:
                 continue
             request.first = self.size + count
             count, trust = count + len(request.entries), request.after
-            keys.add(request.key)
+            keys.update([request.key], request.marks)
             requests.append(request)
         if requests:
             self._write(requests, trust)
+
+    def _mark(self, request: _Request, uncommitted_keys: set[str]) -> bool:
+        """Find a request's new marks. Return False if it must wait for the commit of one of them."""
+        is_complete = len(request.admitted) == len(request.entries)  # A restored entry may be unreadable.
+        if self._allowance is not None and is_complete:
+            request.marks = self._allowance.new_marks(request.admitted)
+
+        return uncommitted_keys.isdisjoint(request.marks)
+
+    def _apply_limits(self, request: _Request) -> None:
+        """Answer a request that only repeats entries with their place, and charge any other to its signers.
+
+        Raises:
+            QuotaError: it exceeds a limit.
+        """
+        if self._allowance is None or self._quota is None or request.restored:
+            return
+
+        # Protocol 6.1: no limit refuses a trust root that comes into force.
+        if len(request.roots) == len(request.entries):
+            return
+
+        signers = Counter[str]()
+        for entry in request.admitted:
+            signers.update(fresh_signers(entry, request.marks))
+
+        if not signers:
+            request.first = self._allowance.earlier_place(request.admitted)
+            request.done = True
+            return
+
+        self._quota.take(signers)
+        self._allowance.charge(request.admitted, request.marks)
 
     def _write(self, requests: list[_Request], trust: Trust | None) -> None:
         entries = [entry for request in requests for entry in request.entries]
@@ -454,11 +505,18 @@ class Log:
                 request.error, request.done = LogError(error.message, code=error.code), True
             return
         growth = self.tree.grown([leaf for _, leaf in entries])
+
+        keys = [IdempotentBatch(r.key, r.digest, r.first, len(r.entries)) for r in requests]
+        for request in requests:
+            for mark, position in request.marks.items():
+                data, _ = request.entries[position]
+                keys.append(mark_row(mark, request.first + position, data))
+
         try:
             self._store.commit(
                 self.size,
                 entries,
-                [IdempotentBatch(r.key, r.digest, r.first, len(r.entries)) for r in requests],
+                keys,
                 [r.first + i for r in requests for i in r.roots],
                 Head(frontier.size, frontier.pack(), str(checkpoint)),
                 growth.tiles,

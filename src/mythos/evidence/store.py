@@ -162,6 +162,15 @@ class Store:
         except Exception as error:
             raise _to_log_error(error, "the log could not commit") from error
 
+    def add_marks(self, marks: Sequence[IdempotentBatch]) -> None:
+        """Store marks (`evidence.allowance`) that an earlier release did not store. The first one counts."""
+        rows = [(mark.key, mark.digest, mark.first, mark.count) for mark in marks]
+        try:
+            with transaction(self._writer.execute):
+                self._writer.executemany("INSERT OR IGNORE INTO keys VALUES (?, ?, ?, ?)", rows)
+        except Exception as error:
+            raise _to_log_error(error, "the log could not note its signatures") from error
+
     def add_tiles(self, tiles: Sequence[Tile]) -> None:
         """Store full tiles that an earlier release did not store."""
         try:
