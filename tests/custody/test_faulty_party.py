@@ -19,6 +19,7 @@ import asyncio
 import contextlib
 import functools
 import itertools
+import json
 import pkgutil
 import random
 import re
@@ -587,6 +588,9 @@ class OneFaultyParty:
         if (service := self.estate.services.get(name)) is None:
             raise NetworkError(f"no answer from {name}")
 
+        if path == "/v1/status":
+            return json.dumps({"approver": service.key.id}).encode()
+
         routes = {"/v1/ready": service.readiness, "/v1/release": service.release, "/v1/renew": service.renew}
         if self.lying and name == self.faulty:
             routes = {
@@ -722,17 +726,16 @@ def deployments():
         def boot_seconds():
             return made.current.now.since(START)
 
-        async def in_this_thread(function, *arguments):
-            return function(*arguments)
+        async def post(name, path, message):
+            return made.current.route(name, path, message)
 
         patch.setattr("mythos.home.party.LogClient", lambda address, **_: Connection(made, address))
         patch.setattr(custodian, "boot_seconds", boot_seconds)
         patch.setattr(custodian, "EngineRelease", functools.partial(EngineRelease, boot_seconds))
-        patch.setattr(approvers, "_post", lambda *arguments: made.current.route(*arguments))
+        patch.setattr(approvers, "_post", post)
         patch.setattr(approvers, "_KEEP_SECONDS", 0)
         patch.setattr(approvers._LOG, "disabled", True)
         patch.setattr("mythos.custody.record._LOG.disabled", True)
-        patch.setattr(asyncio, "to_thread", in_this_thread)
         yield Deployments(made, loop, founded, roots)
 
 
@@ -879,8 +882,10 @@ DEFECTS = {
     "a hub asks for shares while an approver is away": (
         "2",
         {
-            "mythos.hub.backends.approvers.ReleaseServices.ready": Edit("name not in errors]", "name]"),
-            "mythos.hub.backends.approvers.ReleaseServices._ask_doubtful_first": Edit(
+            "mythos.hub.backends.approvers.ReleaseServices.ready": Edit(
+                "name not in replies.errors]", "name]"
+            ),
+            "mythos.hub.backends.approvers.ReleaseServices._doubtful": Edit(
                 "await self._receipts.fact(_DOUBTFUL) or", ""
             ),
         },

@@ -412,7 +412,7 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
     room = Room(tmp_path, guest, guest.processor.platform(gpus=2), names=(*NAMES, "approver-d"))
     services, asked = dict(zip(room.built.approvers, room.services, strict=True)), list[str]()
 
-    def post(address: str, path: str, message: bytes) -> bytes:
+    async def post(address: str, path: str, message: bytes) -> bytes:
         asked.append(f"{address}{path}")
         if away and address == "approver-a":
             raise NetworkError("no answer")

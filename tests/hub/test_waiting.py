@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 from pathlib import Path
 
 import httpx
@@ -157,10 +158,12 @@ class Front:
         built.deposit()
         monkeypatch.setattr(approvers, "_post", self._call)
 
-    def _call(self, name, path, message):
+    async def _call(self, name, path, message):
         if error := next(self.faults.get((name, path), iter(())), None):
             raise error
         service = self.built.approvers[name]
+        if path == "/v1/status":
+            return json.dumps({"approver": service.key.id}).encode()
         try:
             return service.readiness(message) if path == "/v1/ready" else service.release(message)
         except CustodyError:

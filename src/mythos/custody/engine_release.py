@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import itertools
 import time
 from collections.abc import Callable, Sequence
+from typing import Final
 
 from mythos.custody.keys import HpkePrivateKey, Keyring
 from mythos.custody.lease import Lease, LeaseClock, LeaseTerm
@@ -27,6 +29,12 @@ from mythos.evidence.canonical_json import parse_canonical
 from mythos.evidence.note import VerifyKey, decode64
 from mythos.evidence.statement import Envelope
 from mythos.units import Digest
+
+_MAX_SELECTIONS: Final = 256
+"""How many smaller sets of answers are tried. That is all of them for up to eight approvers."""
+
+_Opened = tuple[EngineShare, bytes]
+"""A decrypted answer: its share, and the bytes of its keyring."""
 
 
 def boot_seconds() -> float:
@@ -94,15 +102,38 @@ class EngineRelease:
         release_request = Digest.of(request)
 
         # Protocol 10, Opening, step 1: each answer decrypts, and is signed by the approver in its share.
-        opened = [_open_answer(answer, release_request, key) for answer in answers]
+        opened: list[_Opened] = []
+        errors: list[CustodyError | EvidenceError] = []
+        for answer in answers:
+            try:
+                opened.append(_open_answer(answer, release_request, key))
+            except CustodyError as error:
+                errors.append(error)
+
+        # Protocol 10, What the engine does: a bad answer is left out if the others suffice.
+        for chosen in _selections(opened):
+            try:
+                data_keys = self._data_keys(chosen, manifest, purpose, recipe)
+            except (CustodyError, EvidenceError) as error:
+                if len(chosen) == len(opened):
+                    errors.append(error)
+                continue
+
+            # The key is dropped, so that recorded answers cannot be decrypted or used a second time.
+            self._key = None
+            shares = [share for share, _ in chosen]
+            return data_keys, _first_lease(shares, release_request, self._made_at)
+
+        raise errors[0]
+
+    def _data_keys(
+        self, opened: Sequence[_Opened], manifest: bytes, purpose: str, recipe: Digest | None
+    ) -> dict[str, bytearray]:
+        """Return the data keys that exactly these answers give. Raises as `combine` does."""
         shares = [share for share, _ in opened]
 
         # Protocol 10, Opening, step 2: the answers agree with each other, with what runs, and with the seal.
         agreed, keyring_bytes = _require_agreement(opened)
-        self.hub = agreed.hub
-        self.purpose = agreed.purpose
-        self.trust_root = agreed.trust_root
-
         _require_purpose(agreed.purpose, purpose)
         _require_recipe(shares, recipe)
         keyring = Keyring.parse(keyring_bytes)
@@ -115,12 +146,36 @@ class EngineRelease:
         finally:
             wipe(kek)
 
-        # The key is dropped, so that recorded answers cannot be decrypted or used a second time.
-        self._key = None
-        return data_keys, _first_lease(shares, release_request, self._made_at)
+        self.hub = agreed.hub
+        self.purpose = agreed.purpose
+        self.trust_root = agreed.trust_root
+        return data_keys
 
 
-def _open_answer(answer: bytes, release_request: Digest, key: HpkePrivateKey) -> tuple[EngineShare, bytes]:
+def _selections(opened: Sequence[_Opened]) -> list[Sequence[_Opened]]:
+    """List the sets of answers to try: larger before smaller, and those with like times before the others.
+
+    The front could drop any answer itself, so it gains nothing by this. An approver that is not needed
+    loses the means to spoil an opening with a wrong share or a false time.
+    """
+    sizes = range(len(opened) - 1, 1, -1)
+    smaller = itertools.chain.from_iterable(itertools.combinations(opened, size) for size in sizes)
+    selections = [opened, *itertools.islice(smaller, _MAX_SELECTIONS)]
+    return sorted(selections, key=_has_unlike_times)
+
+
+def _has_unlike_times(opened: Sequence[_Opened]) -> bool:
+    """Tell whether one of these shares would take half of the lease that another states, or its renewal."""
+    shares = [share for share, _ in opened]
+    if len({share.not_after for share in shares}) != 1 or any(share.renewers is None for share in shares):
+        return True
+
+    longest = max(share.lease_until.since(share.signed_at) for share in shares)
+    common = min(share.lease_until for share in shares).since(max(share.signed_at for share in shares))
+    return common < longest / 2
+
+
+def _open_answer(answer: bytes, release_request: Digest, key: HpkePrivateKey) -> _Opened:
     """Decrypt one approver's answer and verify its signature. Return its share and the keyring's bytes."""
     try:
         envelope = Envelope.parse(answer)
@@ -139,7 +194,7 @@ def _open_answer(answer: bytes, release_request: Digest, key: HpkePrivateKey) ->
         raise CustodyError("the response is not for this release request", found=str(error)[:300]) from error
 
 
-def _require_agreement(opened: Sequence[tuple[EngineShare, bytes]]) -> tuple[EngineShare, bytes]:
+def _require_agreement(opened: Sequence[_Opened]) -> _Opened:
     """Require that all answers state the same terms and keyring. Return the first, which speaks for all.
 
     The engine does not read the log, so only this agreement keeps one approver from setting the terms.

@@ -3,31 +3,45 @@
 A service counts every request that it answers, although one share opens nothing. So the hub first asks who
 is ready, which is free, and asks for shares only when a quorum is. If a service fails all the same, the hub
 keeps the shares that it has and repeats the request. Next time it asks that service before the others.
+
+Every round ends shortly after a quorum has given valid answers, so a service that is not needed holds nothing
+up, whatever it sends.
 """
 
 from __future__ import annotations
 
 import asyncio
+import functools
 import json
 import logging
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Final
 
 from mythos._base import strict_json
-from mythos._base.http import Peer
+from mythos._base.http_async import AsyncPeer
 from mythos._base.tls import PARTIES
-from mythos.custody import Granted
+from mythos.custody import Granted, RenewalRequest
 from mythos.custody.openings import is_quorum
 from mythos.errors import GrantError, HubError, InputError, MythosError, NetworkError
+from mythos.hub.backends import approver_answers
 from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Absence
 from mythos.hub.storage.receipts import Receipts
 from mythos.units import Instant
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _REPLY_SECONDS: Final = 60.0
-_REASON_CHARACTERS: Final = 300
+MAX_ANSWER: Final = 1 << 20
+"""The most bytes that the hub reads of a release service's answer."""
+
+_GRACE_SECONDS: Final = 2.0
+_GRACE_FOR_SHARES: Final = 10.0
+"""How long the others may take once a quorum has answered, if that is less than an eighth of the lease.
+
+A share gets longer, because only the engine can tell whether the quorum's shares are sound.
+"""
+
 _REPEAT_SECONDS: Final = 2.0
 _KEEP_SECONDS: Final = 240.0
 """How long a request is repeated. A service refuses one that is older than 300 seconds."""
@@ -74,13 +88,26 @@ class ReleaseServices:
             GrantError, InputError: there is no quorum without an approver who refuses, or has no address.
         """
         names = list(holders(granted))
-        replies = await ask_all(addresses, names, "/v1/ready", presence)
+        doubtful = await self._doubtful()
 
-        # A service of an earlier release lacks this route. It has answered, and more cannot be known.
-        errors = {name: error for name, error in replies.errors.items() if error.code != "not_found"}
-        ready = [name for name in names if name not in errors]
-        if not _suffice(granted, ready):
-            raise self._shortfall(granted, ready, errors)
+        async def ask(name: str, address: str) -> bytes:
+            # A service of an earlier release lacks this route, and so does any other server.
+            try:
+                await _post(address, "/v1/ready", presence)
+            except HubError as error:
+                if error.code != "not_found":
+                    raise
+
+            approver_answers.require_identity(name, await _post(address, "/v1/status", b""))
+            return b""
+
+        def is_enough(answers: Mapping[str, bytes]) -> bool:
+            return suffice(granted, answers.keys() - doubtful)
+
+        replies = await _ask_all(addresses, names, ask, is_enough, _grace(granted))
+        ready = [name for name in names if name not in replies.errors]
+        if not suffice(granted, ready):
+            raise self._shortfall(granted, ready, replies.errors)
         return ready
 
     async def shares(
@@ -93,7 +120,7 @@ class ReleaseServices:
         while True:
             replies = await self._ask_doubtful_first(addresses, granted, ready, answers, request)
             answers |= replies.answers
-            if _suffice(granted, answers):
+            if suffice(granted, answers):
                 self.waiting_for = ()
                 self.not_renewing = ()
                 return {name: answers[name] for name in ready if name in answers}
@@ -105,7 +132,7 @@ class ReleaseServices:
                 for name in ready
                 if name not in replies.errors or replies.errors[name].code not in _REQUEST_IS_SPENT
             ]
-            worth_keeping = answers and _suffice(granted, usable) and time.monotonic() < deadline
+            worth_keeping = answers and suffice(granted, usable) and time.monotonic() < deadline
             if error.code != APPROVERS_AWAY or not worth_keeping:
                 raise error
             await asyncio.sleep(_REPEAT_SECONDS)
@@ -118,16 +145,29 @@ class ReleaseServices:
         answered: Collection[str],
         request: bytes,
     ) -> Replies:
-        """Ask those who failed last time, and the others only if a quorum is then still possible."""
-        doubtful = set(strict_json.loads(await self._receipts.fact(_DOUBTFUL) or b"[]"))
+        """Ask for the shares. Where some who failed last time are needed, the others wait for them."""
+        doubtful = await self._doubtful()
         missing = [name for name in ready if name not in answered]
 
-        first = [name for name in missing if name in doubtful]
-        replies = await ask_all(addresses, first, "/v1/release", request)
+        async def ask(name: str, address: str) -> bytes:
+            answer = await _post(address, "/v1/release", request)
+            approver_answers.require_share(name, answer, request)
+            return answer
 
-        if _suffice(granted, set(ready) - replies.errors.keys()):
-            others = [name for name in missing if name not in doubtful]
-            more = await ask_all(addresses, others, "/v1/release", request)
+        async def ask_all(names: Collection[str], assumed: Collection[str]) -> Replies:
+            def is_enough(answers: Mapping[str, bytes]) -> bool:
+                return suffice(granted, {*assumed, *answers})
+
+            return await _ask_all(addresses, names, ask, is_enough, _grace(granted, _GRACE_FOR_SHARES))
+
+        first: list[str] = []
+        if not suffice(granted, set(ready) - doubtful):
+            first = [name for name in missing if name in doubtful]
+        replies = await ask_all(first, set(ready) - set(first))
+
+        if suffice(granted, set(ready) - replies.errors.keys()):
+            others = [name for name in missing if name not in first]
+            more = await ask_all(others, {*answered, *replies.answers})
             replies = Replies(replies.answers | more.answers, replies.errors | more.errors)
 
         failing = (doubtful - replies.answers.keys()) | replies.errors.keys()
@@ -135,12 +175,16 @@ class ReleaseServices:
             await self._receipts.post([], **{_DOUBTFUL: json.dumps(sorted(failing)).encode()})
         return replies
 
+    async def _doubtful(self) -> set[str]:
+        """Return the approvers whose last release failed."""
+        return set(strict_json.loads(await self._receipts.fact(_DOUBTFUL) or b"[]"))
+
     def _shortfall(
         self, granted: Granted, willing: Collection[str], errors: Mapping[str, MythosError]
     ) -> MythosError:
         """Return the error for a missing quorum: a wait if those who are away could make one."""
         away = {name: error for name, error in errors.items() if _may_pass(error)}
-        if not _suffice(granted, {*willing, *away}):
+        if not suffice(granted, {*willing, *away}):
             refusals = [error for name, error in errors.items() if name not in away]
             return next((error for error in refusals if isinstance(error, GrantError)), refusals[0])
 
@@ -165,26 +209,97 @@ def holders(granted: Granted) -> dict[str, str]:
     return {share.approver.rpartition("+")[0]: share.organisation for share in granted.shares}
 
 
-async def ask_all(addresses: Mapping[str, str], names: Collection[str], path: str, message: bytes) -> Replies:
-    """Send one message to several release services at once. Without a message, the request is a GET."""
+async def ask_for_renewals(
+    addresses: Mapping[str, str],
+    granted: Granted,
+    names: Collection[str],
+    request: RenewalRequest,
+    body: bytes,
+) -> Replies:
+    """Send a renewal request, signed as `body`. Return the renewals that the engine should get."""
 
-    async def ask(name: str) -> bytes | MythosError:
-        if name not in addresses:
-            advice = f"Add --release {name}=ADDRESS."
-            return InputError(f"no address for the release service of {name}", advice=advice)
+    async def ask(name: str, address: str) -> bytes:
+        answer = await _post(address, "/v1/renew", body)
+        approver_answers.require_renewal(name, answer, request)
+        return answer
+
+    def timely(answers: Mapping[str, bytes]) -> list[str]:
+        return approver_answers.timely_quorum(granted, answers, functools.partial(suffice, granted))
+
+    replies = await _ask_all(addresses, names, ask, lambda answers: bool(timely(answers)), _grace(granted))
+    usable = timely(replies.answers) or replies.answers.keys()
+
+    untimely = HubError("its renewal states other times than those of the other approvers")
+    errors = replies.errors | dict.fromkeys(replies.answers.keys() - usable, untimely)
+    return Replies({name: replies.answers[name] for name in usable}, errors)
+
+
+async def ask_for_nonces(addresses: Mapping[str, str], granted: Granted) -> list[str]:
+    """Return a nonce of each service that gives one. If none does, raise the first service's error."""
+
+    async def ask(_name: str, address: str) -> bytes:
+        return approver_answers.read_nonce(await _post(address, "/v1/nonce", b"")).encode()
+
+    is_enough = functools.partial(suffice, granted)
+    replies = await _ask_all(addresses, holders(granted), ask, is_enough, _grace(granted))
+    if not replies.answers:
+        raise next(iter(replies.errors.values()))
+    return [nonce.decode() for nonce in replies.answers.values()]
+
+
+async def _ask_all(
+    addresses: Mapping[str, str],
+    names: Collection[str],
+    ask: Callable[[str, str], Awaitable[bytes]],
+    is_enough: Callable[[Mapping[str, bytes]], bool],
+    grace: float,
+) -> Replies:
+    """Ask several release services at once. Once the answers are enough, the rest have `grace` seconds."""
+    answers: dict[str, bytes] = {}
+    errors: dict[str, MythosError] = {}
+
+    async def ask_one(name: str) -> None:
         try:
-            return await asyncio.to_thread(_post, addresses[name], path, message)
+            answers[name] = await ask(name, _address_of(name, addresses))
         except MythosError as error:
-            return error
+            errors[name] = error
 
-    results = dict(zip(names, await asyncio.gather(*map(ask, names)), strict=True))
+    tasks = [asyncio.create_task(ask_one(name)) for name in names]
+    try:
+        waiting = set(tasks)
+        while waiting and not is_enough(answers):
+            _, waiting = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+        if waiting:
+            await asyncio.wait(waiting, timeout=grace)
+
+        for task in tasks:
+            if task.done():
+                task.result()  # This raises any error that is not a service's.
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    late = NetworkError("no answer", found=f"{grace:g} s after a quorum had answered")
     return Replies(
-        answers={name: result for name, result in results.items() if isinstance(result, bytes)},
-        errors={name: result for name, result in results.items() if isinstance(result, MythosError)},
+        answers={name: answers[name] for name in names if name in answers},
+        errors={name: errors.get(name, late) for name in names if name not in answers},
     )
 
 
-def _suffice(granted: Granted, names: Collection[str]) -> bool:
+def _address_of(name: str, addresses: Mapping[str, str]) -> str:
+    if name not in addresses:
+        advice = f"Add --release {name}=ADDRESS."
+        raise InputError(f"no address for the release service of {name}", advice=advice)
+    return addresses[name]
+
+
+def _grace(granted: Granted, longest: float = _GRACE_SECONDS) -> float:
+    return min(longest, granted.lease_seconds / 8)
+
+
+def suffice(granted: Granted, names: Collection[str]) -> bool:
+    """Tell whether the approvers of these names are a quorum of the grant."""
     organisations = holders(granted)
     return is_quorum(granted, [organisations[name] for name in names])
 
@@ -215,24 +330,17 @@ def _absences(
     return tuple(absences)
 
 
-def _post(address: str, path: str, message: bytes) -> bytes:
-    with Peer(address, timeout=_REPLY_SECONDS, tls=PARTIES) as peer:
-        reply = peer.request("POST" if message else "GET", path, message)
-    if reply.status == 200:
-        return reply.body
-    if reply.status == 404:
-        raise HubError(f"the release service has no route {path}", found=address, code="not_found")
-
+async def _post(address: str, path: str, message: bytes) -> bytes:
+    """Send a message to a release service, and return its answer. Without a message, the request is a GET."""
+    peer = AsyncPeer(address, tls=PARTIES)
     try:
-        document = strict_json.loads(reply.body)
-        reason = str(document["message"])[:_REASON_CHARACTERS]
-        cite = str(document["found"])
-        code = str(document["code"])
-    except (ValueError, KeyError, TypeError) as error:
-        raise HubError(f"the release service answered {reply.status}", found=address) from error
+        method = "POST" if message else "GET"
+        status, body = await peer.request(method, path, message, seconds=_REPLY_SECONDS, limit=MAX_ANSWER)
+    finally:
+        await peer.close()
 
-    if reply.status == 403:
-        raise GrantError(reason, found=cite, code=code)
-    if code == "network":
-        raise HubError("the release service cannot reach the log", found=f"{address}: {reason}", code="log")
-    raise HubError(reason, found=f"{cite} at {address}".strip(), code=code)
+    if status == 404:
+        raise HubError(f"the release service has no route {path}", found=address, code="not_found")
+    if status != 200:
+        raise approver_answers.error_in(status, body, address)
+    return body

@@ -12,7 +12,6 @@ import secrets
 from dataclasses import dataclass
 from typing import Final
 
-from mythos._base import strict_json
 from mythos.custody import Follower, Granted, Record, ReleaseRequest, RenewalRequest, sign_message
 from mythos.custody.messages import release_about, renewal_about, with_evidence
 from mythos.custody.presence import PresenceMessage
@@ -22,7 +21,14 @@ from mythos.evidence import predicates
 from mythos.evidence.canonical_json import Json
 from mythos.evidence.note import SigningKey, encode64
 from mythos.evidence.statement import Subject
-from mythos.hub.backends.approvers import ReleaseServices, Replies, ask_all, holders
+from mythos.hub.backends.approvers import (
+    ReleaseServices,
+    Replies,
+    ask_for_nonces,
+    ask_for_renewals,
+    holders,
+    suffice,
+)
 from mythos.hub.backends.revocation import announce_presence
 from mythos.hub.backends.site import Site
 from mythos.hub.storage.receipts import Receipts
@@ -137,13 +143,15 @@ class ReleaseClient:
         # Protocol 1, step 6: the front asks each service for a renewal of the lease.
         request = RenewalRequest(site.grant, part.release_request, number, now, _evidence_digest(evidence))
         signed_request = sign_message(request, part.subject.digest, self._signer)
-        return await ask_all(site.approvers, approvers, "/v1/renew", with_evidence(signed_request, evidence))
+        body = with_evidence(signed_request, evidence)
+        return await ask_for_renewals(site.approvers, part.granted, approvers, request, body)
 
     async def stay_present(self, part: ReleasedPart) -> Ended:
-        """Keep a request pending at each service that released this part, until a refusal ends the engine."""
-        addresses = [part.site.approvers[name] for name in part.answers]
+        """Keep a request pending at each service that holds a share, until refusals end the engine."""
+        known = part.site.approvers
+        addresses = {name: known[name] for name in holders(part.granted) if name in known}
         sign_presence = functools.partial(self._sign_presence, part.site, part.granted)
-        return await announce_presence(addresses, sign_presence)
+        return await announce_presence(addresses, sign_presence, functools.partial(suffice, part.granted))
 
     def forget_refusal(self) -> None:
         """Note that the weights were opened, so that the next refusal is logged whatever its code is."""
@@ -173,7 +181,7 @@ class ReleaseClient:
             )
 
         # Protocol 13: the hub asks each service for a nonce, and then has its processor sign a report.
-        nonces = await _collect_nonces(site, granted)
+        nonces = await ask_for_nonces(site.approvers, granted)
         record = await asyncio.to_thread(self._follower.latest)
         needs_gpus = _needs_gpus(granted, record)
 
@@ -187,30 +195,6 @@ class ReleaseClient:
 
         refused = predicates.Refused(granted.leaf, error.message, error.code, Instant.now())
         await self._receipts.post([refused.statement(_subject_of(granted))])
-
-
-async def _collect_nonces(site: Site, granted: Granted) -> list[str]:
-    """Return a nonce of each service that gives one. If none does, raise the first service's error."""
-    replies = await ask_all(site.approvers, holders(granted), "/v1/nonce", b"")
-
-    nonces: list[str] = []
-    for answer in replies.answers.values():
-        if nonce := _read_nonce(answer):
-            nonces.append(nonce)
-
-    if nonces:
-        return nonces
-    if replies.errors:
-        raise next(iter(replies.errors.values()))
-    raise HubError("no release service gave a nonce")
-
-
-def _read_nonce(answer: bytes) -> str | None:
-    """Read a service's nonce. One service's bad answer must not stop a quorum of the others."""
-    try:
-        return str(strict_json.loads(answer)["nonce"])
-    except (ValueError, KeyError, TypeError):
-        return None
 
 
 def _needs_gpus(granted: Granted, record: Record) -> bool:

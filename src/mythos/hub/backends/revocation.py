@@ -9,21 +9,25 @@ restarted hub is accepted at once. If a copy takes the place during a restart, t
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+import contextlib
+from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 
-from mythos._base import strict_json
 from mythos._base.http_async import AsyncPeer
 from mythos._base.tls import PARTIES
 from mythos.custody import Follower
 from mythos.engines import Ended
 from mythos.errors import MythosError, NetworkError
 from mythos.evidence.addresses import present_address
+from mythos.hub.backends.approver_answers import error_in
+from mythos.hub.backends.approvers import MAX_ANSWER
 from mythos.units import Digest
 
 _LONG_POLL_SECONDS = 50.0
+_SHORTEST_POLL_SECONDS = 0.02
 _REPLY_SECONDS = 60.0
 _BACKOFF = (0.2, 1.0, 2.0, 5.0)
-_ACCEPTED, _REFUSED, _UNKNOWN = 204, 403, 404
+_ACCEPTED = 204
+_REFUSED = 403
 _MAX_REFUSALS = 4  # in a row: an approver counts a request as open for two seconds after it ends
 
 
@@ -44,8 +48,9 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
                 # An entry that is not witnessed yet may replace this hub's key, so check again soon.
                 seconds = 1 if record.size < follower.heard else _LONG_POLL_SECONDS
                 path = f"/wait?size={follower.heard + 1}&state=acknowledged&timeout={seconds:.0f}"
-                await peer.request("GET", path, b"", seconds=_REPLY_SECONDS)
+                await peer.request("GET", path, b"", seconds=_REPLY_SECONDS, limit=MAX_ANSWER)
                 failures = 0
+                await asyncio.sleep(_SHORTEST_POLL_SECONDS)  # A faulty log may answer at once.
             except MythosError:
                 await asyncio.sleep(_BACKOFF[min(failures, len(_BACKOFF) - 1)])
                 failures += 1
@@ -63,18 +68,36 @@ async def _following(peer: AsyncPeer) -> AsyncPeer:
     return AsyncPeer(address, tls=PARTIES)
 
 
-async def announce_presence(approvers: Iterable[str], sign: Callable[[], bytes]) -> Ended:
-    """Keep a request open at every approver, until one of them reports a second host or a revocation.
+async def announce_presence(
+    approvers: Mapping[str, str], sign: Callable[[], bytes], suffice: Callable[[Collection[str]], bool]
+) -> Ended:
+    """Keep a request open at every approver, until those that still accept this hub are no quorum.
+
+    A refusal is not signed, and one approver that the lease does not need must not be able to end it.
 
     Args:
-        approvers: the addresses of their release services.
+        approvers: the addresses of their release services, by name.
         sign: makes the signed message, anew for every request.
+        suffice: tells whether the approvers of these names are a quorum.
     """
-    holding = [asyncio.ensure_future(_hold(address, sign)) for address in approvers]
+    refusing: set[str] = set()
+
+    async def hold(name: str) -> Ended:
+        async with contextlib.aclosing(_refusals(approvers[name], sign)) as refusals:
+            while True:
+                refusal = await anext(refusals)
+                if refusal is None:
+                    refusing.discard(name)
+                    continue
+
+                refusing.add(name)
+                if not suffice(approvers.keys() - refusing):
+                    return refusal
+
+    holding = [asyncio.create_task(hold(name)) for name in approvers]
     try:
-        for done in asyncio.as_completed(holding):
-            if ended := await done:
-                return ended
+        for first in asyncio.as_completed(holding):
+            return await first
         return await asyncio.get_running_loop().create_future()
     finally:
         for task in holding:
@@ -82,25 +105,38 @@ async def announce_presence(approvers: Iterable[str], sign: Callable[[], bytes])
         await asyncio.gather(*holding, return_exceptions=True)
 
 
-async def _hold(address: str, sign: Callable[[], bytes]) -> Ended | None:
-    """Long-poll one approver. Return why the engine must end, or None if the approver lacks this route."""
-    peer, failures, refused = AsyncPeer(address, tls=PARTIES), 0, 0
+async def _refusals(address: str, sign: Callable[[], bytes]) -> AsyncGenerator[Ended | None]:
+    """Long-poll one approver. Yield why it refuses this hub, or None whenever it accepts it."""
+    peer = AsyncPeer(address, tls=PARTIES)
+    failures = 0
+    second_hosts = 0
+
     try:
         while True:
-            peer = await _following(peer)
-            try:
-                status, body = await peer.request("POST", "/v1/present", sign(), seconds=_REPLY_SECONDS)
-            except NetworkError:
-                status, body = 0, b""
-            if status == _UNKNOWN:  # the approver runs an older version of Mythos
-                return None
-            problem: dict[str, str] = strict_json.loads(body) if status == _REFUSED else {}
-            if problem.get("code") == "revoked":  # the approver may know before the log does
-                return Ended("revoked", problem.get("message", "").removeprefix("revoked: "))
-            refused = refused + 1 if problem.get("code") == "second_host" else 0
-            if refused == _MAX_REFUSALS:
-                return Ended("second_host", f"another host is present at {peer.address}")
+            status, error = await _announce(peer, sign())
+            second_hosts = second_hosts + 1 if error.code == "second_host" else 0
+
+            if status == _ACCEPTED:
+                yield None
+            elif error.code == "revoked":  # The approver may know before the log does.
+                yield Ended("revoked", error.message.removeprefix("revoked: "))
+            elif second_hosts >= _MAX_REFUSALS:
+                yield Ended("second_host", f"another host is present at {address}")
+
+            # Even an acceptance is followed by a pause, since a faulty service may give it at once.
             failures = 0 if status == _ACCEPTED else failures + 1
-            await asyncio.sleep(_BACKOFF[min(failures, len(_BACKOFF) - 1)] if failures else 0)
+            await asyncio.sleep(_BACKOFF[min(failures, len(_BACKOFF) - 1)])
     finally:
         await peer.close()
+
+
+async def _announce(peer: AsyncPeer, message: bytes) -> tuple[int, MythosError]:
+    """Send one presence message. Return the status, which is 0 without an answer, and the refusal in it."""
+    try:
+        status, body = await peer.request(
+            "POST", "/v1/present", message, seconds=_REPLY_SECONDS, limit=MAX_ANSWER
+        )
+    except NetworkError as error:
+        return 0, error
+
+    return status, error_in(status, body if status == _REFUSED else b"", peer.address)
