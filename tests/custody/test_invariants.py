@@ -603,8 +603,10 @@ def test_the_invariants_hold_in_two_thousand_sequences(part):
         run_state_machine_as_test(seed(part)(lambda: Parties(made)), settings=chosen)
 
 
-def _needs_the_log(view):
-    return view.update(), None
+def _needs_the_log(party):
+    view = party.follower()
+    view.update()
+    return view
 
 
 def _by_role_alone(trust, signers, act):
@@ -689,7 +691,10 @@ FAULTS = {
     ),
     "revoking needs the log": (
         "2: .* cannot revoke",
-        {"mythos.operations.revocation.read_log_or_cache": _needs_the_log},
+        {
+            "mythos.operations.revocation.stored_view": _needs_the_log,
+            "mythos.operations.revocation.read_log_or_cache": lambda view: (view.update(), None),
+        },
     ),
     "who joined cannot revoke": (
         "2: auditor cannot revoke",

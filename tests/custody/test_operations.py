@@ -205,7 +205,7 @@ def test_lists_and_the_verifier_say_what_revoke_said(estate, tmp_path):
     )
 
 
-def test_a_party_that_missed_the_grant_promises_nothing_before_the_requests_end(estate):
+def test_a_needed_party_that_missed_the_grant_ends_it_by_its_own_service(estate):
     file = estate.request()
     for name in BOTH:
         estate.approve(name, file)
@@ -215,7 +215,11 @@ def test_a_party_that_missed_the_grant_promises_nothing_before_the_requests_end(
     stale = replace(record, acts={leaf: e for leaf, e in record.acts.items() if e.act == "approval"})
     estate.network.cut = {"approver-b"}
     with patch.object(Follower, "remembered", lambda _: stale):
-        assert estate.revoke("approver-b", file).readable_until == engine.lease.not_after
+        result = estate.revoke("approver-b", file)
+
+    assert result.binding
+    assert result.readable_until == engine.lease.until
+    assert estate.renew(engine) == {"approver-a"}
 
 
 def test_a_slow_clock_does_not_date_the_last_lease(estate):

@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
+from tests.estate import POLICY_TEXT
 
 from mythos.custody.follower import Follower
 from mythos.errors import NetworkError
@@ -17,9 +18,11 @@ def withdraw(world, request, folder, address="unix:unknown"):
     """Withdraw a request as approver-b, in a home that has this address for every release service."""
     file = folder / "request.json"
     file.write_bytes(canonical(request.to_dict()))
+    (folder / "trust.policy").write_text(POLICY_TEXT)
+    home = SimpleNamespace(path=folder, policy=folder / "trust.policy", address=address.format)
     party = SimpleNamespace(
-        home=SimpleNamespace(path=folder, address=lambda service: address.format(service)),
-        client=lambda _patience: world,
+        home=home,
+        client=lambda *_: world,
         follower=lambda log: Follower(log, POLICY),
         key_in=lambda _record: KEYS["approver-b"],
     )
@@ -56,4 +59,4 @@ def test_a_logged_revocation_also_goes_to_each_service_whose_host_is_known(tmp_p
 
     assert received == {"https://release-approver-b.example/v1/revoke": world.held[result.index]}
     assert "approver-a can learn of the revocation only from the log" in caplog.text
-    assert result.told == ()
+    assert result.told == ("approver-b",)  # Only the revoker's own service is believed unasked.

@@ -110,10 +110,12 @@ def may_revoke(view, revocation, root, request):
     if not request.approversRevoke and _granted_before(view, request, revocation.index):
         return False
     request_digest = digest_of(request)
+    grants = [grant.index for grant in view.all("grant") if grant.predicate.request == request]
+    last_index = max(revocation.index, min(grants)) if grants else float("inf")
     approving = {
         view.root_at(approval.index).keys[approval.signers[0]].organisation
         for approval in view.all("approval")
-        if approval.predicate.request == request_digest
+        if approval.predicate.request == request_digest and approval.index < last_index
     }
     return bool(approving & root.organisations_of(revocation.signers))
 

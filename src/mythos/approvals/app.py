@@ -7,6 +7,7 @@ origins are refused.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import secrets
 import threading
@@ -29,10 +30,11 @@ from mythos.console.visitor import SIGNS, language_of
 from mythos.custody import Record, request_digest
 from mythos.custody.grant import Granted
 from mythos.errors import InputError, MythosError
-from mythos.evidence.predicates import GrantRequest, TrustRoot
+from mythos.evidence.predicates import Grant, GrantRequest, TrustRoot
 from mythos.evidence.trust import Trust
 from mythos.home import names
 from mythos.home.party import Party
+from mythos.home.stored_view import stored_record
 from mythos.hub.http.sessions import same_origin
 from mythos.operations import grants, inbox, revocation, trust, trust_review
 from mythos.operations.request_review import history_of, terms_in
@@ -129,12 +131,13 @@ class Console:
     ) -> Response:
         language, base, status = language_of(request), f"/{self.secret}/", 200
         values: dict[str, Any] = {"me": "", "silent": None}
-        # One at a time: what a party has read of the log is kept in one file.
-        with self._busy, replace(self.party) as party:
+
+        # Pages take turns, because what a party has read of the log is kept in one file. A revocation waits
+        # neither for them nor for the log.
+        is_revocation = handle == self._revoke
+        with contextlib.nullcontext() if is_revocation else self._busy, replace(self.party) as party:
             try:
-                visit = _RequestContext(
-                    party, language, *revocation.read_log_or_cache(party.follower(party.client(5))), form
-                )
+                visit = _RequestContext(party, language, *_view_of(party, at_once=is_revocation), form)
                 values = {"me": visit.organisation, "silent": visit.silent}
                 digests = (
                     [Digest.parse(f"sha256:{request.path_params['digest']}")]
@@ -220,7 +223,7 @@ class Console:
         if not (reason := visit.form.get("reason", "").strip()):
             raise InputError("a revocation needs a reason")
         target = str(digest)
-        if all(grant.leaf != digest for grant in grants.listed_in(visit.record)):
+        if visit.record.act(digest, Grant) is None:
             target = str(inbox.request_file(visit.party, target))  # withdraws a request that was approved
         return "revoked", {"revoked": revocation.revoke(visit.party, target, reason, releases=self.releases)}
 
@@ -248,6 +251,15 @@ class Console:
         if not (waiting := trust.waiting_for(signed.envelope, visit.record.root)):
             signed = trust.publish(visit.party, signed.path)
         return "signed", {"waiting": waiting, "signed": signed}
+
+
+def _view_of(party: Party, *, at_once: bool) -> tuple[Record, MythosError | None]:
+    """Return the view to act on, and why the log could not be read. With `at_once`, a stored one will do."""
+    if at_once and (stored := stored_record(party)).trust is not None:
+        return stored, None
+
+    record, failure = revocation.read_log_or_cache(party.follower(party.client(5)))
+    return (stored_record(party) if failure else record), failure
 
 
 def _described(visit: _RequestContext, request: GrantRequest, shown: list[Term]) -> dict[str, Any]:

@@ -425,15 +425,20 @@ def revoke(actor: Party, grant: str, reason: str, releases: Sequence[str]) -> No
     The owner can revoke. So can each approving organisation, unless the request said --revoked-by owner.
     GRANT can also be a request's file, which withdraws that request.
 
-    The command prints the latest time at which a lease can still be valid, even if some release services
-    never learn of the revocation. Give their addresses with --release to notify them directly. That gives an
-    earlier time, and works while the log is unreachable; the revocation is then logged later.
+    The command stores the revocation in this data directory first, and prints the latest time at which a
+    lease can still be valid. If the lease needs your organisation, the revocation is binding: that time holds
+    whatever the others do. Otherwise it is advisory. Then --release notifies other release services directly,
+    which gives an earlier time and works while the log is unreachable.
 
     \b
     mythos grant revoke my-model --as approver-b --reason "licence withdrawn"
     """
     revoked = revocation.revoke(actor, grant, reason, releases=named(releases))
-    line = f"revoked; readable at the hub until {revoked.readable_until} at most"
+    kind = "advisory: this time holds only if the log, the witnesses and the other release services behave"
+    if revoked.binding:
+        kind = "binding: the lease needs this organisation, so this time holds whatever the others do"
+
+    line = f"revoked; readable at the hub until {revoked.readable_until} at most\n{kind}"
     if revoked.withdrawn:
         line = "withdrawn; this request can no longer be granted"
     others = [names.short(leaf) for leaf in revoked.ended if leaf != revoked.grant]

@@ -11,6 +11,7 @@ from typing import Final
 
 from mythos.custody.recipe import recipe_problem
 from mythos.custody.record import Record
+from mythos.errors import MalformedError
 from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.grants import HEAD_SECONDS
 from mythos.evidence.note import VerifyKey
@@ -205,7 +206,10 @@ def _check_seal(request: GrantRequest, record: Record) -> Refused | None:
 def _check_hub(request: GrantRequest, record: Record) -> Refused | None:
     """Refuse a request whose hub, or whose target of an export, is not in the current trust root."""
     hub = request.hub
-    requested_key = VerifyKey.parse(hub.key)
+    try:
+        requested_key = VerifyKey.parse(hub.key)
+    except MalformedError:
+        return Refused("other_hub", f"the key of the hub {hub.name!r} is misspelt", "request.hub.key")
 
     # Protocol 7.2, step 15: the hub's key exists and belongs to its organisation, and an export has a target.
     # The key may have been replaced since the request was written, so its successor counts.

@@ -49,8 +49,10 @@ from mythos.errors import (
     GrantError,
     KeyReusedError,
     LogError,
+    MachineError,
     MalformedError,
     NotTrustedError,
+    QuotaError,
 )
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient, idempotency_key
@@ -157,10 +159,11 @@ class Approver:
                 self._files.store_release(request.nonce, _sign_release(decision, signer))
 
             # Protocol 10, steps 14 and 15: the share does not leave before the release is witnessed.
+            self._store_time_ahead(record, self._now())
             record = self._log_release(decision)
 
             # Protocol 10, step 15: check the grant again, and that the release's lease still runs.
-            granted = _require_valid_grant(request.grant, record, self._now())
+            granted = self._require_valid_grant(request.grant, record, self._now())
             self._require_running_lease(decision, record)
 
             binding = share_binding(granted.request, granted.key_epoch)
@@ -194,6 +197,7 @@ class Approver:
         )
         if isinstance(decision, Refused):
             raise refusal(decision)
+        self._require_not_withdrawn(request.grant, record)
 
         # Protocol 10, step 11: the hub has a place.
         self._require_place(_as_presence(request), decision.granted, record)
@@ -257,7 +261,7 @@ class Approver:
         now = max(self._now(), record.time)
 
         # Protocol 10, Waiting for a quorum, step 2: check the grant.
-        granted = _require_valid_grant(hub.grant, record, now)
+        granted = self._require_valid_grant(hub.grant, record, now)
 
         # Protocol 10, Waiting for a quorum, step 3: the message comes from the hub.
         if refused := require_from_hub(data, granted, hub.said_at, now):
@@ -300,8 +304,11 @@ class Approver:
         grant = RenewalRequest.of(Envelope.parse(message).statement()).grant
 
         # Protocol 11, step 1: try to refresh the view, or else go on with the last one.
-        record = self.follower.latest()
+        self.follower.latest()
+
+        # The clock is read before the pending revocations, so that no lease is dated after one was stored.
         now = self._now()
+        record = self.follower.remembered()
 
         release_signers = self._release_signers(grant)
 
@@ -314,6 +321,8 @@ class Approver:
         )
         if isinstance(decision, Refused):
             raise refusal(decision)
+        self._require_not_withdrawn(grant, record)
+        self._store_time_ahead(record, now)
         request, lease_until = decision
 
         # Protocol 3: the engine knows the key that signed the release, so that key renews.
@@ -356,8 +365,8 @@ class Approver:
 
         # Protocol 12: append each pending revocation to the log.
         for entry in record.unlogged():
-            # If its key was replaced since, the log refuses it, and only its signer can repeat it.
-            with contextlib.suppress(NotTrustedError):
+            # The log refuses it if its key was replaced since, or if its signer has logged too much.
+            with contextlib.suppress(NotTrustedError, QuotaError):
                 self.log.append([entry.data])
 
         for entry, grant in record.all(Grant):
@@ -414,6 +423,33 @@ class Approver:
 
         return canonical({"checkpoint": str(checkpoint), "index": signed_index})
 
+    def _require_valid_grant(self, leaf: Digest, record: Record, now: Instant) -> Granted:
+        """Return a grant that passes section 7.2 of the protocol now, or raise the refusal."""
+        granted = check(leaf, record, now)
+        if isinstance(granted, Refused):
+            raise refusal(granted)
+
+        self._require_not_withdrawn(leaf, record)
+        return granted
+
+    def _require_not_withdrawn(self, leaf: Digest, record: Record) -> None:
+        """Obey this organisation's own withdrawal of a grant's request, wherever the log has put it."""
+        # Protocol 12: the log could otherwise undo a withdrawal, by logging the grant first.
+        status = record.status(leaf)
+        organisation = record.organisation(self._signer(record).id)
+        withdrawal = status and record.history.withdrawal_by(organisation, status.terms)
+        if withdrawal:
+            raise refusal(Refused("revoked", f"revoked: {withdrawal.body['reason']}", str(withdrawal.leaf)))
+
+    def _store_time_ahead(self, record: Record, now: Instant) -> None:
+        """Store a view whose time is ahead of this clock, since a lease is about to be dated by it.
+
+        `revoke` prints the end of the last lease by the stored view, whatever the log shows it then.
+        """
+        if record.time > now:
+            with contextlib.suppress(MachineError):
+                self.follower.store()
+
     def _require_place(self, hub: PresenceMessage, granted: Granted, record: Record) -> None:
         """Refuse a hub that has no place under the grant, and log that refusal.
 
@@ -453,7 +489,7 @@ class Approver:
         # Protocol 11, Presence: make steps 1 to 3 of a renewal, and check that the hub has a place.
         record = self.follower.latest()
         now = max(self._now(), record.time)
-        granted = _require_valid_grant(hub.grant, record, now)
+        granted = self._require_valid_grant(hub.grant, record, now)
 
         if refused := require_from_hub(data, granted, hub.said_at, now):
             raise refusal(refused)
@@ -566,14 +602,6 @@ class Approver:
 
     def _now(self) -> Instant:
         return self.clock()
-
-
-def _require_valid_grant(leaf: Digest, record: Record, now: Instant) -> Granted:
-    """Return a grant that passes section 7.2 of the protocol now, or raise the refusal."""
-    granted = check(leaf, record, now)
-    if isinstance(granted, Refused):
-        raise refusal(granted)
-    return granted
 
 
 def _signers_may_grant(envelope: Envelope, record: Record) -> bool:

@@ -11,7 +11,9 @@ import threading
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
+from mythos._base.http import time_limit
 from mythos.custody.heard import PendingRevocations
 from mythos.custody.record import Record
 from mythos.errors import (
@@ -19,17 +21,23 @@ from mythos.errors import (
     GrantError,
     LogError,
     MachineError,
-    MalformedError,
     NetworkError,
     NotTrustedError,
     QuorumError,
+    QuotaError,
 )
 from mythos.evidence.client import LogClient
 from mythos.evidence.monitor import PAGE, Monitor, Reading
 from mythos.evidence.note import Checkpoint, Note
-from mythos.evidence.policy import Policy, Trust
+from mythos.evidence.policy import Entry, Policy, Trust
 from mythos.evidence.predicates import Grant, Revocation
 from mythos.units import Digest
+
+_SCAN_SECONDS: Final = 10.0
+"""How long the unwitnessed entries are searched. Nobody vouches for their number, so they may never end."""
+
+_MAX_PENDING: Final = 64
+"""How many pending revocations of one signer are kept, besides those that end a grant."""
 
 
 class Follower:
@@ -209,6 +217,7 @@ class Follower:
 
         Raises:
             GrantError: it is not a revocation, or its signer may not revoke that grant.
+            QuotaError: it ends no grant, and its signer has too many that are not logged.
         """
         record = self.remembered()
 
@@ -226,6 +235,7 @@ class Follower:
             raise _may_not_revoke(grant)
 
         # Protocol 12, step 3: store it as a pending revocation.
+        _refuse_flood(record, entry)
         self._pending.keep(data)
         return self.remembered()
 
@@ -268,7 +278,7 @@ class Follower:
     def _scan_unwitnessed(self) -> None:
         """Scan entries that are not witnessed yet for revocations, which apply immediately."""
         # Protocol 6.3, step 9: a failure to fetch or to parse them is ignored.
-        with contextlib.suppress(LogError, NetworkError, MalformedError):
+        with contextlib.suppress(LogError, NetworkError, EvidenceError), time_limit(_SCAN_SECONDS):
             self._hear_acknowledged_entries()
 
         # Protocol 6.4: they are stored durably. On a full disk they still count until the process ends.
@@ -294,8 +304,28 @@ class Follower:
 
             self._record = self._record.hear(enumerate(page, start))
             start += len(page)
+            self._entries_scanned = start  # The next scan goes on from here if this one runs out of time.
 
         self._entries_scanned = start
+
+
+def _refuse_flood(record: Record, entry: Entry) -> None:
+    """Refuse a revocation that ends no further grant, once its signer has many that are pending."""
+    own_pending = [pending for pending in record.early if set(pending.signers) & set(entry.signers)]
+    if len(own_pending) < _MAX_PENDING or any(pending.leaf == entry.leaf for pending in own_pending):
+        return
+
+    if _revoked_grants(replace(record, early=(*record.early, entry))) == _revoked_grants(record):
+        raise QuotaError(
+            "this revocation ends no grant, and its signer has too many that are not in the log",
+            expected=f"at most {_MAX_PENDING}",
+            advice="Repeat it once the log answers.",
+        )
+
+
+def _revoked_grants(record: Record) -> list[Digest]:
+    history = record.history
+    return [leaf for leaf in history.grants if history.status(leaf, None).revocations]
 
 
 def _may_not_revoke(grant: Digest | None) -> GrantError:

@@ -255,6 +255,10 @@ def _revoked(passport: Passport) -> Verdict:
         grants, named = passport.grants.values(), {act.predicate["grant"] for act in acts}
         count = sum(status.state == "revoked" or str(status.grant) in named for status in grants)
         answer = _answer("revoked-yes", n=str(count), on=on)
+
+        is_binding = all(status.binding for status in grants if status.revocation)
+        answer = _answer("revoked-binding" if is_binding else "revoked-advisory", answer=answer)
+
         if hubs := sorted({status.terms.hub for status in grants if status.state == "granted"}):
             answer = _answer("revoked-others", answer=answer, hubs=names_in(passport).hubs(hubs))
         return Verdict("revoked", "bad", answer, tuple(act.index for act in acts))

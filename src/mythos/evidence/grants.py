@@ -12,6 +12,7 @@ grant's approvals make it valid in the first place is decided by `mythos.custody
 from __future__ import annotations
 
 import contextlib
+import math
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -133,6 +134,7 @@ class GrantStatus:
         end_witnessed: whether a cosigned checkpoint contains a revocation or the replacement.
         last_lease_end: no lease can run after this. None if it ended before any key share was released.
         closed: whether, by the witnesses' time, every lease has expired and no new one can begin.
+        binding: whether a lease needs an organisation that revoked. Other revocations are *advisory*.
     """
 
     grant: Digest
@@ -143,6 +145,7 @@ class GrantStatus:
     end_witnessed: bool
     last_lease_end: Instant | None
     closed: bool
+    binding: bool = False
 
     @property
     def revocation(self) -> GrantAct | None:
@@ -225,7 +228,7 @@ class GrantHistory:
 
         # These are keyed by the digest of a request.
         self._first_grants: dict[Digest, GrantAct] = {}
-        self._approving_organisations: dict[str, set[str]] = {}
+        self._first_approvals: dict[str, dict[str, int]] = {}  # the index of each organisation's
 
         # These are keyed by the leaf of the grant that the statement names.
         self._replacements: dict[str | None, GrantAct] = {}
@@ -264,7 +267,7 @@ class GrantHistory:
         organisation = self.organisation_of(act)
         not_after = Instant.parse(body["notAfter"])
 
-        self._approving_organisations.setdefault(body["request"], set()).add(organisation)
+        self._first_approvals.setdefault(body["request"], {}).setdefault(organisation, act.index)
         self._approvals[str(act.leaf)] = _Approval(organisation, not_after, lease_seconds, shown)
 
     def _add_grant(self, act: GrantAct) -> None:
@@ -345,8 +348,12 @@ class GrantHistory:
 
         # Protocol 7.3, step c: one of them belongs to an organisation that approved, and may still withdraw.
         # Every approval counts, not only those that the grant names, because the owner chooses those.
-        approving = self._approving_organisations.get(str(terms.digest), ())
+        # One that follows both the grant and the revocation does not: it must give the past no new power.
         first_grant = self._first_grants.get(terms.digest)
+        approvals = self._first_approvals.get(str(terms.digest), {})
+        last_index = math.inf if first_grant is None else max(index, first_grant.index)
+        approving = {name for name, approved_at in approvals.items() if approved_at < last_index}
+
         not_yet_granted = first_grant is None or index <= first_grant.index
         may_withdraw = terms.approvers_revoke or not_yet_granted
         return may_withdraw and not organisations.isdisjoint(approving)
@@ -432,7 +439,39 @@ class GrantHistory:
             end_witnessed=end_witnessed,
             last_lease_end=last_lease_end,
             closed=_is_closed(last_lease_end, at),
+            binding=any(self._needs(grant, self.organisation_of(act)) for act in revocations),
         )
+
+    def binding_end(self, leaf: Digest, organisation: str, told: Mapping[str, Instant]) -> Instant | None:
+        """Return when a grant's last lease ends by one organisation's own release services alone.
+
+        The result is None if the others, or services of its own that have not stopped, can still renew it.
+        """
+        grant = self._grants[leaf]
+        own_services = self._services_of(grant, organisation)
+        stops = [(name, time) for name, time in self._stops(grant, told) if name in own_services]
+
+        quorum_lost_at = self._quorum_lost_at(grant, stops)
+        if quorum_lost_at is None:
+            return None
+
+        lease_end = quorum_lost_at.micros + grant.lease_seconds * _MICROS_PER_SECOND
+        return Instant(min(grant.not_after.micros, lease_end))
+
+    def _needs(self, grant: _Grant, organisation: str) -> bool:
+        """Tell whether a grant's lease cannot be renewed without an organisation (protocol 12)."""
+        return not self._can_renew(grant, self._services_of(grant, organisation))
+
+    def _services_of(self, grant: _Grant, organisation: str) -> set[str]:
+        """Return the key names of those who can renew a grant for an organisation."""
+        return {name for name, employer in self._approvers_since(grant.act.index) if employer == organisation}
+
+    def withdrawal_by(self, organisation: str, terms: RequestTerms) -> GrantAct | None:
+        """Return an organisation's withdrawal of a request, whether it came before the grant or after it."""
+        for named_digest, revocation in self._revocations:
+            if named_digest == terms.digest and self.organisation_of(revocation) == organisation:
+                return revocation
+        return None
 
     def _last_lease_end(
         self,
@@ -486,7 +525,7 @@ class GrantHistory:
                     bounds.append(self._stated_times[act.leaf].micros + head_age)
 
         # A service cannot have stopped before the grant ended, even if its clock says so.
-        quorum_lost_at = self._quorum_lost_at(grant, told)
+        quorum_lost_at = self._quorum_lost_at(grant, self._stops(grant, told))
         if quorum_lost_at is not None:
             granted_at = self._stated_times[grant.act.leaf]  # for an ending whose own time is unreadable
             ended_at = min(self._stated_times.get(act.leaf, granted_at) for act in endings)
@@ -494,10 +533,13 @@ class GrantHistory:
 
         return bounds
 
-    def _quorum_lost_at(self, grant: _Grant, told: Mapping[str, Instant]) -> Instant | None:
-        """Return when so many services had stopped that the rest were no quorum, or None if not yet."""
+    def _stops(self, grant: _Grant, told: Mapping[str, Instant]) -> list[tuple[str, Instant]]:
+        """List when services, by key name, confirmed a grant's end in the log or were told of it."""
         confirmed = self._confirmed_stops.get(str(grant.act.leaf), {})
-        stops = [*confirmed.items(), *told.items()]
+        return [*confirmed.items(), *told.items()]
+
+    def _quorum_lost_at(self, grant: _Grant, stops: Iterable[tuple[str, Instant]]) -> Instant | None:
+        """Return when so many services had stopped that the rest were no quorum, or None if not yet."""
         stops_by_time = sorted((time, approver) for approver, time in stops)
 
         stopped: set[str] = set()

@@ -1,31 +1,46 @@
-"""Revoke a grant or withdraw a request, with the log or without it."""
+"""Revoke a grant or withdraw a request: first in this home, and only then over the network.
+
+Where the lease needs the revoker's organisation, the first step alone ends it, and the revocation is
+*binding*. Otherwise it is *advisory*, and its time rests on the log, the witnesses and the other services.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import logging
-from collections.abc import Mapping
-from dataclasses import dataclass
+import math
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
+from mythos._base.http import time_limit
 from mythos.custody import Follower, Record, Refused, read_request, request_digest
+from mythos.custody.approver_files import ApproverFiles
 from mythos.custody.grant import Granted, check
 from mythos.custody.record import hub_name
 from mythos.custody.related import Relations
-from mythos.errors import GrantError, InputError, MythosError
+from mythos.errors import GrantError, InputError, MythosError, NetworkError
+from mythos.evidence.client import LogClient
+from mythos.evidence.grants import GrantStatus
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Approval, Grant, GrantRequest, Revocation
 from mythos.evidence.statement import Envelope, Subject
 from mythos.home import names
 from mythos.home.party import Party
+from mythos.home.stored_view import stored_view
 from mythos.operations.grants import post, release_address
 from mythos.operations.request_review import grant_name, grants_in_force
+from mythos.operations.revocation_kinds import will_need
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
-_PATIENCE: Final = 5.0  # seconds for each answer: a log that hangs must not hold a revocation up
+_PATIENCE: Final = 5.0
+"""Seconds for each whole answer of another party."""
+
+_READING_SECONDS: Final = 30.0
+"""Seconds for reading the log, where a stored view can stand in for it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +54,7 @@ class RevocationResult:
         ended: the grants that were valid until now.
         remaining: the grants of the same model, or to the same recipient, that stay in force.
         withdrawn: whether the log shows that it ended a request before that was granted.
+        binding: whether `readable_until` rests on the revoker's own release services alone.
     """
 
     grant: Digest
@@ -48,12 +64,14 @@ class RevocationResult:
     ended: tuple[Digest, ...]
     remaining: tuple[Granted, ...]
     withdrawn: bool
+    binding: bool = False
 
     def to_dict(self) -> dict[str, Any]:
         """Return the document that the command and the directive service answer with."""
         return {
             "grant": str(self.grant),
             "index": self.index,
+            "kind": "binding" if self.binding else "advisory",
             "readableUntil": str(self.readable_until),
             "told": list(self.told),
             "ended": [str(leaf) for leaf in self.ended],
@@ -61,12 +79,35 @@ class RevocationResult:
         }
 
 
+@dataclass(frozen=True, slots=True)
+class _Stored:
+    """A signed revocation that this home's services obey.
+
+    Attributes:
+        leaf: the grant that it names, or the digest of a request that is not granted.
+        before: the view by which it was signed.
+        record: that view with the revocation.
+    """
+
+    leaf: Digest
+    request: GrantRequest
+    signer: str
+    data: bytes
+    before: Record
+    record: Record
+
+    @property
+    def organisation(self) -> str:
+        return self.record.organisation(self.signer)
+
+
 def revoke(
     party: Party, target: str, reason: str, *, releases: Mapping[str, str] | None = None
 ) -> RevocationResult:
     """Revoke a grant, and every other grant of the same weights to the same hub. Safe to repeat.
 
-    The revocation takes effect in this home first, then goes to the log, then to other release services.
+    The revocation is signed by this home's stored view, and stored here. Only then does it go to the
+    organisation's other release services and those in `releases`, to the log, and to the remaining services.
 
     Args:
         party: the owner, or an approver of the grant.
@@ -79,63 +120,228 @@ def revoke(
     """
     client = party.client(_PATIENCE)
     view = party.follower(client)
-    before, failure = read_log_or_cache(view)
-    leaf, request = _target(target, before, failure)
-    data = _signed(party.key_in(before), leaf, request, reason, before)
-    after, index = view.keep(data), None
+
     try:
-        index = client.append([data])[0].index  # readers enforce it even before it is witnessed
-    except MythosError as error:
-        failure = error
-    holders = {
-        share.approver.partition("+")[0]
-        for grant in _at_hub(request, after).values()
-        for share in grant.shares
-    }
-    approvals = (entry for entry, act in after.all(Approval) if act.request == request_digest(request))
-    holders |= {entry.signers[0].partition("+")[0] for entry in approvals}  # it may be granted meanwhile
-    releases = releases or {}
-    told = _notify_services(party, data, holders, releases, logged=index is not None)
-    if index is None:
-        if not told and failure:
+        stored = _store(party, stored_view(party), target, reason)
+    except MythosError:  # The grant, or the right to revoke it, may be newer than that view.
+        _, failure = read_log_or_cache(view)
+        stored = _store(party, view, target, reason, failure)
+
+    try:
+        result, after = _spread(party, stored, client, view, releases or {})
+    except MythosError:
+        # The log refuses a key that was replaced since the stored view.
+        after, failure = read_log_or_cache(view)
+        if failure or party.key_in(after).id == stored.signer:
+            raise
+        result, after = _spread(party, _store(party, view, target, reason), client, view, releases or {})
+
+    if _is_outdated(party, target, stored, result, after):
+        try:
+            again, after = _spread(party, _store(party, view, target, reason), client, view, releases or {})
+            result = replace(again, ended=tuple(dict.fromkeys(result.ended + again.ended)))
+        except GrantError as error:
+            if not result.told:
+                raise
+            _LOG.warning("only this organisation's own release services obey the revocation: %s", error)
+
+    for granted in result.remaining:
+        name = grant_name(granted.request).text("en")
+        _LOG.warning("grant %s of %s stays in force", names.short(granted.leaf), name)
+    return result
+
+
+def _store(
+    party: Party, view: Follower, target: str, reason: str, failure: MythosError | None = None
+) -> _Stored:
+    """Sign a revocation by what a view remembers, and store it in this home. Nobody is asked."""
+    before = view.remembered()
+    leaf, request = _target(target, before, failure)
+    key = party.key_in(before)
+    data = _signed(key, leaf, request, reason, before)
+    return _Stored(leaf, request, key.id, data, before, view.keep(data))
+
+
+def _spread(
+    party: Party, stored: _Stored, client: LogClient, view: Follower, releases: Mapping[str, str]
+) -> tuple[RevocationResult, Record]:
+    """Send a stored revocation to the services and the log. Return what it achieved, and the newest view."""
+    holders = _holders(stored.request, stored.record)
+    own_services = _services_of(stored.organisation, stored.record)
+
+    # A service of this home reads the home's revocations before every decision, running or not.
+    told = {name for name in holders | own_services if _runs_here(party, name)}
+    own_elsewhere = {name for name in own_services - told if _has_host(party, name, releases)}
+    asked = [*sorted(own_elsewhere), *sorted(releases.keys() - own_elsewhere)]
+    told |= _notify_services(party, stored.data, asked, releases)
+
+    try:
+        index = client.append([stored.data])[0].index  # readers enforce it even before it is witnessed
+    except MythosError as failure:
+        told |= _notify_services(party, stored.data, sorted(holders - {*told, *asked}), releases)
+        if not told:
             failure.advice = (
                 "The revocation is not in force yet. Give the release services' addresses with --release, "
                 "or run this command again."
             )
-            raise failure
+            raise
+
         _LOG.warning(
             "NOT IN THE LOG yet (%s); a notified release service will log the revocation later", failure
         )
-    else:
-        _send_copies(party, data, holders - {*told, *releases})
+        after = stored.record if isinstance(failure, NetworkError) else _newest(view, stored.record)
+        return _result(party, stored, None, told, after), after
 
-        # If it is not witnessed in time, the lease's end is computed from `told` alone.
-        with contextlib.suppress(MythosError):
-            client.wait(index + 1, "witnessed", _PATIENCE)
-            after = view.update()
-    now = max(Instant.now(), after.time)
-    remaining = grants_in_force(Relations.of(request, after), after)
-    for other, granted in remaining.items():
-        _LOG.warning(
-            "grant %s of %s stays in force", names.short(other), grant_name(granted.request).text("en")
-        )
+    _send_copies(party, stored.data, holders - {*told, *asked})
+
+    # If it is not witnessed in time, the lease's end is computed from `told` alone.
+    with contextlib.suppress(MythosError), time_limit(2 * _PATIENCE):
+        client.wait(index + 1, "witnessed", _PATIENCE)
+    after = _newest(view, stored.record)
+
+    _send_copies(party, stored.data, _holders(stored.request, after) - holders - {*asked})
+    return _result(party, stored, index, told, after), after
+
+
+def _newest(view: Follower, stored: Record) -> Record:
+    """Read the log. Return the stored view instead if that fails, or if the log shows less."""
+    with contextlib.suppress(MythosError), time_limit(_READING_SECONDS):
+        record = view.update()
+        if record.size >= stored.size:
+            return record
+    return stored
+
+
+def _is_outdated(party: Party, target: str, stored: _Stored, result: RevocationResult, after: Record) -> bool:
+    """Tell whether the log has shown that the stored view led to another grant or key than is meant."""
+    if result.index is None and party.key_in(after).id != stored.signer:
+        return True
+
+    status = after.status(stored.leaf)
+    has_ended_a_grant = stored.leaf in result.ended and status is not None and status.replacement is None
+    if has_ended_a_grant or after.size == stored.before.size:
+        return False
+
+    try:
+        leaf, _ = _target(target, after, None)
+    except InputError:
+        return False
+
+    meant = after.status(leaf)
+    return leaf != stored.leaf and (status is None or meant is None or meant.revocation is None)
+
+
+def _result(
+    party: Party, stored: _Stored, index: int | None, told: Collection[str], after: Record
+) -> RevocationResult:
+    """Work out what a revocation has ended, and until when the weights can still be read."""
+    now = max(Instant.now(), stored.record.time, after.time)
+
     # A service that has not read the named grant yet cannot tell that the revocation ends earlier ones too.
-    grants = list(_at_hub(request, after))
-    earlier = grants[: grants.index(leaf)] if leaf in grants else []
-    statuses = (after.status(one, dict.fromkeys(() if one in earlier else told, now)) for one in grants)
-    ended = [status for status in statuses if status and status.revocation]
+    # One that holds its share has read it.
+    grants = list(_at_hub(stored.request, after))
+    earlier = grants[: grants.index(stored.leaf)] if stored.leaf in grants else []
+    informed = [name for name in told if _holds_share(party, name, stored.leaf)]
+
+    ended: list[GrantStatus] = []
+    binding_ends: list[Instant | None] = []
+    for leaf in grants:
+        stopped = dict.fromkeys(informed if leaf in earlier else told, now)
+        status = after.status(leaf, stopped)
+        if status is None or status.revocation is None:
+            continue
+
+        ended.append(status)
+        if status.terms.not_after > Instant.now():
+            binding_ends.append(after.history.binding_end(leaf, stored.organisation, stopped))
+
     until = max((status.last_lease_end or now for status in ended), default=now)
 
     # The log's acknowledgement proves nothing. It may have granted the request already, or do so first.
-    granted = after.grant_of(request)
-    is_witnessed = after.act(Digest(leaf_hash(data)), Revocation) is not None
+    granted = after.grant_of(stored.request)
+    is_witnessed = after.act(Digest(leaf_hash(stored.data)), Revocation) is not None
     withdrawn = granted is None and is_witnessed
     has_ended = granted is not None and Digest(granted.leaf) in {status.grant for status in ended}
-    if not withdrawn and not has_ended:
-        until = max(until, request.not_after)
+    if not has_ended:
+        binding_ends.append(_end_after_withdrawal(stored, told, after, now))
+    if not has_ended and not withdrawn:
+        until = max(until, stored.request.not_after)
 
-    valid = (status.grant for status in ended if not isinstance(check(status.grant, before, now), Refused))
-    return RevocationResult(leaf, index, until, told, tuple(valid), tuple(remaining.values()), withdrawn)
+    own_ends = [end for end in binding_ends if end is not None]
+    binding = bool(own_ends) and len(own_ends) == len(binding_ends)
+    if binding:
+        until = max(own_ends)
+    elif any(status.binding for status in ended):
+        _warn_of_untold_services(stored, told, after)
+
+    # A grant was valid until now if it still is without this revocation.
+    without = stored.before if after.size == stored.before.size else _without(stored, after)
+    valid = [status.grant for status in ended if not isinstance(check(status.grant, without, now), Refused)]
+    remaining = grants_in_force(Relations.of(stored.request, after), after).values()
+    return RevocationResult(
+        stored.leaf, index, until, tuple(sorted(told)), tuple(valid), tuple(remaining), withdrawn, binding
+    )
+
+
+def _without(stored: _Stored, record: Record) -> Record:
+    """Return a view as it would be if this run had not made its revocation."""
+    leaf = Digest(leaf_hash(stored.data))
+    was_known = any(entry.data == stored.data for entry, _ in stored.before.revocations(stored.request))
+    if was_known:
+        return record
+
+    acts = {other: entry for other, entry in (record.acts or {}).items() if other != leaf}
+    pending = tuple(entry for entry in record.early if entry.data != stored.data)
+    return replace(record, acts=acts, early=pending)
+
+
+def _end_after_withdrawal(
+    stored: _Stored, told: Collection[str], record: Record, now: Instant
+) -> Instant | None:
+    """Return when a lease ends by the organisation's own services alone, even if the request was granted."""
+    are_all_told = _services_of(stored.organisation, record).issubset(told)
+    if not are_all_told or not will_need(stored.organisation, stored.request, record):
+        return None
+
+    seconds = min(stored.request.lease_seconds, max(0.0, stored.request.not_after.since(now)))
+    return now.plus(seconds)
+
+
+def _warn_of_untold_services(stored: _Stored, told: Collection[str], record: Record) -> None:
+    """Say which of the organisation's own services keep a revocation from being binding."""
+    for name in sorted(_services_of(stored.organisation, record).difference(told)):
+        _LOG.warning(
+            "the revocation is not binding until %s has it: repeat it with --release %s=ADDRESS", name, name
+        )
+
+
+def _holders(request: GrantRequest, record: Record) -> set[str]:
+    """Return the key names of the approvers who hold a share of these weights at this hub, or may get one."""
+    keyids = {share.approver for grant in _at_hub(request, record).values() for share in grant.shares}
+
+    digest = request_digest(request)
+    keyids |= {entry.signers[0] for entry, approval in record.all(Approval) if approval.request == digest}
+
+    # The owner writes a grant's shares, so only the names of the trust root's keys count.
+    return {keyid.partition("+")[0] for keyid in keyids} & {key.name for key in record.verify_keys}
+
+
+def _services_of(organisation: str, record: Record) -> set[str]:
+    """Return the key names of an organisation's approvers."""
+    return {key.partition("+")[0] for key in record.approvers_of(organisation)}
+
+
+def _runs_here(party: Party, name: str) -> bool:
+    return (party.home.path / name / "keys" / f"{name}.hpke").exists()
+
+
+def _holds_share(party: Party, name: str, grant: Digest) -> bool:
+    return _runs_here(party, name) and ApproverFiles(party.home.path / name).read_share(grant) is not None
+
+
+def _has_host(party: Party, name: str, releases: Mapping[str, str]) -> bool:
+    """Tell whether a service's address is given or known, and is not merely the usual socket."""
+    return name in releases or not release_address(party, name, {}).startswith("unix:")
 
 
 def _at_hub(request: GrantRequest, record: Record) -> dict[Digest, Grant]:
@@ -149,8 +355,10 @@ def _at_hub(request: GrantRequest, record: Record) -> dict[Digest, Grant]:
 
 def read_log_or_cache(view: Follower) -> tuple[Record, MythosError | None]:
     """Read the log. If that fails, return the cached copy together with the error."""
+    has_stored_view = view.remembered().trust is not None
     try:
-        return view.update(), None
+        with time_limit(_READING_SECONDS if has_stored_view else math.inf):
+            return view.update(), None
     except MythosError as error:
         if view.remembered().trust is None:
             raise
@@ -190,21 +398,21 @@ def _signed(key: SigningKey, leaf: Digest, request: GrantRequest, reason: str, r
 
 
 def _notify_services(
-    party: Party, data: bytes, holders: set[str], releases: Mapping[str, str], *, logged: bool
-) -> tuple[str, ...]:
-    """Send a revocation to the services in `releases`, and, unless it is `logged`, to all `holders` too."""
-    # A service of this home reads the home's revocations before every decision, running or not.
-    told = {name for name in holders if (party.home.path / name / "keys" / f"{name}.hpke").exists()}
-    for name in sorted(releases.keys() | (set[str]() if logged else holders - told)):
-        address = release_address(party, name, releases)
+    party: Party, data: bytes, names: Sequence[str], releases: Mapping[str, str]
+) -> set[str]:
+    """Send a revocation to these release services, and return those that say they have stored it."""
+    told: set[str] = set()
+
+    for name in names:
         try:
-            post(address, "/v1/revoke", data, _PATIENCE)
+            post(release_address(party, name, releases), "/v1/revoke", data, _PATIENCE)
             told.add(name)
         except MythosError as error:
-            is_known = name in releases or not address.startswith("unix:")
+            is_known = _has_host(party, name, releases)
             problem = str(error) if is_known else f"give its address with --release {name}=ADDRESS"
             _LOG.warning("%s was not notified of the revocation: %s", name, problem)
-    return tuple(sorted(told))
+
+    return told
 
 
 def _send_copies(party: Party, data: bytes, names: set[str]) -> None:

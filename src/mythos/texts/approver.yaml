@@ -57,6 +57,8 @@ in-force: {en: "In force until {time}", ja: "{time} まで有効"}
 opened: {en: "Times decrypted: {n}", ja: "復号された回数: {n}"}
 revoke: {en: "Revoke", ja: "取り消す"}
 revoke-says: {en: "The approvers stop renewing the lease. This ends every grant of these weights to this hub, until a quorum approves anew. Your reason stays in the log.", ja: "承認者はリースの更新を停止します。このハブに対するこの重みの許諾はすべて終了し、改めて必要数の承認を得るまで再開できません。理由はログに残ります。"}
+revoke-binding: {en: "This revocation is binding. The lease needs your organisation's release service, which has stopped renewing it, so the time below holds whatever the others do.", ja: "この取消しは拘束的です。リースに必要な貴組織の鍵配布サービスが更新を停止したため、下記の時刻は他の当事者の行動に左右されません。"}
+revoke-advisory: {en: "This revocation is advisory. Other release services could renew the lease, so the time below holds only if they, the log and the witnesses behave.", ja: "この取消しは勧告的です。他の鍵配布サービスがリースを更新できるため、下記の時刻は、それらのサービス、ログ、証人が正しく動作する場合にのみ成り立ちます。"}
 may-not-revoke: {en: "Your organisation cannot revoke this grant.", ja: "この許諾を取り消す権限がありません。"}
 revoked-says: {en: "Grants ended: {n}. A hub stops as soon as it hears of this. If it does not hear, its lease can run until {time} at most. Weights that a host has copied cannot be recalled.", ja: "終了した許諾: {n} 件。通知を受けたハブは直ちに停止します。通知が届かない場合、リースは最長で {time} まで続きます。ホストが複製した重みは回収できません。"}
 remaining: {en: "These grants of the same model, or to the same recipient, stay in force:", ja: "同じモデル、または同じ提供先に対する次の許諾は引き続き有効です:"}

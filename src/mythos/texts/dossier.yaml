@@ -160,6 +160,8 @@ verdicts:
   reach-over: {en: "No lease is open, up to the last witnessed time.", ja: "最後に確認された時点で有効なリースはない。"}
   revoked: {en: "Has anything been revoked?", ja: "取り消されたものはあるか"}
   revoked-yes: {en: "Revoked. Grants withdrawn: {n}; the last on {on}.", ja: "{n}件の許諾が取り消された(最終{on})。"}
+  revoked-binding: {en: "{answer} The revocation was binding: the lease needed the revoker.", ja: "{answer}取消しは拘束的(リースに取消者が必要だった)。"}
+  revoked-advisory: {en: "{answer} The revocation was advisory: it relied on the log and on other approvers.", ja: "{answer}取消しは勧告的(ログと他の承認者に依存した)。"}
   revoked-others: {en: "{answer} Other grants have not ended, to: {hubs}.", ja: "{answer}終了していない許諾もある: {hubs}。"}
   revoked-no: {en: "Not revoked up to {at}, the last witnessed time. Nothing is known after it.", ja: "最後に確認された{at}までは取消しなし。それ以後は不明。"}
   revoked-unheard: {en: "The log holds no revocation up to {at}, the last witnessed time. One made while the log was away would be missing; not confirmed by {who}.", ja: "最後に確認された{at}まで、ログに取消しの記録はない。ログの停止中になされた取消しは含まれない場合がある({who}の確認なし)。"}
