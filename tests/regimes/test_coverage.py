@@ -58,7 +58,8 @@ def test_an_embargo_bars_on_any_day_and_whoever_sends(act, on):
         assert bars(ask(f"{dest}:{dest}:{act}", STORED | {"subject_to_ear": False}, on))
         body = document(ask(f"SG:{dest}:{act}", on=on), Digest.of(b""))
         assert not body["clear"]
-        assert dest not in EMBARGOED or "US-EAR-746" in body["embargoes"]
+        is_embargoed = dest in EMBARGOED and (dest, act) != ("SY", "api")
+        assert ("US-EAR-746" in body["embargoes"]) is is_embargoed
 
 
 @pytest.mark.parametrize("on", [DAY, date(2027, 1, 11), date(2040, 1, 1)])

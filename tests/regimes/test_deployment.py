@@ -13,6 +13,7 @@ from click.testing import CliRunner
 from mythos.cli import cli
 from mythos.errors import GrantError, MythosError
 from mythos.evidence.predicates import Determination
+from mythos.operations.memo_file import ABOUT_THE_MODEL
 from mythos.operations.regimes import facts_template, read_question
 from mythos.place import read_problem
 from mythos.place.law import check_routes
@@ -62,14 +63,19 @@ class Deal:
     operator: dict = field(default_factory=lambda: screened("JP"))
     customer: dict = field(default_factory=lambda: screened("JP"))
     tpp: int = 2_000_000
+    serves: bool | None = None
+
+    @property
+    def serves_d5(self):
+        """Unless the deal says otherwise, a restricted party gets more than the rules allow."""
+        is_any_restricted = any(is_restricted(party, shipped()) for party in (self.operator, self.customer))
+        return is_any_restricted if self.serves is None else self.serves
 
     def changed(self, party, change):
         return replace(self, **{party: known(getattr(self, party) | change)})
 
     def file(self, folder, *, with_customer):
-        # Placement assumes this of any restricted party, so the other two are told.
-        serves_d5 = any(is_restricted(party, shipped()) for party in (self.operator, self.customer))
-        facts = self.model | self.operator | {"site_tpp": str(self.tpp), "serves_d5": serves_d5}
+        facts = self.model | self.operator | {"site_tpp": str(self.tpp), "serves_d5": self.serves_d5}
         document = {"route": f"{self.origin}:{self.hub}:weights", "facts": facts}
         if with_customer:
             document["route"] += f",{self.hub}:{self.served}:api"
@@ -131,6 +137,8 @@ def by_memo(deal, folder):
     write_table(folder / "customers.csv", row)
     argv = ["regimes", "memo", "--hub", deal.hub, "--model", str(deal.file(folder, with_customer=False))]
     argv += ["--customers", str(folder / "customers.csv"), "--out", str(folder / "memo.html")]
+    for name in sorted(deal.model.keys() - ABOUT_THE_MODEL):
+        argv += ["--fact", f"{name}={deal.model[name]}"]
     result = CliRunner().invoke(cli, [*argv, "--on", str(DAY), "--json"], catch_exceptions=False)
     return json.loads(result.stdout)["verdict"]
 
@@ -143,7 +151,8 @@ def by_placement(deal, folder):
     write_table(folder / "demand.csv", region | as_columns(deal.customer, "customer_hq"))
     server = dict.fromkeys(("chips", "kw", "tokens_per_second", "cost_per_day"), 1) | {"ships_from": deal.hub}
     server["facts"] = {"tops": 1, "bits": 8, "die_mm2": 800, "item": "cpu", "subject_to_ear": False}
-    plan = {"sites": "sites.csv", "demand": "demand.csv", "weights_from": deal.origin, "facts": deal.model}
+    plan = {"sites": "sites.csv", "demand": "demand.csv", "weights_from": deal.origin}
+    plan["facts"] = deal.model | {"serves_d5": deal.serves_d5}
     plan |= {"servers": {"one": server}, "unserved_cost_per_million_tokens": 1}
     (folder / "plan.yaml").write_text(json.dumps(plan))
 
@@ -192,6 +201,7 @@ def random_deal(rng):
         operator=screened(hub),
         customer=screened(served),
         tpp=rng.choice([2_000_000, 300_000_000]),
+        serves=rng.choice([None, None, False]),
     )
     changes = [{}, {"end_use": None}, {"recipient_hq": "CN"}, rng.choice(ABOUT_A_PARTY)]
     return deal.changed(rng.choice(["operator", "customer"]), rng.choices(changes, [3, 1, 1, 1])[0])

@@ -11,8 +11,11 @@ from tests.estate import settled
 from mythos.cli import cli
 from mythos.errors import InputError
 from mythos.evidence import Envelope
+from mythos.operations.memo_file import ABOUT_THE_MODEL, ABOUT_THE_SITE, take_from
+from mythos.operations.regimes import LegalCase
 from mythos.operations.typed_facts import typed_fact
 from mythos.regimes import shipped
+from mythos.regimes.determine import read_route
 from mythos.regimes.verdict import KINDS
 from mythos.texts import TEXTS
 from mythos.units import Digest
@@ -168,7 +171,7 @@ def test_each_customer_has_its_own_verdict_and_its_name_stays_text(memo):
     verdicts = {row["customer"]: row["verdict"] for row in result["customers"]}
     assert verdicts == {"<b>A</b>": "clear", "B": "barred", "C": "barred", "D": "clear"}
     assert "<b>A</b>" not in Path("memo.html").read_text(encoding="utf-8")
-    large = memo(facts | {"site_tpp": "13000000"}, table=table)["customers"]
+    large = memo(facts | {"site_tpp": "13000000", "serves_d5": "yes"}, table=table)["customers"]
     assert {"customer": "D", "verdict": "needs_review", "by": ["US-EAR-744.24-SERVICE"]} in large
 
 
@@ -177,7 +180,26 @@ def test_a_site_s_file_gives_country_and_size(memo):
         "name: s\ncountry: JP\nowners: o\ndevices: [{device: nvidia-h100-sxm, count: 800}]"
     )
     facts, result = answered(memo, table=f"{HEADER}\nD,JP,CN\n", hub="site.yaml")
-    assert ("site_tpp" in facts, result["verdict"]) == (False, "needs_review")
+    assert ("site_tpp" in facts, facts["serves_d5"], result["verdict"]) == (False, "no", "clear")
+
+
+def test_a_referral_names_the_licence_and_its_day_unless_counsel_has_decided(memo):
+    site = "name: s\ncountry: JP\nowners: o\ndevices: [{device: nvidia-h100-sxm, count: 800}]\n"
+    facts = {name: value for name, value in SCREENED.items() if name != "site_tpp"} | {"serves_d5": "yes"}
+    table = f"{HEADER}\nD,JP,CN\n"
+
+    Path("site.yaml").write_text(site)
+    assert memo(facts, table=table, hub="site.yaml")["verdict"] == "needs_review"
+    assert any(re.search("licence where .* until 17 February 2027", row) for row in rows())
+
+    Path("site.yaml").write_text(site + "api: {counts: false, source: the letter of 1 December}")
+    assert memo(facts, table=table, hub="site.yaml")["verdict"] == "clear"
+    assert "decided by: the letter of 1 December" in Path("memo.html").read_text(encoding="utf-8")
+
+
+def test_a_share_is_printed_in_per_cent(memo):
+    memo(SCREENED, table=f"{HEADER},listed_owner_share\nA,JP,JP,100%\nB,JP,JP,0.125\n")
+    assert re.findall(r"share of listed owners ([^)]+)", " ".join(rows())) == ["100%", "12.5%"]
 
 
 @pytest.mark.parametrize(
@@ -329,3 +351,58 @@ def test_what_a_file_says_about_the_operator_clears_no_customer(memo):
 def test_a_fact_that_only_the_operator_lacks_is_said_to_be_the_operator_s(memo):
     memo(SCREENED | {"end_use": "unknown"}, table=f"{HEADER},end_use\nA,JP,JP,civil\n")
     assert any("Missing: for the operator, the end use." in row for row in rows())
+
+
+FILED = {
+    "weights": "closed", "ops": "3e24", "recipient_hq": "JP", "controlled_from": "JP", "end_use": "civil",
+    "site_tpp": "2000000", "serves_d5": False, "meti_inform": False, "appi28_gateway": "equivalent_system",
+    "data_jp_personal": False, "data_us_personal": False,
+}  # fmt: skip
+MODEL = {"weights", "ops", "origin"}
+OPERATOR = {"recipient_hq", "controlled_from", "end_use"}
+SITE = {"site_tpp", "serves_d5"}
+
+
+@pytest.mark.parametrize(
+    ("route", "country", "tpp", "typed", "taken"),
+    [
+        ("US:JP:weights", "JP", None, {}, MODEL | OPERATOR | SITE),
+        ("US:JP:weights", "JP", 2_000_000, {"recipient_hq": "JP"}, MODEL | OPERATOR | SITE),
+        ("US:JP:weights", "JP", 9_000_000, {}, MODEL | OPERATOR),
+        ("US:JP:weights", "JP", None, {"recipient_hq": "SG"}, MODEL),
+        ("US:JP:weights", "US", None, {}, MODEL),
+        ("JP:SG:api", "JP", None, {}, MODEL | SITE),
+        ("JP:SG:api", "SG", None, {}, MODEL),
+    ],
+)
+def test_a_file_describes_the_model_and_only_its_own_operator_and_site(route, country, tpp, typed, taken):
+    filed = take_from(LegalCase(FILED, read_route(route)), country, tpp, typed, shipped())
+    assert filed.common.keys() == taken
+    assert {*taken, *filed.of_transfer, *filed.not_taken} == {*FILED, "origin"}
+    assert ("data_us_personal" in filed.of_transfer) is route.endswith("weights")
+
+
+def test_every_fact_that_a_file_may_give_is_one_that_the_rules_know():
+    assert shipped().vocabulary.keys() >= ABOUT_THE_MODEL | ABOUT_THE_SITE
+
+
+def test_the_training_data_and_the_prompts_answer_only_for_themselves(memo):
+    def asked(hub, route, typed=(), **changes):
+        Path("facts.json").write_text(json.dumps({"route": route, "facts": FILED | changes}))
+        table = f"{HEADER}\nClinic,JP,JP\n"
+        result = memo(SCREENED | dict(typed), "--model", "facts.json", table=table, hub=hub)
+        return result["verdict"], {question["fact"]: question["words"] for question in result["questions"]}
+
+    unanswered = {"data_jp_personal": "unknown", "data_us_personal": "unknown"}
+    verdict, questions = asked("US", "US:JP:weights", unanswered)
+    assert verdict == "needs_fact"
+    assert questions["data_jp_personal"].startswith("Prompts hold")
+
+    prompts = {"data_jp_personal": "no", "data_us_personal": "no", "us_chips": "no"}
+    assert asked("JP", "US:JP:weights", prompts, recipient_hq="CN")[0] == "clear"
+    assert (
+        asked("JP", "US:JP:weights", prompts, recipient_hq="CN", data_us_personal=True)[0] == "needs_review"
+    )
+
+    _, questions = asked("JP", "US:JP:weights", unanswered, recipient_hq="CN", data_us_personal=None)
+    assert "training data" in questions["data_us_personal"]

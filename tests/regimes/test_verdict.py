@@ -122,7 +122,7 @@ def test_a_rule_that_an_unknown_fact_could_bring_in_is_never_said_not_to_apply(m
 )
 def test_an_open_question_that_can_bar_is_a_missing_fact(fact):
     verdict = ask("US:JP:weights", {fact: None}).verdict()
-    assert (verdict.kind, verdict.needs, fact in verdict.unstated) == ("needs_fact", (), True)
+    assert (verdict.kind, fact in verdict.needs) == ("needs_fact", True)
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,26 @@ def test_an_open_question_that_can_bar_is_a_missing_fact(fact):
 )
 def test_a_rarer_question_is_missed_once_another_answer_makes_it_decisive(route, cause, fact):
     assert ask(route, {fact: None}).verdict().kind == "clear"
-    assert ask(route, {fact: None, cause: True}).verdict().unstated == (fact,)
+    assert ask(route, {fact: None, cause: True}).verdict().needs == (fact,)
+
+
+def test_every_referral_says_what_may_be_required_and_by_when():
+    for rule in shipped().instruments:
+        reasons = " ".join(Verdict(str(DAY), (), review=(rule.id,)).reasons("en", shipped()))
+        assert all(duty.en in reasons for duty in rule.obligations)
+        assert (
+            "By when: " in reasons or "may be prohibited or need a licence, so settle that before" in reasons
+        )
+
+    large = ask("JP:JP:api", {"site_tpp": "40000000", "serves_d5": True}).verdict()
+    assert "until 17 February 2027" in large.summary("en", shipped())
+    assert "2027年2月17日まで" in large.summary("ja", shipped())
+
+
+def test_answers_to_syria_go_to_a_lawyer_and_weights_stay_under_the_embargo():
+    assert ask("US:SY:api", {"recipient_hq": "SY", "controlled_from": "SY"}).verdict().kind == "needs_review"
+    for route in ("US:SY:weights", "US:SY:none", "SY:SY:api"):
+        assert ask(route).verdict().embargoes == ("US-EAR-746",)
 
 
 def test_the_five_verdicts_read_differently_and_in_one_language_at_a_time():

@@ -180,10 +180,12 @@ def _text(result: dict[str, Any], memo: Memo, language: Language) -> str:
         phrase("memo", "count", verdict=TEXTS["law.verdicts"][kind][language], n=str(n)).text(language)
         for kind, n in memo.counts.items()
     ]
+    lines += memo.at_stake(memo.groups, language)
     law = result["law"]["line"]
     lines += [line for line in result["gaps"] if line != law]
     lines += [f"! {law}" if result["law"]["warning"] else law]
     lines += [phrase("memo", "valid", day=result["valid_until"]).text(language)]
+    lines += memo.on_sources(language)
     lines += memo.not_read(language)
     lines += [f"      --column {shlex.quote(title)}=<{_COLUMN_CHOICES}>" for title in memo.table.unread]
     lines += [phrase("memo", "open").text(language)] if memo.questions else []

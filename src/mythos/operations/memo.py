@@ -10,15 +10,15 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
-from mythos.access.site import read_site
+from mythos.access.site import Answer, read_site
 from mythos.errors import InputError
 from mythos.operations.customers import IGNORE, UNREAD, CustomerTable
+from mythos.operations.memo_file import TRAINING_DATA, FiledFacts, take_from
 from mythos.operations.regimes import LegalCase, read_question
 from mythos.operations.typed_facts import country_named, fact_label
 from mythos.regimes import Bar, Determination, Instrument, Leg, Pack, bars, determine_route
 from mythos.regimes.deployment import (
     CONTROL,
-    CUSTOMERS,
     HEADQUARTERS,
     PARTY_FACTS,
     Customer,
@@ -29,8 +29,8 @@ from mythos.regimes.deployment import (
 )
 from mythos.regimes.determine import BINDING, matters
 from mythos.regimes.instrument import STALE_AFTER_DAYS
-from mythos.regimes.verdict import KINDS, Verdict, fact_words
-from mythos.texts import TEXTS, Language, phrase
+from mythos.regimes.verdict import KINDS, Verdict, at_stake, fact_words
+from mythos.texts import TEXTS, Language, Phrase, phrase
 
 _ORDER: Final = (
     "origin", "recipient_listed", "end_use", "recipient_controlled_d5", "occupied_region", "site_tpp",
@@ -50,8 +50,6 @@ _FOLLOWS: Final = {
 _FROM_THE_TABLE: Final = HEADQUARTERS | {"owner_refused", UNREAD}
 """Facts about a customer that only its row in the table can give."""
 
-_ABOUT_THE_SITE: Final = frozenset({"operator_hq", "site_tpp", "serves_d5", "d5_main_user", "us_chips"})
-
 _CAUTIOUS: Final = (
     "subject_to_ear", "data_jp_personal", "data_us_personal", "generates_language_or_t2i_t2v",
     "cn_public_service", "kr_state_of_art", "kr_broad_risk", "us_state_nexus_ca", "us_state_nexus_ny",
@@ -62,11 +60,15 @@ _CAUTIOUS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Hub:
-    """Where the model would run, and that site's total processing performance (TPP) if it is known."""
+    """Where the model would run, and that site's total processing performance (TPP) if it is known.
+
+    `api` is counsel's decision on whether answers by API count as use of the site's computing.
+    """
 
     name: str
     country: str
     tpp: int | None = None
+    api: Answer | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,8 @@ class Memo:
     """The content of a legal memo: the facts, the verdicts by customer, and the open questions.
 
     Attributes:
+        filed: what the file of facts gave.
+        of_training_too: the facts about the prompts whose answer is also taken for the training data.
         operator: the facts that were stated about the operator alone.
         stated: the other facts that the user gave.
         derived: the facts that follow from those.
@@ -97,6 +101,8 @@ class Memo:
     question: LegalCase
     pack: Pack
     determination: Determination
+    filed: FiledFacts
+    of_training_too: frozenset[str]
     operator: Mapping[str, object]
     stated: Mapping[str, object]
     derived: Mapping[str, object]
@@ -132,6 +138,9 @@ class Memo:
 
     def wording(self, fact: str, language: Language) -> str:
         """Say in plain words what a question asks, and about whom."""
+        if fact in self.of_training_too:
+            return self._words(fact, ("both", "fact"), language)
+
         answered = CONTROL & self.operator.keys() if fact in CONTROL else fact in self.operator
         words = self._words(fact, ("customers", "fact") if answered else ("fact",), language)
         if fact not in {"recipient_listed", "recipient_controlled_d5"}:
@@ -143,6 +152,28 @@ class Memo:
     def operator_wording(self, fact: str, language: Language) -> str:
         """Say in plain words what a fact is, where it describes no customer."""
         return self._words(fact, ("operator",) if fact in PARTY_FACTS else ("fact",), language)
+
+    def transfer_wording(self, fact: str, language: Language) -> str:
+        """Say in plain words what a fact is, where it describes the transfer of the weights."""
+        return self._words(fact, ("weights",), language)
+
+    def on_sources(self, language: Language) -> list[str]:
+        """Say how the file of facts was used, and who decided whether answers by API count."""
+        sentences: list[Phrase] = []
+        if about_party(self.filed.common):
+            sentences.append(phrase("memo", "same-operator"))
+        if self.filed.not_taken:
+            sentences.append(phrase("memo", "not-taken", names=", ".join(self.filed.not_taken)))
+        if self.hub.api and "api_counts" in self.derived:
+            sentences.append(phrase("memo", "api-source", source=self.hub.api.source))
+        return [sentence.text(language) for sentence in sentences]
+
+    def at_stake(self, groups: Sequence[Group], language: Language) -> list[str]:
+        """Say what the rules that send these customers to a lawyer may require, and by when."""
+        referred = {
+            bar.instrument for group in groups for bar in group.reasons if bar.reason == "needs_review"
+        }
+        return at_stake([rule for rule in self.pack.instruments if rule.id in referred], language)
 
     def _words(self, fact: str, prefixes: Sequence[str], language: Language) -> str:
         for prefix in prefixes:
@@ -225,7 +256,7 @@ def read_hub(text: str) -> Hub:
     if Path(text).suffix.lower() in {".yaml", ".yml"}:
         site = read_site(Path(text).read_bytes(), where=Path(text).name)
         if code := site.country and country_named(site.country):
-            return Hub(f"{site.name}, {code}", code, site.own_tpp + site.linked_tpp)
+            return Hub(f"{site.name}, {code}", code, site.own_tpp + site.linked_tpp, site.api)
         raise InputError(f"{text} does not say where the site is", advice="Add a line such as: country: JP")
     if code := country_named(text.rpartition(",")[2].strip()):
         return Hub(text, code)
@@ -254,9 +285,11 @@ def prepare(
     Raises:
         InputError: a fact is wrong, or facts contradict each other.
     """
-    filed = _from_the_file(model, hub)
-    operator = with_defaults({name: typed[name] for name in HEADQUARTERS & typed.keys()}, about_party(filed))
-    stated = without_party(filed) | {name: typed[name] for name in typed if name not in HEADQUARTERS}
+    filed = take_from(model, hub.country, hub.tpp, typed, pack)
+    operator = with_defaults(
+        {name: typed[name] for name in HEADQUARTERS & typed.keys()}, about_party(filed.common)
+    )
+    stated = without_party(filed.common) | {name: typed[name] for name in typed if name not in HEADQUARTERS}
     derived = {name: value for name, value in _derive(stated, hub).items() if name not in stated}
 
     # An answer holds for every party that has none of its own. What the file says describes the operator.
@@ -269,7 +302,9 @@ def prepare(
     kinds = [replace(row, facts=with_defaults(row.facts, about_party(common))) for row, *_ in alike.values()]
 
     deployment = Deployment(hub.country, facts | assumed, pack, kinds)
-    legs = [deployment.weights(str(facts["origin"]))] if facts.get("origin") else []
+    transfer = replace(deployment, facts={**deployment.facts, **filed.of_transfer})
+    legs = [transfer.weights(str(facts["origin"]))] if facts.get("origin") else []
+    of_training_too = _needed_about_training(legs, on, pack).difference(filed.of_transfer)
     served = dict(enumerate(alike.values(), len(legs)))
     legs += map(deployment.answers, kinds)
     derived |= deployment.derived
@@ -292,6 +327,8 @@ def prepare(
         question=LegalCase(facts, tuple(legs), model.name),
         pack=pack,
         determination=determination,
+        filed=filed,
+        of_training_too=of_training_too,
         operator=_known(operator, pack),
         stated=_known(stated, pack),
         derived={name: value for name, value in derived.items() if name != "listed_owner_share"},
@@ -302,24 +339,17 @@ def prepare(
     )
 
 
+def _needed_about_training(transfers: Sequence[Leg], on: date, pack: Pack) -> frozenset[str]:
+    """Name the facts about the training data on which the transfer of the weights depends."""
+    if not transfers:
+        return frozenset()
+
+    unknown = [replace(leg, facts={**leg.facts, **dict.fromkeys(TRAINING_DATA)}) for leg in transfers]
+    return TRAINING_DATA.intersection(determine_route(unknown, {}, on, pack).verdict().needs)
+
+
 def _known(facts: Mapping[str, object], pack: Pack) -> dict[str, object]:
     return {name: value for name, value in facts.items() if name in pack.vocabulary and value is not None}
-
-
-def _from_the_file(model: LegalCase, hub: Hub) -> dict[str, object]:
-    """Keep a file's facts without its route, and without what it says about another recipient or site."""
-    dropped = {"dest", "transfer", CUSTOMERS}
-    arrivals = {leg.to for leg in model.route if leg.act != "api"}
-    sites = arrivals or {leg.from_ for leg in model.route} or {model.facts.get("dest") or hub.country}
-    if hub.country not in sites:
-        dropped |= PARTY_FACTS | _ABOUT_THE_SITE
-    elif model.route and not arrivals:  # the file's recipient is a customer
-        dropped |= PARTY_FACTS
-
-    facts: dict[str, object] = {
-        name: value for name, value in model.facts.items() if name not in dropped and value is not None
-    }
-    return facts | ({"origin": model.route[0].from_} if model.route else {})
 
 
 def _assumed_operator(facts: Mapping[str, object], hub: Hub) -> dict[str, object]:
@@ -344,6 +374,8 @@ def _derive(stated: Mapping[str, object], hub: Hub) -> dict[str, object]:
         derived["listed_owner_share"] = "0"
     if hub.tpp is not None:
         derived["site_tpp"] = str(hub.tpp)
+    if hub.api is not None:
+        derived["api_counts"] = hub.api.counts
     return derived
 
 

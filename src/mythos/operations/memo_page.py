@@ -20,6 +20,7 @@ from mythos.regimes.deployment import Customer
 from mythos.regimes.determine import BINDING
 from mythos.regimes.instrument import Obligation
 from mythos.regimes.report import document
+from mythos.regimes.scalar import number
 from mythos.regimes.verdict import review_words
 from mythos.texts import Language
 from mythos.texts.pages import environment
@@ -73,9 +74,14 @@ def render(memo: Memo, language: Language, *, author: str = "", signed: bool = F
         cited=list(dict.fromkeys([*decisive, *(duty.rule.id for duty in duties)])),
         rules=rules,
         columns=sorted(columns - {"recipient_hq"}),
+        percent=_percent,
         label=partial(fact_label, language=language, pack=memo.pack),
         review_words=partial(review_words, language=language),
     ).encode()
+
+
+def _percent(share: object) -> str:
+    return f"{float(number(share, 'a share') * 100):.10g}%"
 
 
 def _findings(memo: Memo) -> Iterator[tuple[int, Finding]]:

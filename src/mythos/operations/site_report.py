@@ -159,6 +159,7 @@ class SiteReview:
                 "site_tpp": self.site.own_tpp + self.site.linked_tpp,
                 "serves_d5": self.found.serves,
                 "owner_refused": any(flag.stands and flag.doubt in PRESUMED for flag in self.flags),
+                **({"api_counts": self.site.api.counts} if self.site.api else {}),
             },
             "rule": {
                 "cite": rule.cite,

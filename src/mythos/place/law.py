@@ -124,6 +124,17 @@ def check_routes(problem: Problem, on: date, pack: Pack) -> Law:
     return Law(bands, barring, tuple(sorted(checker.cautions)), checker.coverage)
 
 
+def customer_in(region: Region, problem: Problem) -> Customer:
+    """Describe the customers of a region. The plan's facts hold wherever the region states none."""
+    own = {**region.facts, "recipient_hq": region.customer_hq}
+    return Customer(region.name, region.country, with_defaults(own, about_party(problem.facts)))
+
+
+def stated_serving(problem: Problem, site: Site, region: Region) -> object:
+    """Return what the plan states about `serves_d5` for a site that serves a region; None if nothing."""
+    return {**problem.facts, **site.facts, **region.facts}.get("serves_d5")
+
+
 class _Checker:
     """Evaluates the law for each transfer with `determine_route`, and caches the results."""
 
@@ -174,18 +185,18 @@ class _Checker:
         facts = with_defaults({**site.facts, "recipient_hq": site.operator_hq}, plan)
         customers: list[Customer] = []
         if region:
-            own = {**region.facts, "recipient_hq": region.customer_hq}
-            customers = [Customer(region.name, region.country, with_defaults(own, about_party(plan)))]
+            customers = [customer_in(region, self._problem)]
             facts |= without_party(region.facts)
 
-        facts["serves_d5"] = self._serves_restricted(facts, customers)
+        if facts.get("serves_d5") is None:
+            facts["serves_d5"] = self._cautious_serving(facts, customers)
         facts["site_tpp"] = str(tpp)
         return Deployment(site.country, facts, self._pack, customers)
 
-    def _serves_restricted(self, facts: Mapping[str, object], customers: Iterable[Customer]) -> bool | None:
-        """Decide the fact `serves_d5`, assuming that any customer may become the site's main user."""
+    def _cautious_serving(self, facts: Mapping[str, object], customers: Iterable[Customer]) -> bool | None:
+        """Give the stricter answer to `serves_d5`, for a plan that does not state it."""
         parties = [facts, *(customer.facts for customer in customers)]
-        if facts.get("serves_d5") or any(is_restricted(party, self._pack) for party in parties):
+        if any(is_restricted(party, self._pack) for party in parties):
             return True
         return None if any(party["recipient_hq"] is None for party in parties) else False
 

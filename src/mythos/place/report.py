@@ -11,6 +11,7 @@ from rich.cells import cell_len
 
 from mythos.place.answer import Answer, WhatIf
 from mythos.place.law import Obstacle
+from mythos.place.restricted import notes_on_restricted
 from mythos.regimes.verdict import Verdict
 
 Document = dict[str, Any]
@@ -124,6 +125,7 @@ def _notes(answer: Answer) -> Iterator[str]:
                 )
         if site.not_linked:
             yield f"Assumed that {site.name} is linked with no other site: {site.not_linked}"
+    yield from notes_on_restricted(answer)
     unmeasured = Counter(
         "unknown, so they are not used"
         if problem.latency(site, region) is None

@@ -8,6 +8,7 @@ facts:
   occupied_region: {type: boolean, en: "The destination is in Crimea or the so-called Donetsk or Luhansk People's Republic", ja: "仕向地がクリミア、いわゆるドネツク・ルハンスク人民共和国"}
   site_tpp: {type: number, max: 1e15, en: "Aggregate TPP of the data centre's advanced chips, linked sites included", ja: "データセンター(連結拠点を含む)の先端半導体のTPP合計"}
   serves_d5: {type: boolean, en: "Companies of D:5 or Macau (by headquarters, ultimate parent or control) together get more than 12,000,000 TPP at the data centre; or, at any size, one owns it, uses over half of it, or has models trained there", ja: "D:5・マカオの企業(本社・最終親会社・支配による)に合計1,200万TPP超を提供。または規模を問わず、当該企業が所有者、過半の利用者、もしくはそのためのモデルを学習"}
+  api_counts: {type: boolean, en: "Answers by API count as use of the data centre's computing; false only on the word of counsel", ja: "APIでの回答をデータセンターの計算能力の利用に数える(法務担当者の判断がある場合に限りfalse)"}
   owner_refused: {type: boolean, en: "A customer refuses or cannot give its ownership", ja: "所有関係を示さない、または示せない顧客がいる"}
   us_chips: {type: boolean, en: "The accelerators are subject to the EAR, or contain advanced chips of US origin in any proportion", ja: "アクセラレータがEARの対象、または米国原産の先端半導体を割合を問わず含む"}
   jp_nonresident: {type: boolean, en: "Technology is given, inside Japan, to a non-resident or to a resident under a non-resident's influence", ja: "国内で非居住者または特定類型の居住者に技術を提供"}

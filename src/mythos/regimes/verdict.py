@@ -9,12 +9,12 @@ are computed from what a determination records in the log, so that every reader 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, Literal
 
 from mythos.evidence.predicates.regimes import Coverage, Determination
-from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument
+from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument, Words
 from mythos.regimes.pack import Pack
 from mythos.texts import TEXTS, phrase
 
@@ -123,10 +123,17 @@ class Verdict:
             "unexamined": [_subjects(*entry, language) for entry in self.unexamined.items()],
         }
         between = _sentence("semicolon", language)
-        sentences = [
-            _sentence(key, language, names=between.join(each)) for key, each in names.items() if each
-        ]
-        return sentences + ([_sentence("unrecorded", language)] if self.coverage is None else [])
+
+        sentences: list[str] = []
+        for key, each in names.items():
+            if each:
+                sentences.append(_sentence(key, language, names=between.join(each)))
+            if key == "review":
+                sentences += at_stake([rules[name] for name in self.review if name in rules], language)
+
+        if self.coverage is None:
+            sentences.append(_sentence("unrecorded", language))
+        return sentences
 
     def law_line(self, language: str) -> str:
         """Say how recent the law is and whether a lawyer has reviewed it, with any warning about that."""
@@ -162,6 +169,21 @@ class Verdict:
 
     def _law_date(self) -> Coverage | None:
         return next((entry for entry in self.coverage or () if entry.subject in {SOURCES, REVIEW}), None)
+
+
+def at_stake(referred: Sequence[Instrument], language: str) -> list[str]:
+    """Say what the rules that go to a lawyer may require, and by when."""
+    sentences: list[str] = []
+    for rule in referred:
+        for duty in rule.obligations:
+            words = Words(duty.en, duty.ja).say(language)
+            due = duty.due.say(language) if duty.due else _sentence("before-use", language)
+            sentences.append(_sentence("may-require", language, rule=rule.id, duty=words, due=due))
+
+    # The record of a precaution, or of a text that was not read, lists no duties.
+    if unread := [rule.id for rule in referred if not rule.obligations]:
+        sentences.append(_sentence("may-bar", language, names=_sentence("comma", language).join(unread)))
+    return sentences
 
 
 def fact_words(name: str, language: str, pack: Pack | None = None) -> str:

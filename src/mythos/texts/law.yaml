@@ -14,6 +14,9 @@ sentences:
   embargo: {en: "An embargo applies, and no override lifts it: {names}.", ja: "禁輸措置が適用され、例外承認でも解除できない：{names}。"}
   barred: {en: "Prohibited, or allowed only with a licence: {names}.", ja: "禁止、または許可が必要：{names}。"}
   review: {en: "For a lawyer: {names}.", ja: "法律家が判断する事項：{names}。"}
+  may-require: {en: "If {rule} applies: {duty}. By when: {due}.", ja: "{rule}が適用される場合：{duty}。期限：{due}。"}
+  before-use: {en: "before the route is used", ja: "経路の利用を始める前"}
+  may-bar: {en: "Under {names}, the route may be prohibited or need a licence, so settle that before it is used.", ja: "{names}により、禁止または許可の対象となりうるため、経路の利用を始める前に確認が必要。"}
   contradiction: {en: "the stated facts contradict each other", ja: "記載された事実の矛盾"}
   export: {en: "the law of {country} on the {subject}, which was not examined", ja: "{country}の{subject}に関する法令(未調査)"}
   needs: {en: "Needed before a grant: {names}.", ja: "許諾の前に必要な事実：{names}。"}

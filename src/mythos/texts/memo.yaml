@@ -17,6 +17,10 @@ facts: {en: "Facts relied on", ja: "前提とした事実"}
 derived: {en: "Derived from those", ja: "上記から導いた事実"}
 assumed: {en: "Assumed without asking; state the fact if it is otherwise", ja: "質問せずに仮定した事実(異なる場合は明示すること)"}
 operator: {en: "Stated about the operator alone, which is the recipient of the weights", ja: "運営者(重みの受領者)のみについて記載された事実"}
+of_transfer: {en: "Stated about the transfer of the weights alone", ja: "重みの移転のみについて記載された事実"}
+not-taken: {en: "These facts of the file were not used, because they were stated about another operator, site or route: {names}.", ja: "ファイル中の次の事実は、別の運営者・拠点・経路についての記載であるため用いていない：{names}。"}
+same-operator: {en: "The operator in the file of facts is taken to be the operator of this hub.", ja: "事実ファイルの運営者は、このハブの運営者と同一であるものとした。"}
+api-source: {en: "Whether answers by API count was decided by: {source}.", ja: "APIでの回答を数えるかどうかの判断の根拠：{source}。"}
 of-operator: {en: "for the operator, {fact}", ja: "運営者について、{fact}"}
 table: {en: "The table of customers", ja: "顧客の表"}
 unread-columns: {en: "These columns were not understood, and keep every customer with a cell in them from a clear verdict: {names}.", ja: "次の列は解釈できなかったため、そこに記載のある顧客は「禁止なし」としない：{names}。"}
@@ -124,6 +128,9 @@ fact-site_tpp: {en: "The TPP of all advanced chips at the site and at linked sit
 fact-end_use: {en: "What the operator, and any customer whose row does not say, is known to use the model for", ja: "運営者(および表に記載のない顧客)について判明している用途"}
 fact-data_jp_personal: {en: "Prompts hold personal data under Japanese law", ja: "プロンプトに日本法上の個人データを含む"}
 fact-data_us_personal: {en: "Prompts hold personal data of people in the United States", ja: "プロンプトに米国内の個人のデータを含む"}
+both-data_us_personal: {en: "Prompts or the model's training data hold personal data of people in the United States", ja: "プロンプトまたはモデルの学習データに米国内の個人のデータを含む"}
+weights-data_jp_personal: {en: "The training data hold personal data under Japanese law", ja: "学習データに日本法上の個人データを含む"}
+weights-data_us_personal: {en: "The training data hold personal data of people in the United States", ja: "学習データに米国内の個人のデータを含む"}
 fact-foreign_third_party: {en: "The hub is a third party outside Japan, as Japan's data law sees it", ja: "ハブが個人情報保護法上の外国にある第三者に当たる"}
 fact-meti_inform: {en: "Japan's METI has told you that serving abroad needs a licence", ja: "国外への提供に許可が必要との経済産業省の通知(インフォーム)を受けた"}
 fact-fefta_listed: {en: "What is provided is classified as listed technology under Japan's export law", ja: "提供する技術が外為法のリスト規制に該当"}

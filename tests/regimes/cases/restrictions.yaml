@@ -8,6 +8,8 @@ cases:
   - {set: {dest: IR, transfer: api}, expect: [{instrument: US-EAR-746, outcome: applies}]}
   - {set: {dest: CU}, expect: [{instrument: US-EAR-746, outcome: applies}]}
   - {set: {dest: SY, transfer: hardware}, expect: [{instrument: US-EAR-746, outcome: applies}]}
+  - {set: {dest: SY, transfer: null}, expect: [{instrument: US-EAR-746, outcome: applies}]}
+  - {set: {dest: SY, transfer: api}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}, {instrument: ANY-SANCTIONED-COUNTRY, outcome: needs_review}]}
   - {set: {dest: KR}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
   - {set: {dest: null}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
   - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-746, outcome: out_of_scope}]}
@@ -121,6 +123,21 @@ cases:
   - {set: {subject_to_ear: false}, expect: [{instrument: US-EAR-744.16, outcome: out_of_scope}]}
   - {set: {transfer: none}, expect: [{instrument: US-EAR-744.16, outcome: out_of_scope}]}
   - {set: {transfer: null}, expect: [{instrument: US-EAR-744.16, outcome: applies}]}
+
+- id: what-restricted-customers-get
+  date: 2026-12-28
+  facts: {subject_to_ear: true, transfer: api, origin: JP, dest: JP, recipient_hq: CN, site_tpp: 40000000, serves_d5: false}
+  expect: [{instrument: US-EAR-744.24-SERVICE, outcome: below_threshold}]
+  variants:
+  - {set: {serves_d5: true}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
+  - {set: {serves_d5: null}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
+  - {set: {operator_hq: CN}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
+  - {set: {owner_refused: true}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
+  - {set: {serves_d5: true, api_counts: false}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: excluded}]}
+  - {set: {serves_d5: true, api_counts: true}, expect: [{instrument: US-EAR-744.24-SERVICE, outcome: needs_review}]}
+  - {set: {d5_main_user: true}, expect: [{instrument: US-EAR-744.23-MAIN-USER, outcome: needs_review}]}
+  - {set: {d5_main_user: true, api_counts: false}, expect: [{instrument: US-EAR-744.23-MAIN-USER, outcome: excluded}]}
+  - {set: {d5_main_user: true, api_counts: false, transfer: hardware, dest: KR, item: gpu, tops: 4800, bits: 1}, expect: [{instrument: US-EAR-744.23-MAIN-USER, outcome: applies}]}
 
 - id: main-user
   date: 2026-11-19

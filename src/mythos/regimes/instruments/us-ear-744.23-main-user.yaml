@@ -46,6 +46,13 @@ clauses:
   reading: "advanced chips subject to the EAR, in a data centre outside the United States"
   cite: "15 CFR 744.23(a)(3)(i)(A); 3A090.a, .b and Note 2"
   confidence: M
+- kind: exclusion
+  all_of:
+  - {fact: transfer, comparator: eq, value: api}
+  - {fact: api_counts, comparator: eq, value: false, unstated: fails}
+  reading: "the operator's counsel has decided the open point: answers by API are no use of the site's computing"
+  cite: "91 FR 74970, preamble s. III.B"
+  confidence: M
 - {kind: review, fact: transfer, comparator: eq, value: api, reading: "the licence attaches to the chips; whether answers by API make a customer their main user is not defined", cite: "91 FR 74970, preamble s. III.B", confidence: M}
 obligations:
 - {en: "licence before the chips go there; the threshold of 12,000,000 TPP does not apply", ja: "出荷前に許可が必要。1,200万TPPの閾値は適用されない"}

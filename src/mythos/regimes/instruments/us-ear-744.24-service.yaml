@@ -36,10 +36,21 @@ clauses:
   reading: "for a company headquartered in D:5 or Macau, or owned or controlled from there; a refused answer presumes it"
   cite: "15 CFR 744.24(a)(1) and Note 3"
   confidence: M
+- {kind: exclusion, fact: api_counts, comparator: eq, value: false, unstated: fails, reading: "the operator's counsel has decided the open point: answers by API are no use of the site's computing", cite: "15 CFR 744.24", confidence: M}
 - {kind: threshold, fact: site_tpp, comparator: gt, value: 12000000, words: "provide access to more than 12,000,000 'aggregate TPP' either at one data center or through 'linked data centers'", cite: "15 CFR 744.24(a)(1)", confidence: M}
+# The threshold counts what such companies get, and not the whole site. An owner gets all of it, and nobody knows the
+# share of companies that hide their owners.
+- kind: threshold
+  any_of:
+  - {fact: serves_d5, comparator: eq, value: true, unstated: holds}
+  - {fact: operator_hq, comparator: in, value: {list: us-ear-d5-macau}, unstated: fails}
+  - {fact: owner_refused, comparator: eq, value: true, unstated: fails}
+  reading: "such companies together are given access to more than the threshold"
+  cite: "15 CFR 744.24(a)(1) and Note 3"
+  confidence: M
 - {kind: review, fact: transfer, comparator: eq, value: api, reading: "whether answers of a model, by API or by token, are remote access of this kind is not defined", cite: "15 CFR 744.24", confidence: M}
 obligations:
-- {en: "licence where such companies together get more than 12,000,000 TPP, where one uses over half of the compute, or where one has models trained there", ja: "当該企業に合計1,200万TPP超を提供する場合、当該企業が計算能力の過半を使う場合、またはそのためのモデルを学習する場合は許可が必要"}
+- {en: "licence where such companies together get more than 12,000,000 TPP, where one uses over half of the compute, or where one has models trained there", ja: "当該企業に合計1,200万TPP超を提供する場合、当該企業が計算能力の過半を使う場合、またはそのためのモデルを学習する場合は許可が必要", due: {en: "before such access is given; a data centre that gave it before 19 November 2026 has until 17 February 2027", ja: "提供の開始前。2026年11月19日より前から提供しているデータセンターは2027年2月17日まで"}}
 opened:
 - "15 CFR 742.6(a)(6)(iii)(A), 743.10 and 744.24 as filed for public inspection on 16 November 2026, in a third party's copy"
 unverified:

@@ -15,11 +15,15 @@ clauses:
 # Whatever a leg says that it moves, a grant may open weights at its end, or at the start of one that answers.
 - kind: scope
   any_of:
-  - {fact: dest, comparator: in, value: [CU, IR, KP, SY], unstated: fails}
+  - {fact: dest, comparator: in, value: [CU, IR, KP], unstated: fails}
+  # OFAC's embargo on services to Syria ended in 2025, so ANY-SANCTIONED-COUNTRY sends answers there to a lawyer.
+  - all_of:
+    - {fact: dest, comparator: eq, value: SY, unstated: fails}
+    - {fact: transfer, comparator: ne, value: api, unstated: holds}
   - all_of:
     - {fact: origin, comparator: in, value: [CU, IR, KP, SY], unstated: fails}
     - {fact: transfer, comparator: eq, value: api}
-  reading: "to or in a country of group E:1 or E:2; access by API is treated as an export"
+  reading: "to or in a country of group E:1 or E:2; access by API is treated as an export, except from abroad to Syria"
   cite: "15 CFR 746.1(a), 746.4, 746.9(a)"
   confidence: H
 - kind: scope
