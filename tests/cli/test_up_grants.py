@@ -35,7 +35,7 @@ from mythos.operations.up import grant as steps
 from mythos.operations.up import run
 from mythos.operations.up.journal import Journal, sealed_folder
 from mythos.operations.up.law import TRIAL, LegalFacts, determine
-from mythos.operations.up.model import preset_file, register_model
+from mythos.operations.up.model import preset_file, register_model, show_compute
 from mythos.operations.up.monitor import Monitor
 from mythos.operations.up.parties import hub_country, prepare
 from mythos.operations.up.run import settle_country
@@ -361,7 +361,8 @@ def test_a_trial_needs_no_facts_says_so_and_ends_when_they_are_stated(tmp_path, 
         assert obtain(grants).request.override == TRIAL
         said = journal.progress.read()
         assert "no legal facts were stated" in said
-        assert "unknown, and reported as such" in said  # its training compute
+        show_compute(journal, "m.gguf", grants.facts)
+        assert "Unknown, which is not zero" in journal.progress.read()
         grants.facts = SHIPPED
         assert obtain(grants).request.override is None
 

@@ -319,12 +319,12 @@ class Estate:
         body = regimes.answer(case, self.now.datetime.date(), law.law_of(owner.home))
         return regimes.append(owner, case, body, subject or Subject("model", self.weights)).index
 
-    def install_hold(self, *names):
-        """Install the pack with `HOLD` in these homes."""
+    def install_hold(self, *names, rule=HOLD):
+        """Install a pack with one rule in these homes."""
         for name in names:
             law.keep(
                 self.party(name).home,
-                Signed.of({"hold.yaml": HOLD}, "Order 1", START, COUNSEL),
+                Signed.of({"hold.yaml": rule}, "Order 1", START, COUNSEL),
                 [COUNSEL.verify_key],
             )
 

@@ -104,7 +104,7 @@ def test_ten_steps_are_shown_with_commands_that_can_be_pasted(lived: Lived) -> N
         assert re.search(rf"^ ?{number}  {title}$", shown, re.MULTILINE), title
     assert "$ mythos seal" in shown
     assert "declared" in shown
-    assert "declared by others, not measured" in shown
+    assert "declared in the log and not measured" in shown
 
 
 def test_the_quickstart_shows_what_the_steps_say(lived: Lived, root: Path) -> None:

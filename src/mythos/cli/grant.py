@@ -32,6 +32,7 @@ from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.operations import grants, inbox, regimes, request_defaults, revocation
+from mythos.operations.model_compute import ModelCompute
 from mythos.units import Instant
 
 _RESETTABLE = {
@@ -242,7 +243,16 @@ def request(
     # Protocol 1, step 1: with its seal and determination in the log, the request is sent to the approvers.
     inbox.send_request(actor, out)
     regimes.warn_of_verdict(actor, made)
-    document = {"request": str(out), "digest": str(request_digest(made)), "notAfter": str(made.not_after)}
+
+    compute = ModelCompute.of_request(actor, actor.follower(own=False).update(), made)
+    say("\n".join(f"compute: {term.sentence.text('en')}" for term in compute.terms()))
+
+    document = {
+        "request": str(out),
+        "digest": str(request_digest(made)),
+        "notAfter": str(made.not_after),
+        "compute": compute.figure.to_dict(),
+    }
     emit(document, f"{out}: request {document['digest']} until {made.not_after}")
 
 
@@ -263,7 +273,9 @@ def approve(
     r"""Show a request, ask for confirmation, and log your signed approval of it.
 
     The law installed on this machine is applied to the owner's facts again, and a request that this law bars
-    is refused. `mythos approve` does the same in a browser. Without a terminal, give --digest or --yes.
+    is refused. One that falls short of your own rules, in HOME/PARTY/rules, is declined, and the owner is
+    told what it lacks. `mythos approve` does the same in a browser. Without a terminal,
+    give --digest or --yes.
 
     REQUEST is a file. For a pending request, it can also be the model's name or a prefix of the request's
     digest.
@@ -274,6 +286,7 @@ def approve(
     party, end = actor, Instant.parse(until) if until else None
     reviewed = grants.review(party, inbox.request_file(party, file))
     say(_table(reviewed.shown))
+    grants.decline_by_rule(party, reviewed)
     grants.role_in(party, reviewed)  # nobody is asked to confirm what cannot be signed
     Consent(yes, expected).require(request_digest(reviewed.request), party.key_in(reviewed.record).id)
     logged = grants.approve(party, reviewed, until=end, max_lease=max_lease)

@@ -112,7 +112,8 @@ def determine(
 
     The verdict is one of five: barred, a lawyer decides, facts are missing, the country was not examined, or
     no bar in the law examined. FACTS is a YAML file with the names that `mythos regimes facts` prints. A fact
-    that it leaves out is unknown, never "no". The exit status is 0 for any verdict.
+    that it leaves out is unknown, never "no". The exit status is 0 for any verdict. With --append the verdict
+    is for a grant: the compute in the log counts too, and the weights reach the hub on any route.
 
     \b
     mythos regimes determine facts.yaml --on 2026-11-23 --trace
@@ -125,13 +126,19 @@ def determine(
     from mythos.operations import regimes
 
     pack, question = law_of(actor.home, folder), regimes.read_question(facts, route)
-    body = regimes.answer(question, on, pack)
     if append:
+        from mythos.operations.model_compute import about_weights_now
+
         if weights is None or name is None:
             expected = "--weights DIGEST and --name NAME with --append"
             raise InputError("--append needs the model that the determination is about", expected=expected)
         subject = Subject(name, names.weights(actor, weights))
+        question = about_weights_now(actor, question, subject.digest)
+        body = regimes.answer(question, on, pack)
         body |= asdict(regimes.append(actor, question, body, subject))
+    else:
+        body = regimes.answer(question, on, pack)
+
     if wants_json():
         emit(body)
     else:

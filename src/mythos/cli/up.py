@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import json
-import re
 import shlex
 import signal
 import sys
 import textwrap
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
-from typing import Any
+from typing import Any, Final
 
 import click
 from rich.console import Console
@@ -29,6 +28,8 @@ from mythos.operations.up.journal import Progress
 from mythos.operations.up.run import TOKENS, RunningDeployment, running
 from mythos.operations.up.selftest import api_key, is_valid
 from mythos.operations.up.version import is_new_version, switch_version
+
+_CROSS: Final = ("✗", "red")
 
 
 @click.command()
@@ -144,6 +145,9 @@ class _Terminal(Progress):
     def done(self, summary: str, seconds: float, *, in_doubt: bool) -> None:
         self._print("     ", _tick(in_doubt=in_doubt), f" {plain(summary)} ", (f"{seconds:.1f} s", "dim"))
 
+    def failed(self, summary: str) -> None:
+        self._print("     ", _CROSS, f" {plain(summary)}")
+
     def command(self, argv: Sequence[str], *, service: bool = False) -> None:
         self._print((f"     $ mythos {shlex.join(argv)}{' &' if service else ''}", "dim"))
 
@@ -221,10 +225,17 @@ class _Ticks(_Terminal):
         self._show_pending(f"…{self._step}")
 
     def done(self, summary: str, seconds: float, *, in_doubt: bool) -> None:  # noqa: ARG002
+        self._end_step(_tick(in_doubt=in_doubt), summary)
+
+    def failed(self, summary: str) -> None:
+        self._end_step(_CROSS, summary)
+
+    def _end_step(self, sign: tuple[str, str], summary: str) -> None:
         margin = 1 + len(self._step)
-        rounded = re.sub(r"\b\d{7,}(?= FLOP)", lambda flop: f"{int(flop[0]):.3g}", plain(summary))
-        lines = textwrap.wrap(rounded, max(30, self._console.width - margin - 1), break_on_hyphens=False)
-        self._print(_tick(in_doubt=in_doubt), (self._step, "bold"), f"\n{' ' * margin}".join(lines))
+        lines = textwrap.wrap(
+            plain(summary), max(30, self._console.width - margin - 1), break_on_hyphens=False
+        )
+        self._print(sign, (self._step, "bold"), f"\n{' ' * margin}".join(lines))
 
     def command(self, argv: Sequence[str], *, service: bool = False) -> None: ...
 

@@ -18,7 +18,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Any, Final, Literal, cast, get_args
 
 from mythos.compute.declare import untrained
-from mythos.errors import ComputeError
+from mythos.errors import ComputeError, InputError
 from mythos.evidence.lineage import MARK, ORIGINAL, descents, model_names
 from mythos.evidence.predicates import Derivation, TrainingCompute
 from mythos.evidence.statement import Envelope, Statement
@@ -147,6 +147,14 @@ class Graph:
     def parents(self, weights: Digest) -> tuple[Edge, ...]:
         """The edges to the direct parents of these weights."""
         return self.edges.get(weights, ())
+
+    def original(self, weights: Digest) -> Digest:
+        """The weights of which these are a watermarked or converted copy, or else these themselves."""
+        visited: set[Digest] = set()
+        while weights not in visited and [edge.is_copy for edge in self.parents(weights)] == [True]:
+            visited.add(weights)
+            weights = self.parents(weights)[0].parent
+        return weights
 
     def behind(self, weights: Digest) -> dict[Digest, tuple[Digest, ...]]:
         """Map the weights, and each of their ancestors, to their direct parents."""
@@ -298,6 +306,15 @@ def _way(role: str, kind: str) -> Way:
 def method_rank(method: str) -> int:
     """Rank a counting method by how far it can be trusted."""
     return _METHODS_BY_TRUST.index(method) if method in _METHODS_BY_TRUST else -1
+
+
+def is_readable(claim: TrainingCompute) -> bool:
+    """Whether a figure can be added up. The statement's format lets its uncertainty be any text."""
+    try:
+        exact(claim.uncertainty_percent or 0)
+    except InputError:
+        return False
+    return True
 
 
 def _size(figure: Figure) -> tuple[int, bool, int]:

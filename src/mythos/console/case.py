@@ -103,7 +103,7 @@ class Step:
 
 def judge(determination: Determination) -> tuple[Verdict, tuple[Step, ...]]:
     """Return the verdict on the route, and a `Step` for each leg."""
-    barring = bars(determination)
+    barring = [bar for bar in bars(determination) if bar not in determination.unanswered]
     steps: list[Step] = []
     for n, (leg, findings) in enumerate(determination.legs):
         blocking = {bar.instrument: bar.reason for bar in barring if bar.leg == n}

@@ -45,6 +45,21 @@ facts:
   meti_inform: false
   cn_public_service: false
 
+# The terms of a request for which the owner gave no options, as an approver's rule reads them.
+terms:
+  request.purpose: serve
+  request.attested: false
+  request.watermarked: false
+  request.days: 30
+  request.lease_seconds: 86400
+  request.egress_bytes: 1073741824
+  request.parent_tokens: 9007199254740992   # no limit
+  request.withholds_reasoning: false
+  request.withholds_logprobs: false
+  request.organisations: 2
+  request.own_consent: false
+  request.compute_source: declared
+
 # The data centre: 1,000 accelerators of the H100's figures, so 15,832,000 TPP.
 hardware: {item: accelerator, tops: 1979, bits: 8, die_mm2: 814, datacenter: true}
 site_tpp: 15832000

@@ -8,24 +8,32 @@ from datetime import date
 from functools import partial
 from typing import Final
 
+from mythos.compute.figure import power
 from mythos.console.case import DATA, Case, impacts, judge, verdict_words
+from mythos.console.case_compute import demands, law_on
 from mythos.console.page import render
+from mythos.console.story import Story
 from mythos.console.visitor import Visitor
 from mythos.regimes import Pack, shipped
 from mythos.regimes.determine import Line
 from mythos.regimes.verdict import KINDS, review_words
 from mythos.texts import Language, phrase, translated
-from mythos.units import Instant
+from mythos.units import Flop, Instant
 
 _COMPARATORS: Final = {
     "gt": ">", "ge": "≥", "lt": "<", "le": "≤", "eq": "=", "ne": "≠", "in": "∈", "not_in": "∉",
 }  # fmt: skip
 _TONES: Final = {"needs_review": "open", "needs_fact": "open"}
-_SUPERSCRIPT: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
 def case_page(
-    query: Mapping[str, str], now: Instant, visitor: Visitor, law: Callable[[], Pack] | None = None
+    query: Mapping[str, str],
+    now: Instant,
+    visitor: Visitor,
+    law: Callable[[], Pack] | None = None,
+    story: Story | None = None,
+    *,
+    is_serving: bool = True,
 ) -> bytes:
     """Render the case that the query selects. Invalid values fall back to their defaults.
 
@@ -34,6 +42,8 @@ def case_page(
         now: the time; gives the day of the case unless the query has one.
         visitor: the current visitor.
         law: returns the current legal rules; by default those shipped with Mythos.
+        story: the two requests with which this hub's demonstration began, if it did.
+        is_serving: whether the hub serves now.
     """
     language, today = visitor.language, date.fromisoformat(str(now)[:10])
     case = replace(Case.read(query, today), pack=(law or shipped)())
@@ -50,10 +60,15 @@ def case_page(
         "case",
         visitor,
         {"operations": case.operations, "site": case.site, "owners": case.owners, "on": case.on},
+        story=story,
+        is_serving=is_serving,
+        power=power,
         case=case,
+        demands=demands(case, language),
+        laws={day: law_on(day, case.pack).text(language) for day in days},
         choices={
             "site": {key: names[language] for key, names in DATA["sites"].items()},
-            "operations": {number: _power(number) for number in DATA["operations"]},
+            "operations": {number: power(Flop.parse(number)) for number in DATA["operations"]},
             "owners": {key: names[language] for key, names in DATA["owners"].items()},
         },
         today=today,
@@ -72,13 +87,6 @@ def case_page(
         comparison=partial(_comparison, language=language, pack=case.pack),
         DATA=DATA,
     )
-
-
-def _power(number: str) -> str:
-    """Format `3e26` as 3 × 10²⁶."""
-    factor, _, exponent = number.partition("e")
-    power = f"10{exponent.translate(_SUPERSCRIPT)}"
-    return power if factor == "1" else f"{factor} × {power}"
 
 
 def _facts(names: Iterable[str], language: Language, pack: Pack) -> str:

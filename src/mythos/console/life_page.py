@@ -56,6 +56,7 @@ def life_page(
         wiped=any(act.index > last_opening for act in passport.of("wiped")),
         who_reads_weights=who_reads_weights,
         signs=signs,
+        endings=_endings(passport),
         next_step=next((kind for kind in STEPS if not passport.of(kind)), None),
         verdicts=_verdicts(passport, revoked=revoked),
         both=TEMPLATES.get_template("both.html").module,
@@ -70,6 +71,15 @@ def life_page(
 def unread(problem: str, visitor: Visitor) -> bytes:
     """The page shown, with the reason, while no dossier is available."""
     return render("life/unread", visitor, problem=problem)
+
+
+def _endings(passport: Passport) -> list[Act]:
+    """Return the latest revocation, and the hub's statement that it wiped the weights after that."""
+    revocations = passport.revocations[-1:]
+    wipings = [
+        act for act in passport.of("wiped") for revocation in revocations if act.index > revocation.index
+    ]
+    return [*revocations, *wipings[:1]]
 
 
 def _verdicts(passport: Passport, *, revoked: bool) -> list[Verdict]:

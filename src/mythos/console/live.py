@@ -16,6 +16,7 @@ from mythos._base import strict_json
 from mythos._base.files import read_private
 from mythos.console.case import DATA, order, relief
 from mythos.console.orders import Orders
+from mythos.console.story import Story
 from mythos.units import Instant
 
 KEYS = "keys.json"
@@ -23,15 +24,16 @@ KEYS = "keys.json"
 
 @dataclass(frozen=True, slots=True)
 class Live:
-    """The API keys of the example's people by id, and the address of the service that signs orders."""
+    """The API keys of the example's people by id, the service that signs orders, and how the case began."""
 
     keys: Mapping[str, str]
     service: str
+    story: Story | None = None
 
     @classmethod
     def read(cls, folder: Path, service: str) -> Self:
         """Load the folder that `mythos up --case` prepared."""
-        return cls(strict_json.loads(read_private(folder / KEYS)), service)
+        return cls(strict_json.loads(read_private(folder / KEYS)), service, Story.read(folder))
 
     def give(self, name: str, model: str, now: Instant) -> dict[str, Any]:
         """Issue the example order `name`. Any other name issues the directive that lifts them all.

@@ -38,14 +38,22 @@ class Record:
         self._monitor = Monitor(self._log, self._policy)
         self._cached: Dossier | None = None
         self._read_at = 0.0
+        self._was_serving = True
         self._lock = threading.Lock()
 
-    def dossier(self, weights: Digest) -> Dossier:
+    def dossier(self, weights: Digest, *, is_serving: bool = True) -> Dossier:
         """Return the cached dossier. Only the first read blocks; later ones run in the background.
+
+        If the hub has stopped serving, the next view blocks too, since the cached dossier may not say why.
 
         Raises:
             MythosError: nothing is cached and no dossier can be built from the log.
         """
+        has_stopped = self._was_serving and not is_serving
+        self._was_serving = is_serving
+        if has_stopped and self._cached is not None and self._lock.acquire(timeout=_WITNESS_TIMEOUT):
+            self._refresh(weights)
+
         cached = self._cached
         if cached is None or cached.passport.weights != weights:
             with self._lock:
@@ -74,7 +82,7 @@ class Record:
 
     def page(self, weights: Digest) -> str:
         """The dossier as the page that a lawyer reads and prints."""
-        return render(self.dossier(weights), audience="all")
+        return render(self.dossier(weights, is_serving=self._was_serving), audience="all")
 
     def _refresh(self, weights: Digest) -> None:
         try:

@@ -172,11 +172,16 @@ class _Console:
         from mythos.console.case_page import case_page  # load the legal rules only when needed
 
         visitor = await self._visitor(request)
-        return page(
-            request,
+        body = await run_in_threadpool(
+            case_page,
+            dict(request.query_params),
+            Instant.now(),
             visitor,
-            await run_in_threadpool(case_page, dict(request.query_params), Instant.now(), visitor, self._law),
+            self._law,
+            self._live.story if self._live else None,
+            is_serving=isinstance(self._parts.keeper.state, Serving),
         )
+        return page(request, visitor, body)
 
     async def _people(self, request: Request) -> Response:
         """The keys with which an operator's browser asks as each of the example's people."""
@@ -281,7 +286,8 @@ class _Console:
         elif self._weights is None:
             return page(request, visitor, unread(serving.message, visitor))
         try:
-            dossier = await run_in_threadpool(self._record.dossier, self._weights)
+            is_serving = isinstance(serving, Serving)
+            dossier = await run_in_threadpool(self._record.dossier, self._weights, is_serving=is_serving)
         except MythosError as error:
             return page(request, visitor, unread(str(error), visitor), 503)
         if request.url.path == "/console/audits":

@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Self
 
 from mythos.dossier.acts import read
@@ -165,6 +165,9 @@ def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Do
     cited = {digest: documents[digest] for digest in _cited_documents(passport) if digest in documents}
     if cited:
         evidence = _serialise(capture, weights, cited)
+        passport = replace(
+            passport, compute=passport.compute.with_documents(passport.of("determination"), cited)
+        )
     return Dossier(passport, Checkpoint.parse(note.text).origin, evidence, cited, tuple(report.told))
 
 

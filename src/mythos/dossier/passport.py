@@ -18,6 +18,7 @@ from typing import Any, Final, cast
 
 from mythos._base import strict_yaml
 from mythos.dossier.acts import KINDS, Act
+from mythos.dossier.compute import DossierCompute
 from mythos.dossier.reach import Reach, State, reaches, statuses
 from mythos.dossier.values import dig
 from mythos.errors import MythosError
@@ -94,6 +95,7 @@ class Passport:
     missing: tuple[str, ...]
     traffic: Mapping[str, int] = field(default_factory=dict[str, int])
     judges: tuple[str, ...] = field(default=(), kw_only=True, repr=False, compare=False)
+    compute: DossierCompute = field(default_factory=DossierCompute, kw_only=True, repr=False, compare=False)
 
     @property
     def trusted(self) -> tuple[Act, ...]:
@@ -190,6 +192,7 @@ def fold(
         missing=_missing(own, reach, witnessed),
         traffic=traffic,
         judges=tuple(judges),
+        compute=DossierCompute.of(trusted, weights),
     )
 
 

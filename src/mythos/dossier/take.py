@@ -18,6 +18,7 @@ from mythos._base import strict_json
 from mythos._base.http import Peer
 from mythos._base.tls import PARTIES
 from mythos.dossier.build import Capture, EntrySelection
+from mythos.dossier.compute import about_ancestors
 from mythos.errors import EvidenceError, LogError, NetworkError, QuorumError
 from mythos.evidence.client import LogClient
 from mythos.evidence.completeness import judges, keys_about
@@ -165,6 +166,7 @@ def _select(
     keys = keys_about(str(weights), acts.values())
     named = {key for key in keys if not is_counted(key)}
     selected = {place: entry for place, entry in acts.items() if named & keys_of(payload_of(entry))}
+    selected |= about_ancestors(acts, weights)
     part: dict[str, Any] | None = None
     if signed_index is not None:
         index, signed = signed_index

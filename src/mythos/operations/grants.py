@@ -54,7 +54,8 @@ from mythos.home.law import law_of
 from mythos.home.layout import hub_folder
 from mythos.home.party import Party
 from mythos.home.processes import is_locked
-from mythos.operations import inbox, missing_facts, own_law
+from mythos.operations import inbox, missing_facts, own_law, own_rules
+from mythos.operations.model_compute import ModelCompute
 from mythos.operations.request_review import history_of, objections_to, plain_values, terms_in
 from mythos.units import Digest, Instant
 from mythos.wording.terms import Term, rows, say
@@ -141,12 +142,16 @@ def successor_terms(old: GrantRequest, named: Mapping[str, Any], reset: Collecti
 
 @dataclass(frozen=True, slots=True)
 class Review:
-    """A request as it is shown to an approver, with the reason if it cannot be approved."""
+    """A request as it is shown to an approver, with the reason if it cannot be approved.
+
+    `decline` is what the owner is told if the approver's own rules are that reason.
+    """
 
     request: GrantRequest
     terms: list[Term]
     refused: Refused | None
     record: Record
+    decline: str = ""
 
     @property
     def shown(self) -> list[tuple[str, str]]:
@@ -214,7 +219,7 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
         retimed = replace(wanted, not_before=old.not_before, not_after=old.not_after, nonce=old.nonce)
         if retimed == old and old.not_after.since(wanted.not_before) > _MIN_VALIDITY:
             wanted = wanted if _refuse(old, record) else old
-    if refused := _refuse(wanted, record):
+    if refused := _refuse(wanted, record) or _check_compute(party, wanted, record):
         raise refusal(refused)
     write_atomic(out, request_bytes(wanted))
     if wanted.software_only:
@@ -231,6 +236,11 @@ def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:
         or check_approvable(wanted, record)
         or missing_facts.check_stated(wanted, _renewed_by(wanted, record), record)
     )
+
+
+def _check_compute(party: Party, wanted: GrantRequest, record: Record) -> Refused | None:
+    compute = ModelCompute.of_request(party, record, wanted, keep=False)
+    return own_law.check_compute(wanted, compute, record, law_of(party.home))
 
 
 def renewed_on(terms: Terms, record: Record) -> Digest | None:
@@ -379,14 +389,31 @@ def review(party: Party, file: Path) -> Review:
 
 
 def review_in(party: Party, record: Record, wanted: GrantRequest) -> Review:
-    """Like `review`, with a log that was already read. The party's own legal rules are applied too."""
+    """Like `review`, with a log that was already read. The party's own law and rules are applied too."""
     law = law_of(party.home)
-    own = own_law.judge(party, wanted, record, law, renewed=_renewed_by(wanted, record))
+    case = own_rules.RuleCase.read(party, wanted, record)
+    own = own_law.judge(wanted, case.compute, record, law, renewed=_renewed_by(wanted, record))
+    rules = own_rules.judge(party, case, law)
+
     terms = terms_in(record, wanted, law)
     place = next(index for index, term in enumerate(terms) if term.topic == "law")
-    terms[place:place] = own.terms[:1]  # the approver's own verdict comes before the owner's
-    terms += [*own.terms[1:], *history_of(wanted, record, law)]
-    return Review(wanted, terms, _refuse(wanted, record) or own.refused, record)
+    terms[place:place] = [*case.compute.terms(), *own.terms[:1]]  # its own verdict comes before the owner's
+    terms += [*own.terms[1:], *history_of(wanted, record, law), *rules.terms]
+
+    if invalid := _refuse(wanted, record):
+        return Review(wanted, terms, invalid, record)
+    return Review(wanted, terms, rules.refused or own.refused, record, rules.decline)
+
+
+def decline_by_rule(party: Party, reviewed: Review) -> None:
+    """Tell the owner which conditions its request has not met, if the party's own rules refuse it."""
+    if not reviewed.decline:
+        return
+
+    try:
+        inbox.decline(party, reviewed.record, request_digest(reviewed.request), reviewed.decline)
+    except MythosError as error:  # the refusal stands all the same
+        _LOG.warning("the owner was not told why (%s)", error.message)
 
 
 def role_in(party: Party, reviewed: Review) -> str:
@@ -409,13 +436,15 @@ def approve(
     party: Party, reviewed: Review, *, until: Instant | None = None, max_lease: int | None = None
 ) -> LogPosition:
     """Sign and log an approval of a reviewed request, with an earlier end or a shorter lease if given."""
+    decline_by_rule(party, reviewed)
     wanted, record, role = reviewed.request, reviewed.record, role_in(party, reviewed)
     key, client = party.key_in(record), party.client()
     # The log may hold more than its witnesses had cosigned, and a person takes a while to read.
     latest = party.follower().update(at_least=client.status()["acknowledged"])
-    if rows(objections_to(wanted, latest)) != rows(objections_to(wanted, record)):
+    if _grounds(party, wanted, latest) != _grounds(party, wanted, record):
         raise InputError(
-            "a determination or a revocation that bears on this request was logged after it was shown",
+            "a determination, a revocation or a figure of compute that bears on this request was logged "
+            "after it was shown",
             advice="Nothing was signed. Read the request again.",
         )
     shown = tuple(sorted(Digest(entry.leaf) for entry, _ in record.revocations(wanted)))
@@ -445,6 +474,11 @@ def approve(
             advice="Ask for a new request, and revoke any grant that is issued for this one.",
         )
     return LogPosition(Digest(place.leaf_hash), place.index)
+
+
+def _grounds(party: Party, wanted: GrantRequest, record: Record) -> list[tuple[str, str]]:
+    """Return the rows that an approver must have read as they are now."""
+    return rows([*objections_to(wanted, record), *ModelCompute.of_request(party, record, wanted).terms()])
 
 
 def issue(
@@ -571,7 +605,8 @@ def show(party: Party, target: str, *, plain: bool = False) -> list[tuple[str, o
     """
 
     def described(wanted: GrantRequest) -> list[tuple[str, object]]:
-        shown = rows([*terms_in(record, wanted), *history_of(wanted, record)])
+        compute = ModelCompute.of_request(party, record, wanted, keep=False)
+        shown = rows([*terms_in(record, wanted), *compute.terms(), *history_of(wanted, record)])
         return [*(document(wanted, shown).items() if plain else shown)]
 
     record = party.follower(own=False).update()
@@ -580,7 +615,7 @@ def show(party: Party, target: str, *, plain: bool = False) -> list[tuple[str, o
     waiting = inbox.Inbox(record)
     with contextlib.suppress(MythosError):  # grants can be shown without an inbox, as from a mirror
         waiting = inbox.read(party, record)
-    leaf = names.grant(target, lambda: record, waiting=[(d, r.model) for d, r in waiting.requests.items()])
+    leaf = names.grant(target, lambda: record, waiting=waiting.names())
     if wanted := waiting.requests.get(leaf):
         answers = waiting.answers_to_request(wanted)
         declined = "; ".join(f"{name}: {no.reason!r}" for name, no in answers.declined.items())

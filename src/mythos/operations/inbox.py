@@ -96,6 +96,22 @@ class Inbox:
         entries = approvals_of(request, self.record, max(Instant.now(), request.not_before))
         return self._answers(request_digest(request), [self.record.organisation_at(e) for e in entries])
 
+    def is_superseded(self, request: GrantRequest) -> bool:
+        """Whether a request was declined, and the owner has asked again for that model and hub."""
+        if not self.answers_to_request(request).declined:
+            return False
+
+        others = [*self.requests.values(), *(grant.request for _, grant in self.record.all(Grant))]
+        later = (other for other in others if other.not_before > request.not_before)
+        return any((other.model, other.hub) == (request.model, request.hub) for other in later)
+
+    def names(self) -> list[tuple[Digest, str]]:
+        """List the waiting requests with their models' names. A superseded one goes only by its digest."""
+        return [
+            (digest, "" if self.is_superseded(request) else request.model)
+            for digest, request in self.requests.items()
+        ]
+
     def answers_to_root(self, digest: Digest) -> SignatureStatus:
         """Find who has signed a next trust root, and who declined it."""
         envelope = self.roots[digest]
@@ -259,9 +275,10 @@ def request_file(party: Party, target: str, *, or_granted: bool = False) -> Path
         raise InputError(f"there is no file {target}")
 
     record = party.follower().update()
-    requests = dict(read_and_warn(party, record).requests)
-    known = [(digest, request.model) for digest, request in requests.items()]
-    waiting_models = {request.model for request in requests.values()}
+    waiting = read_and_warn(party, record)
+    requests = dict(waiting.requests)
+    known = waiting.names()
+    waiting_models = {name for _, name in known}
     now = Instant.now()
 
     for entry, grant in record.all(Grant) if or_granted else ():

@@ -6,28 +6,27 @@ The log has only the digest of the facts. They reach an approver through the inb
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
-from mythos._base import strict_json
+from mythos.compute.lineage import Graph
 from mythos.custody.approval import Refused, is_named_override, route_objection
 from mythos.custody.record import Record
-from mythos.evidence.canonical_json import mapping
 from mythos.evidence.predicates import Determination, GrantRequest
-from mythos.home.party import Party
-from mythos.operations import inbox, missing_facts
-from mythos.operations.regimes import LegalCase
-from mythos.regimes import Leg, Pack
+from mythos.operations import missing_facts
+from mythos.operations.model_compute import ModelCompute
+from mythos.operations.regimes import LegalCase, legs_of
+from mythos.regimes import Pack
 from mythos.regimes.deployment import CUSTOMERS, customers_in
-from mythos.regimes.report import ACTS, act, document
+from mythos.regimes.report import act, document
 from mythos.regimes.verdict import Verdict, fact_words
 from mythos.texts import Phrase
 from mythos.units import Digest, Instant
 from mythos.wording.request import verdict_sentence
 from mythos.wording.terms import Term, say, translated
 
-_TRANSFERS: Final = {logged: transfer for transfer, logged in ACTS.items()}
+_PRECAUTION: Final = "ANY-UNPUBLISHED-WEIGHTS"
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +38,7 @@ class OwnJudgement:
 
 
 def judge(
-    party: Party, request: GrantRequest, record: Record, law: Pack, *, renewed: Digest | None = None
+    request: GrantRequest, compute: ModelCompute, record: Record, law: Pack, *, renewed: Digest | None = None
 ) -> OwnJudgement:
     """Determine a request's route as of today. Without the owner's facts, the route alone is judged.
 
@@ -48,13 +47,14 @@ def judge(
     if (logged := record.act(request.determination, Determination)) is None:
         return OwnJudgement([], None)  # the request is refused for that already
     owners, now = logged[1], max(Instant.now(), record.time)
-    data = inbox.stated_facts(party, record, owners.facts)
-    facts = None if data is None else mapping(strict_json.loads(data), what="the stated facts")
-    case = missing_facts.for_renewal(_case(facts or {}, owners), renewed, record)
-    own = _determine(case, owners, now, law)
-    # Without the owner's facts, the verdict counts only if the route is barred or the approver has installed
-    # a pack of its own. In the second case the owner could otherwise evade that pack by sending no facts.
-    counts = facts is not None or law.edition is not None or own.barred
+    facts = compute.facts if compute.has_facts else None
+    case = LegalCase(compute.facts, legs_of(owners.legs), compute=compute)
+    own = _determine(missing_facts.for_renewal(case, renewed, record), owners, now, law)
+
+    # Without the owner's facts, the verdict counts only if the route alone stops the weights, or the approver
+    # has installed a pack of its own. The owner could otherwise evade that pack by sending no facts.
+    is_route_stopped = own.barred or _PRECAUTION in own.review
+    counts = facts is not None or law.edition is not None or is_route_stopped
     source = say("law-pack", title=law.edition.title) if law.edition else say("law-shipped")
     verdict = say("own-law", source=source, day=own.on, verdict=verdict_sentence(own, law))
     terms = [Term("law", "law", verdict, warns=Verdict.of(own).kind != "clear")] if counts else []
@@ -67,9 +67,18 @@ def judge(
     )
 
 
-def _case(facts: Mapping[str, Any], owners: Determination) -> LegalCase:
-    legs = tuple(Leg(leg.from_, leg.to, _TRANSFERS.get(leg.act, leg.act)) for leg in owners.legs)
-    return LegalCase(facts, legs)
+def check_compute(request: GrantRequest, compute: ModelCompute, record: Record, law: Pack) -> Refused | None:
+    """Refuse the owner a request that the law stops only because of compute which its determination lacks."""
+    stated_only = ModelCompute(compute.weights, Graph({}, {}), facts=compute.facts)
+    if not compute.has_facts or compute.figure == stated_only.figure:
+        return None
+
+    refused = judge(request, compute, record, law).refused
+    if refused is None or judge(request, stated_only, record, law).refused:
+        return None
+
+    reason = f"{refused.reason}, given the model's compute: {compute.figure.sentence.text('en')}"
+    return replace(refused, reason=f"{reason} Request again with --facts")
 
 
 def _determine(case: LegalCase, owners: Determination, now: Instant, law: Pack) -> Determination:

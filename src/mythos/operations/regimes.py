@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from mythos._base.files import private_folder, write_atomic, write_private
 from mythos.custody.approval import route_objection
@@ -20,6 +20,7 @@ from mythos.evidence.statement import Subject
 from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.regimes import Determination, Leg, Pack
+from mythos.regimes.arrival import with_arrivals
 from mythos.regimes.coverage import ROUTE_FACTS
 from mythos.regimes.deployment import (
     CUSTOMERS,
@@ -31,11 +32,14 @@ from mythos.regimes.deployment import (
 from mythos.regimes.determine import excusing, read_route
 from mythos.regimes.pack import load
 from mythos.regimes.picture import draw
-from mythos.regimes.report import act, document
+from mythos.regimes.report import ACTS, act, document
 from mythos.regimes.shape import read
 from mythos.regimes.sweep import Change, Row, changed_outcomes, own_compute, sweep
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant
+
+if TYPE_CHECKING:
+    from mythos.operations.model_compute import ModelCompute
 
 _LOG = logging.getLogger(__name__)
 _BESIDE_FACTS: Final = frozenset({"name", "licence", "source", "route", "facts", CUSTOMERS})
@@ -47,13 +51,16 @@ _TEMPLATE_DAYS: Final = 366
 class LegalCase:
     """The stated facts of a case, and its route as legs (transfers from one country to another), if any.
 
-    `excused` are the missing facts that a renewal may do without; see `missing_facts`.
+    `excused` are the missing facts that a renewal may do without; see `missing_facts`. A case has `compute`
+    if it is about logged weights, for a grant. Its rules then judge the largest figure that is known of those
+    weights, and the weights reach the hub whatever the typed route says.
     """
 
     facts: Mapping[str, Any]
     legs: tuple[Leg, ...] = ()
     name: str = ""
     excused: frozenset[str] = frozenset()
+    compute: ModelCompute | None = None
 
     @property
     def route(self) -> tuple[Leg, ...]:
@@ -62,7 +69,11 @@ class LegalCase:
 
     def determine(self, on: date, pack: Pack) -> Determination:
         """Evaluate the pack on a day for the route, and for the serving that its weights are sent for."""
-        return excusing(determine_case(self.legs, self.facts, on, pack), self.excused)
+        legs = self.legs
+        if self.compute is not None:
+            legs = with_arrivals(self.route, self.facts, pack)
+            pack = self.compute.bind(pack)
+        return excusing(determine_case(legs, self.facts, on, pack), self.excused)
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +84,12 @@ class LoggedDetermination:
     digest: str
     document: str
     path: str
+
+
+def legs_of(logged: Iterable[predicates.Leg]) -> tuple[Leg, ...]:
+    """Return the route of a logged determination or of a request, as the rules read it."""
+    transfers = {logged_as: transfer for transfer, logged_as in ACTS.items()}
+    return tuple(Leg(leg.from_, leg.to, transfers.get(leg.act, leg.act)) for leg in logged)
 
 
 def read_question(path: Path, route: str | None = None) -> LegalCase:
@@ -105,6 +122,8 @@ def answer(question: LegalCase, on: date, pack: Pack) -> dict[str, Any]:
     for contradiction in determination.contradictions:
         _LOG.warning("the facts contradict each other: %s", contradiction)
     body = document(determination, Digest.of(canonical(dict(question.facts))))
+    if question.compute is not None:
+        body["compute"] = question.compute.figure.to_dict()
     return body | ({"edition": pack.edition.to_dict()} if pack.edition else {})
 
 

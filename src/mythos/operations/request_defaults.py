@@ -17,8 +17,7 @@ from mythos.home import names
 from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.operations import grants, inbox, missing_facts, regimes
-from mythos.regimes import Leg
-from mythos.regimes.report import ACTS
+from mythos.operations.model_compute import about_weights
 from mythos.units import Digest, Instant
 
 
@@ -57,6 +56,7 @@ def complete(
 
     if "determination" not in terms:
         case = regimes.read_question(facts) if facts else _earlier_case(party, record, old, model)
+        case = about_weights(party, record, case, model.digest)
         if old and old.weights == model.digest:
             # Until today's determination is logged, the old one stands in for it.
             draft = grants.successor_terms(old, {**terms, "determination": str(old.determination)}, reset)
@@ -120,6 +120,5 @@ def _earlier_case(
         raise InputError(f"the facts of the earlier grant are not in {party.home.path}", advice=advice)
 
     case = regimes.LegalCase(strict_json.loads(stated), name=old.model)
-    transfers = {logged_as: transfer for transfer, logged_as in ACTS.items()}
-    legs = tuple(Leg(leg.from_, leg.to, transfers.get(leg.act, leg.act)) for leg in old.legs)
+    legs = regimes.legs_of(old.legs)
     return case if case.route == legs else regimes.LegalCase(case.facts, legs, old.model)

@@ -14,7 +14,7 @@ from mythos.regimes.derived import DERIVED
 from mythos.regimes.determine import determine_route, evaluate, read_route, without_defaults
 from mythos.regimes.facts import Facts
 from mythos.regimes.instrument import Instrument
-from mythos.regimes.pack import Pack, load
+from mythos.regimes.pack import Pack, load, with_terms
 from mythos.regimes.shape import read, wrong
 
 Day = date
@@ -104,6 +104,7 @@ def check(document: Any, pack: Pack, where: str = "cases") -> dict[str, Any]:
 
     An instrument that is not known, an outcome that does not exist and wrong facts fail; nothing is skipped.
     """
+    pack = with_terms(pack)
     checked, failed = 0, list[Failure]()
     for question in questions(document, where):
         wanted = [(expected.instrument, expected.outcome) for expected in question.expect]
@@ -151,7 +152,7 @@ def lint(folder: Path, pack: Pack) -> list[str]:
     Raises:
         RegimeError: a file is wrong.
     """
-    combined = pack.with_folder(folder)
+    combined = with_terms(pack.with_folder(folder))
     files = {path.name: load(path) for path in sorted((folder / "cases").glob("*.yaml"))}
     problems = [
         f"{one['case']}: {one['instrument']} is {one['got']}, expected {one['expected']}"

@@ -67,8 +67,12 @@ class Deployment:
     customers: Sequence[Customer] = ()
 
     def weights(self, origin: str) -> Leg:
-        """The leg that brings the weights to the operator. No customer's data travels on it."""
-        return Leg(origin, self.country, "weights", {**self._stated, "foreign_third_party": False})
+        """The leg that brings the weights to the operator. No customer's data travels on it.
+
+        `origin` is empty if nobody has said where they come from.
+        """
+        unknown = {} if origin else {"origin": None}
+        return Leg(origin, self.country, "weights", {**self._stated, "foreign_third_party": False, **unknown})
 
     def chips(self, origin: str) -> Leg:
         """The leg that brings the chips to the operator. No customer's data travels on it."""

@@ -217,6 +217,14 @@ def data_destination(facts: Facts, given: RuleParameters) -> Seen:
     return facts[end].made_of((end, str(facts[end])))
 
 
+def crosses_border(facts: Facts, _: RuleParameters) -> Seen:
+    """Whether a leg ends in another country than the one in which it begins."""
+    origin, dest = facts["origin"], facts["dest"]
+    if not (origin.known and dest.known):
+        return Seen.unknown(*origin.needs, *dest.needs)
+    return Seen.of(origin.low != dest.low, ("origin", str(origin)), ("dest", str(dest)))
+
+
 def primarily_biological(facts: Facts, _: RuleParameters) -> Seen:
     """Whether training used primarily biological sequence data; E.O. 14110 leaves "primarily" open."""
     share = facts["bio_share"]
@@ -261,6 +269,7 @@ DERIVED: Final[Mapping[str, DerivedFact]] = {
         "boolean", ("recipient_hq_d5", "recipient_hq"), headquartered_in, ("countries",)
     ),
     "data_destination": DerivedFact("country", ("transfer", "origin", "dest"), data_destination, ("home",)),
+    "crosses_border": DerivedFact("boolean", ("origin", "dest"), crosses_border),
     "primarily_biological": DerivedFact("boolean", ("primarily_bio", "bio_share"), primarily_biological),
     "subject_of_question": DerivedFact("text", (*TRAINING, *CLUSTER), subject_of_question),
 }

@@ -26,6 +26,7 @@ from mythos.regimes.instrument import (
     Outcome,
     covers,
 )
+from mythos.regimes.largest import ADJUST
 from mythos.regimes.pack import Pack
 from mythos.regimes.scalar import Scalar, text
 from mythos.regimes.truth import Comparator, Held, Seen, all_of, any_of, compare, unsettled
@@ -487,7 +488,9 @@ class _Trace:
         return compare(actual, cast("Comparator", leaf.comparator), against), actual, against
 
     def _lookup(self, name: str, given: Mapping[str, Any]) -> Seen:
-        return DERIVED[name].function(self.facts, given) if name in DERIVED else self.facts[name]
+        seen = DERIVED[name].function(self.facts, given) if name in DERIVED else self.facts[name]
+        adjust = given.get(ADJUST, {}).get(name)
+        return adjust(seen) if adjust else seen
 
     def may_hold(self, condition: Condition | None) -> bool:
         """Whether a condition is true or unknown. Adds nothing to the trace."""

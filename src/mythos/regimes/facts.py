@@ -19,6 +19,9 @@ COUNTRIES: Final = frozenset(
     if not line.startswith("#")
     for code in line.split()
 )
+TERM_PREFIX: Final = "request."
+"""The start of the names of a request's terms, which are computed and never stated; see `terms`."""
+
 _MAX_TEXT_LENGTH: Final = 200
 _BOOLEANS: Final = {"TRUE": True, "True": True, "FALSE": False, "False": False}  # as spreadsheets write them
 
@@ -85,7 +88,18 @@ class Facts:
 
     @classmethod
     def parse(cls, stated: Mapping[str, object], vocabulary: Mapping[str, FactType]) -> Facts:
-        """Parse every fact by its type; names ending in `_note` are comments."""
+        """Parse every fact by its type; names ending in `_note` are comments.
+
+        Raises:
+            InputError: a fact is wrong, or is a term of a request that the vocabulary does not admit.
+        """
+        if terms := [name for name in stated if name.startswith(TERM_PREFIX) and name not in vocabulary]:
+            raise InputError(
+                f"{', '.join(terms)} cannot be stated as a fact",
+                advice=f"Mythos computes the facts named {TERM_PREFIX}* from the request. Remove it, and "
+                "set the term with an option of `mythos grant request`.",
+            )
+
         names = [name for name in stated if not name.endswith("_note")]
         parsed = {name: vocabulary[name].parse(stated[name], name) for name in names if name in vocabulary}
         strangers = tuple(sorted(name for name in names if name not in vocabulary))

@@ -22,9 +22,10 @@ from typing import Any, Final, Literal, cast
 
 from mythos.errors import InputError
 from mythos.regimes.derived import DERIVED
-from mythos.regimes.facts import FactType
+from mythos.regimes.facts import TERM_PREFIX, FactType
 from mythos.regimes.scalar import Scalar, number
 from mythos.regimes.shape import located, read, wrong
+from mythos.regimes.terms import TERMS
 from mythos.regimes.truth import Comparator
 
 Kind = Literal["scope", "exclusion", "threshold", "transition", "review"]
@@ -241,7 +242,10 @@ def parse(
         RegimeError: a missing, unknown or wrong field, overlapping intervals, an unknown fact or list.
     """
     raw: Instrument = read(Instrument, document, where)
-    known = {**vocabulary, **raw.facts}
+    if reserved := [name for name in raw.facts if name.startswith(TERM_PREFIX)]:
+        raise wrong(f"{where}.facts", f"names that do not begin with {TERM_PREFIX!r}", reserved)
+
+    known = {**vocabulary, **TERMS, **raw.facts}
     if not _ID.match(raw.id):
         raise wrong(f"{where}.id", "3 to 64 letters, digits, dots and hyphens", raw.id)
     kinds = [ORDER.index(clause.kind) for clause in raw.clauses]
@@ -301,6 +305,8 @@ def _typed(  # noqa: C901
             ),
         )
     fact, comparator = condition.fact, condition.comparator
+    if fact.startswith(TERM_PREFIX) and fact not in TERMS:
+        raise wrong(f"{where}.fact", f"one of {', '.join(TERMS)}", fact)
     if fact not in known and fact not in DERIVED:
         raise wrong(
             f"{where}.fact", "a fact of the vocabulary, of `facts:` in this file, or a derived one", fact

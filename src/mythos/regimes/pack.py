@@ -16,6 +16,7 @@ from mythos.regimes.coverage import SUBJECTS, Examined, LawTrigger
 from mythos.regimes.facts import COUNTRIES, FactType
 from mythos.regimes.instrument import Instrument, parse
 from mythos.regimes.shape import located, read, wrong
+from mythos.regimes.terms import TERMS
 from mythos.units import Digest, Instant
 
 HERE: Final = Path(__file__).parent
@@ -156,6 +157,11 @@ class Pack:
         return self.with_files(files, user=True)
 
 
+def with_terms(pack: Pack) -> Pack:
+    """Return a pack that admits the terms of a request as facts: for an approver, or for test cases."""
+    return replace(pack, vocabulary={**pack.vocabulary, **TERMS})
+
+
 def load(path: Path) -> Any:
     """Read one YAML document, keeping numbers and dates as text.
 
@@ -212,6 +218,13 @@ def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
             raise wrong(f"places.yaml: {name}.codes", "ISO 3166-1 alpha-2 codes", unknown)
     base = replace(base, places={**base.places, **places})
     rules = {file: base.read(_loads(data, file), file) for file, data in sorted(records.items())}
+    for file, rule in rules.items():
+        if terms := sorted(rule.reads() & TERMS.keys()):
+            raise RegimeError(
+                f"{file} reads {', '.join(terms)}, but a pack is applied before there is a request",
+                advice="Put this rule into the folder `rules` beside an approver's keys.",
+            )
+
     known = {rule.id: rule for rule in base.instruments}
     accepted = [
         file for file, rule in rules.items() if rule.verified_to >= known.get(rule.id, rule).verified_to

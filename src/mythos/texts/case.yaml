@@ -3,6 +3,24 @@ kicker: {en: "An imaginary case, judged by the rules as they stood", ja: "架空
 sentence:
   en: "A developer in the United States wants a hub in {site} to run a closed model trained with {operations} operations, for companies owned in {owners}."
   ja: "米国の開発者が、{operations}回の演算で学習した非公開モデルを{site}のハブで動かし、{owners}の資本の企業に提供したい。"
+regulator: {en: "the regulator", ja: "規制当局"}
+policy: {en: "What a regulator could demand", ja: "規制当局が課しうる条件"}
+policy-above: {en: "Above {n} operations: declined without safeguards.", ja: "演算 {n} 回を超えるため、安全措置がなければ却下。"}
+policy-above-says: {en: "The request needs these {n}:", ja: "申請には次の {n} 項目が必要です。"}
+policy-below: {en: "Not above {n} operations: no safeguards are demanded.", ja: "演算 {n} 回を超えないため、安全措置は不要。"}
+policy-below-says: {en: "An ordinary request can be approved.", ja: "通常の申請で承認できます。"}
+policy-note: {en: "This is the manual's example of an approver's own rule, with the threshold of the US order of 2023. It is a policy, and not the law. Change the operations above to cross the threshold.", ja: "マニュアルにある承認者の規則の例で、閾値は 2023 年の米国大統領令のものです。方針の例であり、法令ではありません。上の演算数を変えると、条件が変わります。"}
+law: {en: "What the real law said", ja: "実際の法令"}
+law-none: {en: "No US rule looked at a model's training compute yet.", ja: "モデルの学習計算量に着目した米国の規則は、まだありませんでした。"}
+law-order: {en: "A US executive order made developers report models above {n} operations, but blocked no export.", ja: "米国大統領令は演算 {n} 回を超えるモデルの報告を開発者に求めましたが、輸出は止めませんでした。"}
+law-pending: {en: "A US rule required a licence to export closed weights from {n} operations on, but compliance was not due yet.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めましたが、遵守日はまだ来ていませんでした。"}
+law-unenforced: {en: "A US rule required a licence to export closed weights from {n} operations on, but it was not enforced.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めていましたが、執行されませんでした。"}
+law-licence: {en: "A US rule requires a licence to export closed weights from {n} operations on.", ja: "米国の規則は、演算 {n} 回以上の非公開の重みの輸出に許可を求めています。"}
+law-rescinded: {en: "The US licence for weights from {n} operations on is rescinded, so compute brings duties such as reports, and no US bar on export.", ja: "演算 {n} 回以上の重みに対する米国の許可制は撤回されました。計算量によって報告などの義務は生じますが、計算量を理由とする米国の輸出制限はありません。"}
+revocation: {en: "The revocation", ja: "許諾の取消し"}
+revocation-says: {en: "The regulator can take its approval back, alone and at any time. The hub then stops answering everybody, and wipes the weights. Run this as the regulator, in a second terminal, with the same --home if you gave one:", ja: "規制当局は、いつでも単独で承認を取り消せます。ハブは全員への応答を止め、重みを消去します。別のターミナルで、規制当局として次を実行します(--home を指定した場合は同じものを付けます)。"}
+revocation-stopped: {en: "The hub is not serving the model now.", ja: "ハブは現在、モデルを提供していません。"}
+revocation-life: {en: "The model's life shows every signed step, up to the revocation.", ja: "ライフサイクルのページに、取消しまでの署名済みの経過が表示されます。"}
 site: {en: "City of the hub", ja: "ハブの都市"}
 operations: {en: "Operations of training", ja: "学習の演算数"}
 owners: {en: "Where the customers' companies are owned", ja: "顧客企業の親会社の国"}

@@ -78,6 +78,8 @@ reviews:
   restricted-use: {en: "asset freezes, and weapons controls other than those of the United States and Japan, were not read", ja: "資産凍結の規定と、日米以外の兵器関連規制は未確認"}
   sanctioned-control: {en: "sanctions can reach a company abroad that is owned or controlled from such a country; only the rules on Iran and Cuba were read", ja: "制裁は対象国から所有・支配される国外の企業にも及びうる。確認したのはイランとキューバの規則のみ"}
   sanctioned-country: {en: "the sanctions of the UN and of other countries, and those on nationals and governments abroad, were not read", ja: "国連・他国の制裁と、国外の国民・政府に対する制裁は未確認"}
+  unpublished-weights: {en: "this is a precaution and not a law: weights cannot be called back from a country under a US arms embargo, and not every control on them was examined", ja: "法令ではなく予防措置である。米国の武器禁輸対象国に渡った重みは取り戻せず、重みに対する規制のすべてを調査したわけではない"}
+  logged-count: {en: "the logged count of compute lies on both sides of the threshold", ja: "ログの計算量には幅があり、閾値を超えるかどうか確定しない"}
   venezuela: {en: "a company that the Government of Venezuela owns or controls is blocked even if it is on no list; private companies are not", ja: "ベネズエラ政府が所有・支配する企業は、リストに掲載がなくても資産凍結の対象となる。民間企業は対象外"}
   intangible: {en: "intangible transfers are reached by list and end use; the text was not read", ja: "無形移転は品目表と最終用途で規制されるが、条文は未確認"}
   catalogue: {en: "the catalogue has algorithm entries; its text was not read", ja: "目録にはアルゴリズムの項目があるが、本文は未確認"}

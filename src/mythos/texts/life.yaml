@@ -19,6 +19,7 @@ lease: {en: "Lease", ja: "リース"}
 waits: {en: "Waits for {who}", ja: "{who}の対応待ち"}
 later: {en: "Later", ja: "この後"}
 times: {en: "{n} times", ja: "{n}回"}
+because: {en: "Reason: {reason}", ja: "理由: {reason}"}
 owner: {en: "the owner", ja: "所有者"}
 approvers: {en: "the approvers", ja: "承認者"}
 host: {en: "the host", ja: "ホスト"}

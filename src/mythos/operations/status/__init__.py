@@ -35,7 +35,7 @@ from mythos.home.peers import Peers, find_peers
 from mythos.home.services import ServiceStart, last_starts
 from mythos.home.settings import HomeSettings, read_settings
 from mythos.operations import trust
-from mythos.operations.status import duties, own_services, services
+from mythos.operations.status import duties, own_rules, own_services, services
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey, last_read
 from mythos.units import Bytes, Instant
@@ -94,6 +94,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
         _examine_unwitnessed_root(report, survey, log_status)
 
     duties.examine(report, survey, is_log_reachable=is_log_reachable)
+    own_rules.examine(report, survey)
     _examine_files(report, survey, settings)
     _examine_backup(report, survey)
 

@@ -190,6 +190,9 @@ def _examine_requests(report: Status, survey: Survey, waiting: inbox.Inbox) -> N
     ]
 
     for digest, request in waiting.requests.items():
+        if waiting.is_superseded(request):
+            continue
+
         answers = waiting.answers_to_request(request)
         for name, organisation in approvers.items():
             if organisation not in (*answers.signed, *answers.declined):
@@ -204,6 +207,12 @@ def _examine_requests(report: Status, survey: Survey, waiting: inbox.Inbox) -> N
                 f"the request to grant {request.model} to {request.hub.name} is approved. "
                 f"Issue it: mythos grant issue {short(str(digest))}",
                 code="request_approved",
+            )
+        elif owners and answers.declined:
+            reasons = " ".join(f"{name}: {decline.reason!r}" for name, decline in answers.declined.items())
+            report.warn(
+                f"the request to grant {request.model} to {request.hub.name} was declined by {reasons}",
+                code="request_declined",
             )
 
 

@@ -8,8 +8,8 @@ grant starts from the terms of the previous one, and a renewal replaces that one
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
-from dataclasses import dataclass, fields, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,6 +21,7 @@ from mythos.errors import GrantError
 from mythos.evidence.predicates import Determination, Grant, GrantRequest, Recipe
 from mythos.home.hubs import grant_in_use, version_in_use
 from mythos.home.names import short
+from mythos.home.party import Party
 from mythos.home.settings import FILE, read_settings
 from mythos.hub.backends.renewal import has_same_terms
 from mythos.operations import grants, inbox, missing_facts, sealing
@@ -36,6 +37,7 @@ from mythos.operations.up.law import (
     log_determination,
 )
 from mythos.units import Bytes, Digest, Instant
+from mythos.wording.terms import duration
 
 SOON: Final = 3600.0
 """A grant that ends within this many seconds is due for renewal."""
@@ -47,7 +49,7 @@ WILL_RENEW: Final = "`mythos up` will renew it in its last hour"
 """The end of the notice about a grant for which nobody has to act."""
 
 _TAKE_SECONDS: Final = 20  # short, because the wait blocks the monitor; its next check tries again
-_DEFAULTS: Final = {field.name: field.default for field in fields(grants.Terms)}
+_DEFAULTS: Final = {term.name: term.default for term in fields(grants.Terms)}
 
 
 def seal(journal: Journal, weights: str) -> None:
@@ -105,6 +107,7 @@ class GrantManager:
     Attributes:
         started_with: the grant on the hub's command line.
         recipe: the recipe file for the grant, if the engine is an unmodified server such as vLLM.
+        first_terms: what a home's first request asks for beyond the defaults, as fields of `grants.Terms`.
     """
 
     journal: Journal
@@ -113,6 +116,7 @@ class GrantManager:
     facts: LegalFacts
     started_with: Digest | None = None
     recipe: Path | None = None
+    first_terms: Mapping[str, Any] = field(default_factory=dict[str, Any])
 
     @property
     def _journal_entry(self) -> dict[str, Any]:
@@ -121,6 +125,18 @@ class GrantManager:
     @property
     def _request_file(self) -> Path:
         return private_folder(self.journal.home.party("owner") / "requests") / f"{self.weights[7:23]}.json"
+
+    def determine(self, *, asked: bool) -> Determination:
+        """Step 4: apply the law, and stop here if it objects to a grant that this start has to request.
+
+        A grant in force stays valid whatever the law says today, so a start that reuses one goes on.
+        """
+
+        def check(law: Determination) -> None:
+            if asked or not self._journal_entry:
+                self._override(law, None if asked else self._predecessor())
+
+        return determine(self.journal, self.facts, check)
 
     def obtain(
         self, law: Determination, *, asked: bool, chosen: bool = False, chose_engine: bool = False
@@ -183,11 +199,14 @@ class GrantManager:
 
     def _facts_for_renewal(self, held: CurrentGrant) -> LegalFacts:
         """Return the stated facts, with those that the next grant may lack because it only renews `held`."""
-        if self.facts.file is None or self._egress_changed():
-            return self.facts
+        record = self.view.update()
+        with Party(self.journal.home, "owner") as owner:
+            facts = self.facts.with_compute(owner, record, self.weights)
+        if facts.file is None or self._egress_changed():
+            return facts
 
-        case = missing_facts.for_renewal(self.facts.case(), held.leaf, self.view.update())
-        return replace(self.facts, excused=case.excused)
+        case = missing_facts.for_renewal(facts.case(), held.leaf, record)
+        return replace(facts, excused=case.excused)
 
     def _warn_of_excused(self, facts: LegalFacts) -> None:
         if facts.excused:
@@ -334,6 +353,27 @@ class GrantManager:
         A grant for another engine `continues` the current one but does not replace it, since the old engine
         must go on serving if the new one fails to load.
         """
+        egress = read_settings(self.journal.home).egress
+        replaced = continues if replaces else None
+        self.request(law, self._request_file, before, asked=asked, new=new, replaces=replaced)
+
+        for name in APPROVERS:
+            self.approve_as(name, self._request_file)
+        if continues:  # these approvals would overrule a revocation that came just before them
+            self._refuse_revoked(self.view.update(), continues)
+        self._issue(egress)
+
+    def request(
+        self,
+        law: Determination,
+        file: Path,
+        before: GrantRequest | None = None,
+        *,
+        asked: bool = False,
+        new: bool = False,
+        replaces: Digest | None = None,
+    ) -> None:
+        """Write a request on the terms of the grant `before` it, and send it to the approvers."""
         journal, egress = self.journal, read_settings(self.journal.home).egress
         named: dict[str, Any] = {
             "weights": self.weights,
@@ -344,24 +384,22 @@ class GrantManager:
             "override": self._override(law, None if asked else before),
             "recipe": self.recipe and grants.read_recipe(self.recipe),
             "software_only": not (before and before.hardware),
-            "replaces": str(continues) if replaces else None,
+            "replaces": str(replaces) if replaces else None,
         }
         if before is None or egress != self._applied_egress:
             named["egress"] = egress or _DEFAULTS["egress"]
-        terms = grants.successor_terms(before, named) if before else grants.Terms(**named)
+        terms = grants.successor_terms(before, named) if before else grants.Terms(**named, **self.first_terms)
         if before and before.recipe and (loss := _recipe_loss(before.recipe, terms.recipe)):
             journal.say(f"warning: {loss}")
-        file = self._request_file
         options = [*_options(terms, self.recipe), "--out", str(file), *["--new"] * new]
         with journal.command("owner", "grant", "request", *options) as owner:
             grants.request(owner, terms, file, new=new)
             inbox.send_request(owner, file)
-        for name in APPROVERS:
-            with journal.command(name, "grant", "approve", str(file), "--as", name, "--yes") as approver:
-                grants.approve(approver, grants.review(approver, file))
-        if continues:  # these approvals would overrule a revocation that came just before them
-            self._refuse_revoked(self.view.update(), continues)
-        self._issue(egress)
+
+    def approve_as(self, name: str, file: Path) -> None:
+        """Approve a request as one of the approvers, unless its own rules decline it."""
+        with self.journal.command(name, "grant", "approve", str(file), "--as", name, "--yes") as approver:
+            grants.approve(approver, grants.review(approver, file))
 
     def _issue(self, egress: int | None) -> None:
         with self.journal.command("owner", "grant", "issue", str(self._request_file)) as owner:
@@ -408,6 +446,9 @@ def _summary(held: CurrentGrant) -> str:
         f"granted until {held.until}",
         f"the hub may send {egress_limit(request.egress_bytes_per_day)}",
     ]
+    if request.required_organisations:
+        consenting = " and ".join(request.required_organisations)
+        parts.append(f"each lease lasts {duration(request.lease_seconds).text('en')} and needs {consenting}")
     if request.withheld:
         parts.append(f"it withholds {' and '.join(request.withheld)}")
     if request.parent_tokens_per_day:

@@ -20,9 +20,13 @@ from typing import Any, Final
 from mythos._base import strict_json
 from mythos._base.files import write_atomic
 from mythos.engines.frames import LoadProgress
+from mythos.errors import MythosError
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.home.supervisor import PATIENCE, Supervisor
+
+STORY: Final = "story"
+"""The journal key of a home in which `--case` made the first request; see `story`."""
 
 _OPERATIONS: Final = logging.getLogger("mythos.operations")
 
@@ -38,6 +42,9 @@ class Progress:
 
     def done(self, summary: str, seconds: float, *, in_doubt: bool) -> None:
         """End the step that was begun. It is `in_doubt` if it ran but left something unknown."""
+
+    def failed(self, summary: str) -> None:
+        """End the step that was begun, because somebody or something said no."""
 
     def command(self, argv: Sequence[str], *, service: bool = False) -> None:
         """Show the `mythos` command that does what is being done, or that starts a service."""
@@ -133,17 +140,29 @@ class Journal:
 
     @contextmanager
     def step(self, number: int, title: str) -> Generator[Callable[..., None]]:
-        """Show a step as it runs: its commands, its duration and a one-line result."""
+        """Show a step as it runs: its commands, its duration and a one-line result.
+
+        A step has no tick if it raises an error, or if its result is that a request was `declined`.
+        """
         started = time.monotonic()
         self.progress.step(number, title)
-        results = [("", False)]
+        results = [("", False, False)]
 
-        def result(summary: str, *, in_doubt: bool = False) -> None:
-            results.append((summary, in_doubt))
+        def result(summary: str, *, in_doubt: bool = False, declined: bool = False) -> None:
+            results.append((summary, in_doubt, declined))
 
-        yield result
-        summary, in_doubt = results[-1]
-        self.progress.done(summary, time.monotonic() - started, in_doubt=in_doubt)
+        try:
+            yield result
+        except MythosError:
+            if summary := results[-1][0]:
+                self.progress.failed(summary)
+            raise
+
+        summary, in_doubt, declined = results[-1]
+        if declined:
+            self.progress.failed(summary)
+        else:
+            self.progress.done(summary, time.monotonic() - started, in_doubt=in_doubt)
 
 
 def sealed_folder(home: Home, weights: str) -> Path:

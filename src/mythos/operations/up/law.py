@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 from typing import Final
 
 from mythos.custody.approval import route_objection
+from mythos.custody.record import Record
 from mythos.errors import GrantError
 from mythos.evidence.predicates import Determination
 from mythos.evidence.statement import Subject
 from mythos.home.law import law_of
 from mythos.home.layout import Home
+from mythos.home.party import Party
 from mythos.home.settings import FILE
 from mythos.operations import regimes
+from mythos.operations.model_compute import ModelCompute, newest_record
 from mythos.operations.up.journal import Journal
-from mythos.regimes import Leg
+from mythos.regimes import Leg, Pack
 from mythos.regimes.report import act
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant
@@ -33,17 +37,27 @@ class LegalFacts:
         file: the file of facts. Without one this is a trial, in which the weights stay on this machine.
         country: where the hub is, if that is known.
         excused: the missing facts that the renewal of a grant may do without.
+        compute: what the log says of the model's compute, once `with_compute` has read it.
     """
 
     file: Path | None
     country: str | None = None
     excused: frozenset[str] = frozenset()
+    compute: ModelCompute | None = None
 
     def case(self) -> regimes.LegalCase:
         """Read the facts and the route."""
         if self.file:
-            return replace(regimes.read_question(self.file), excused=self.excused)
-        return regimes.LegalCase({}, (Leg(self.country, self.country, "weights"),) if self.country else ())
+            case = replace(regimes.read_question(self.file), excused=self.excused)
+        else:
+            case = regimes.LegalCase(
+                {}, (Leg(self.country, self.country, "weights"),) if self.country else ()
+            )
+        return replace(case, compute=self.compute and replace(self.compute, facts=case.facts))
+
+    def with_compute(self, owner: Party, record: Record, weights: str) -> LegalFacts:
+        """Return these facts together with what the log says of the compute of some weights."""
+        return replace(self, compute=ModelCompute.read(owner, record, Digest.parse(weights), {}))
 
     def hub_countries(self) -> list[str]:
         """List where the route allows a hub: where the weights go, or else where the answers come from."""
@@ -56,12 +70,19 @@ class LegalFacts:
         return act(regimes.answer(case, day, law_of(home)), case.route, Instant.now())
 
 
-def determine(journal: Journal, facts: LegalFacts) -> Determination:
-    """Step 4: log which rules apply today to the model that the home serves."""
+def determine(
+    journal: Journal, facts: LegalFacts, check: Callable[[Determination], object] = lambda _law: None
+) -> Determination:
+    """Step 4: log which rules apply today to the model that the home serves.
+
+    `check` raises an error if the result stops the run, so that the step fails and nothing follows it.
+    """
     with journal.step(4, "Determination") as result:
         law = log_determination(journal, facts)
         in_doubt = Verdict.of(law).kind != "clear" or Verdict.of(law).law_warns
-        result(_summary(law) if facts.file else _summary_of_trial(facts), in_doubt=in_doubt)
+        summary = _summary(law, law_of(journal.home)) if facts.file else _summary_of_trial(facts)
+        result(summary, in_doubt=in_doubt)
+        check(law)
     return law
 
 
@@ -70,7 +91,10 @@ def log_determination(journal: Journal, facts: LegalFacts) -> Determination:
     serving = journal.notes["serving"]
     now = Instant.now()
     today = now.datetime.date()
-    case = facts.case()
+
+    with Party(journal.home, "owner") as owner:
+        record = newest_record(owner)
+        case = facts.with_compute(owner, record, serving["weights"]).case()
     body = regimes.answer(case, today, law_of(journal.home))  # this warns of misspelt facts
 
     argv = ["regimes", "determine", str(facts.file or "/dev/null"), "--on", str(today), "--append"]
@@ -79,16 +103,16 @@ def log_determination(journal: Journal, facts: LegalFacts) -> Determination:
         argv += ["--route", f"{facts.country}:{facts.country}:weights"]
     with journal.command("owner", *argv) as owner:
         subject = Subject(serving["name"], Digest.parse(serving["weights"]))
-        logged = regimes.append(owner, case, body, subject, owner.follower(own=False).update())
+        logged = regimes.append(owner, case, body, subject, record)
 
     journal.keep("determination", {"index": logged.index})
     return act(body, case.route, now)
 
 
-def _summary(law: Determination) -> str:
+def _summary(law: Determination, pack: Pack) -> str:
     route = ", ".join(f"{leg.from_} to {leg.to}" for leg in law.legs) or "no stated route"
     verdict = Verdict.of(law)
-    return f"{route} on {law.on}: {verdict.summary('en')} {verdict.law_line('en')}"
+    return f"{route} on {law.on}: {verdict.summary('en', pack)} {verdict.law_line('en')}"
 
 
 def _summary_of_trial(facts: LegalFacts) -> str:

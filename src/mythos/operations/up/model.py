@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_json, strict_yaml
-from mythos._base.files import private_folder, write_atomic
 from mythos.custody.plaintext import plain_files
 from mythos.custody.seal import check_limits, check_room
 from mythos.engines.libraries import TRANSFORMERS, library_for, refuse_quantised
@@ -15,7 +14,9 @@ from mythos.errors import InputError
 from mythos.evidence.statement import Subject
 from mythos.home.supervisor import run
 from mythos.operations import compute, models
+from mythos.operations.model_compute import ModelCompute, newest_record
 from mythos.operations.up.journal import Journal
+from mythos.operations.up.law import LegalFacts
 from mythos.units import Bytes, Digest
 from mythos.weights import format_of, identify, resolve
 from mythos.weights.manifest import model_files, real_path
@@ -27,7 +28,7 @@ TINY: Final = "tiny"
 
 
 def register_model(journal: Journal, model: str) -> str:
-    """Steps 1 to 3: fetch the model, and log its identity and its compute. Return the weights' digest."""
+    """Steps 1 and 2: fetch the model, and log its identity. Return the weights' digest."""
     preset = _preset(model)
     with journal.step(1, "Model") as result:
         details = _train(journal) if model == TINY else _current_files(journal, model)
@@ -38,19 +39,23 @@ def register_model(journal: Journal, model: str) -> str:
         weights: str = journal.once(f"identity {details['weights']}", identify_it)["weights"]
         journal.keep("serving", {"weights": weights, "name": name, "path": details["path"]})
         result(f"the weights are named {weights[:26]}… from here on")
-    with journal.step(3, "Compute") as result:
-        if model == TINY:
-            result(f"{details['said']}; executed {details['executed']}")
-        elif preset:
-            figure = journal.once(f"compute {weights}", lambda: _declare(journal, weights, name, model))
-            result(f"{figure['flop']} FLOP, {figure['method']} by others, not measured here")
-        else:
-            with journal.command("owner", "compute", "lineage", weights) as owner:
-                known = compute.lineage(owner, weights)
-            unknown = "unknown, and reported as such: see `mythos compute declare --help`"
-            spent = f"{known['total']} FLOP, including the models that it was derived from"
-            result(spent if known["complete"] else unknown, in_doubt=not known["complete"])
     return weights
+
+
+def show_compute(journal: Journal, model: str, facts: LegalFacts) -> None:
+    """Step 3: log a shipped model's published compute, and say the figure that the approvers will judge."""
+    weights, name = journal.notes["serving"]["weights"], journal.notes["serving"]["name"]
+    with journal.step(3, "Compute") as result:
+        if model != TINY and _preset(model):
+            journal.once(f"compute {weights}", lambda: _declare(journal, weights, name, model))
+
+        with journal.command("owner", "compute", "lineage", weights) as owner:
+            known = ModelCompute.read(owner, newest_record(owner), Digest.parse(weights), facts.case().facts)
+
+        sentences = [term.sentence.text("en") for term in known.terms()]
+        if known.figure.source == "unknown":
+            sentences.append("See: mythos compute declare --help")
+        result(" ".join(sentences), in_doubt=any(term.warns for term in known.terms()))
 
 
 def fetch(journal: Journal, model: str) -> dict[str, Any]:
@@ -153,15 +158,3 @@ def preset_file(model: str) -> Path | None:
     """Return the legal facts that are shipped for a model. A model of one's own has none."""
     path = PRESETS / f"{model}.yaml"
     return path if "/" not in model and path.exists() else None
-
-
-def facts_file(journal: Journal, model: str, given: Path | None) -> Path | None:
-    """Return the file of legal facts about a registered model: the given one, or else the shipped one."""
-    path = given or preset_file(model)
-    if given or path is None or model != TINY:
-        return path
-    counted = private_folder(journal.home.party("owner") / "facts") / path.name
-    executed = journal.notes["model tiny"]["executed"]
-    lines = f"  ops: {executed}\n  flop: {executed}\n"
-    write_atomic(counted, path.read_bytes() + lines.encode())
-    return counted

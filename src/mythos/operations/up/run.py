@@ -18,7 +18,7 @@ from mythos._base import proxy
 from mythos.custody import Record
 from mythos.errors import InputError, MythosError
 from mythos.evidence.client import LogClient
-from mythos.evidence.predicates import Grant
+from mythos.evidence.predicates import Determination, Grant
 from mythos.home.clock import check_clock
 from mythos.home.hubs import forget_version, last_start, version_in_use
 from mythos.home.layout import Home
@@ -29,9 +29,9 @@ from mythos.operations.up.choose import choose_model
 from mythos.operations.up.engine import ENGINE_SETTINGS, choose_engine
 from mythos.operations.up.grant import GrantManager, seal
 from mythos.operations.up.hub import as_options, hub_options, start_directives, start_hub
-from mythos.operations.up.journal import Journal, Progress
-from mythos.operations.up.law import LegalFacts, choose_override, determine
-from mythos.operations.up.model import facts_file, register_model
+from mythos.operations.up.journal import STORY, Journal, Progress
+from mythos.operations.up.law import LegalFacts, choose_override
+from mythos.operations.up.model import preset_file, register_model, show_compute
 from mythos.operations.up.monitor import VERSION_SWITCH, Monitor
 from mythos.operations.up.parties import hub_country, move_hub, prepare
 from mythos.operations.up.selftest import api_key, ask_and_verify, asking_key
@@ -126,13 +126,15 @@ def running(
         weights = register_model(journal, model)
         if "model" not in given:
             _refuse_return_to_old_model(journal, view.update(), weights)
-        facts = LegalFacts(facts_file(journal, model, settings.facts), country)
-        law = determine(journal, facts)
-        recipe = choose_engine(journal, settings, given)
+        facts = LegalFacts(settings.facts or preset_file(model), country)
+        show_compute(journal, model, facts)
+        grants = GrantManager(journal, weights, view, facts)
+        law = grants.determine(asked=new_grant)
+        grants.recipe = choose_engine(journal, settings, given)
         seal(journal, weights)
-        grants = GrantManager(journal, weights, view, facts, recipe=recipe)
         chose_engine = not ENGINE_SETTINGS.isdisjoint(given)
-        grant = grants.obtain(law, asked=new_grant, chosen="model" in given, chose_engine=chose_engine)
+        with _story_of_the_case(journal, settings, grants, law):
+            grant = grants.obtain(law, asked=new_grant, chosen="model" in given, chose_engine=chose_engine)
         forget_version(home.party("host"))
         is_first = not (home.path / "tenant" / "api.key").exists()
         key = api_key(journal, "api.key", "first", "use")
@@ -153,6 +155,23 @@ def running(
         journal.supervisor.stop()
         shutil.rmtree(home.runtime, ignore_errors=True)
         os.close(home_lock)
+
+
+@contextmanager
+def _story_of_the_case(
+    journal: Journal, settings: HomeSettings, grants: GrantManager, law: Determination
+) -> Generator[None]:
+    """With --case, have a home's first request declined before the block obtains a grant."""
+    if not (settings.case or STORY in journal.notes):
+        yield
+        return
+
+    from mythos.operations.up import story  # the console is slow to import
+
+    if not grants.view.update().all(Grant):
+        story.decline_first_request(journal, grants, law)
+    yield
+    story.record_story(journal, grants.view.update())
 
 
 def settle_country(journal: Journal, settings: HomeSettings, record: Record) -> str | None:

@@ -20,8 +20,8 @@ from mythos.operations.up.engine import ENGINE_SETTINGS, choose_engine
 from mythos.operations.up.grant import CURRENT, GrantManager, seal, take
 from mythos.operations.up.hub import as_options
 from mythos.operations.up.journal import Journal, Progress, sealed_folder
-from mythos.operations.up.law import LegalFacts, determine
-from mythos.operations.up.model import facts_file, register_model
+from mythos.operations.up.law import LegalFacts
+from mythos.operations.up.model import preset_file, register_model, show_compute
 from mythos.operations.up.monitor import VERSION_SWITCH
 from mythos.operations.up.run import remember_options, settle_country
 
@@ -62,11 +62,12 @@ def switch_version(
             country = settle_country(journal, settings, view.update())
             model = settings.model or choose_model(journal, settings)
             weights = register_model(journal, model)
-            facts = LegalFacts(facts_file(journal, model, settings.facts), country)
-            law = determine(journal, facts)
-            recipe = choose_engine(journal, settings, given)
+            facts = LegalFacts(settings.facts or preset_file(model), country)
+            show_compute(journal, model, facts)
+            grants = GrantManager(journal, weights, view, facts)
+            law = grants.determine(asked=new_grant)
+            grants.recipe = choose_engine(journal, settings, given)
             seal(journal, weights)
-            grants = GrantManager(journal, weights, view, facts, recipe=recipe)
             grant = grants.obtain(law, asked=new_grant, chosen="model" in given, chose_engine=True)
         with journal.step(7, "Release and lease") as result:
             take(journal, grant.leaf, sealed=sealed_folder(home, weights))
@@ -79,7 +80,7 @@ def switch_version(
         raise
     finally:
         os.close(handing)
-    paths = {"facts": str(facts.file or ""), "recipe": str(recipe or "")}
+    paths = {"facts": str(facts.file or ""), "recipe": str(grants.recipe or "")}
     journal.keep(VERSION_SWITCH, {"serving": journal.notes["serving"], "grant": str(grant.leaf), **paths})
     remember_options(journal, given)
     return journal.notes["serving"]["name"]

@@ -1,0 +1,232 @@
+"""Bring a model's training compute to a decision: read it from the log, apply the law to it, and describe it.
+
+The owner and each approver do this on their own machines, each from its own view of the log.
+
+    compute = ModelCompute.read(party, record, weights, facts)
+    law = compute.bind(law_of(home))        its rules judge the largest figure
+    compute.terms()                         the figure, and where the sources differ
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cache, cached_property
+from typing import Any, Final, Self
+
+from mythos.compute.figure import ComputeFigure, power
+from mythos.compute.known import KnownCompute
+from mythos.compute.lineage import EVERYTHING, Graph, is_readable
+from mythos.compute.stated import StatedCompute
+from mythos.custody.approval import is_before
+from mythos.custody.record import Record
+from mythos.errors import LogError, QuorumError
+from mythos.evidence.policy import Entry
+from mythos.evidence.predicates import Derivation, Determination, GrantRequest, TrainingCompute
+from mythos.home import names
+from mythos.home.party import Party
+from mythos.operations import stated_figures
+from mythos.operations.regimes import LegalCase
+from mythos.regimes import Counts, Pack, shipped
+from mythos.regimes.facts import Facts
+from mythos.regimes.largest import CountedCompute, with_compute
+from mythos.texts import Phrase, phrase
+from mythos.units import Digest
+from mythos.wording.terms import Term, say
+
+_LOG: Final = logging.getLogger(__name__)
+_ON_SYNTHETIC_DATA: Final = ("synth_share", "synth_published", "gen_published")
+_SHOWN_FIGURES: Final = 5
+
+
+@dataclass(frozen=True)
+class ModelCompute:
+    """What the log and the owner's facts say about the compute of some weights and their ancestors.
+
+    Attributes:
+        logged: the log's figures and derivations.
+        unreadable: the models about which the log has such a statement that cannot be read.
+        earlier: the figures in the facts of all requests for these models.
+        facts: those of the request at hand.
+        has_facts: false if the owner has not sent them to this party.
+    """
+
+    weights: Digest
+    logged: Graph
+    unreadable: frozenset[Digest] = frozenset()
+    earlier: tuple[StatedCompute, ...] = ()
+    facts: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    has_facts: bool = True
+
+    @classmethod
+    def of_request(
+        cls,
+        party: Party,
+        record: Record,
+        request: GrantRequest,
+        *,
+        before: int | None = None,
+        keep: bool = True,
+    ) -> Self:
+        """Like `read`, for a request's weights and the facts behind its determination.
+
+        With `keep`, the party remembers those facts as stated. That is wrong for a request that is not sent.
+        """
+        logged = record.act(request.determination, Determination)
+        facts = stated_figures.facts_of(party, record, logged[1].facts, keep=keep) if logged else None
+
+        compute = cls.read(party, record, request.weights, facts or {}, before=before)
+        return replace(compute, has_facts=facts is not None)
+
+    @classmethod
+    def read(
+        cls,
+        party: Party,
+        record: Record,
+        weights: Digest,
+        facts: Mapping[str, Any],
+        *,
+        before: int | None = None,
+    ) -> Self:
+        """Read the log, up to the index `before` if one is given, and the facts of earlier requests."""
+        graph, unreadable = _lineage_in(record, before)
+        lineage = graph.behind(weights)
+
+        determinations = [
+            (entry, determination)
+            for entry, determination in record.all(Determination)
+            if is_before(entry, before) and graph.original(entry.statement.subjects[0].digest) in lineage
+        ]
+        earlier = stated_figures.earlier_figures(party, record, determinations)
+        return cls(weights, graph, unreadable.intersection(lineage), tuple(earlier), facts)
+
+    @cached_property
+    def stated(self) -> StatedCompute:
+        """The figures in the facts of the request at hand."""
+        return StatedCompute.of(self.weights, self.facts)
+
+    @cached_property
+    def known(self) -> KnownCompute:
+        """All logged and stated figures together."""
+        return self._joined(*self.earlier, self.stated)
+
+    @property
+    def figure(self) -> ComputeFigure:
+        """The largest total, which is the one that people are shown."""
+        return self.known.figure
+
+    def counted(self, counts: Counts | None) -> CountedCompute:
+        """Add up what an approver's own rule counts. Without `counts:`, that is everything."""
+        counted = self.known.counted(counts or EVERYTHING, self._parsed(*_ON_SYNTHETIC_DATA))
+        return counted if self.has_facts else replace(counted, is_open=True)  # they may state a larger figure
+
+    def bind(self, law: Pack) -> Pack:
+        """Return the law with rules that judge these figures wherever they are above the stated ones."""
+        # Each law reads the stated facts in its own way. So they are left to it, unless they have no total.
+        figures = [statement for statement in self.earlier if not self._is_within_stated(statement)]
+        if self.stated.total is None:
+            figures.append(replace(self.stated, generation=0))
+
+        known = self._joined(*figures)
+        if not known.figure.flop and not known.figure.complete:
+            return law
+
+        facts = self._parsed(*_ON_SYNTHETIC_DATA, "gen_ops")
+        return with_compute(law, cache(lambda counts: known.counted(counts, facts)), known.added())
+
+    def terms(self) -> list[Term]:
+        """Describe the figure for an approver, and warn wherever its sources differ."""
+        figure = self.figure
+        terms = [Term("compute", "compute", figure.sentence, warns=not figure.complete)]
+
+        logged = self._joined().figure
+        original = self.logged.figures.get(self.logged.original(self.weights))
+        inherited = logged.flop - (original.claim.model_flop if original else 0)
+        if inherited > 0:
+            terms.append(Term("compute", "compute", phrase("compute", "inherited", n=power(inherited))))
+
+        return terms + [Term("compute", "compute", text, warns=True) for text in self._differences(logged)]
+
+    def _differences(self, logged: ComputeFigure) -> Iterator[Phrase]:
+        stated = self.stated.total
+        if stated is not None and logged.flop and power(stated) != power(logged.flop):
+            yield phrase("compute", "differs", logged=power(logged.flop), stated=power(stated))
+
+        for weights in self.logged.behind(self.weights):
+            figures = {figure.claim.model_flop for figure in self.logged.every_figure(weights)}
+            if len(figures) > 1:
+                largest = sorted(figures, reverse=True)[:_SHOWN_FIGURES]
+                listed = tuple(say("text", text=power(flop)) for flop in largest)
+                yield phrase("compute", "corrected", model=self._name(weights), figures=listed)
+
+        without_earlier = self._joined(self.stated).figure
+        if self.earlier and self.figure.flop > without_earlier.flop:
+            stated_before = max(statement.least for statement in self.earlier)
+            yield phrase("compute", "stated-earlier", n=power(stated_before))
+
+        if self.unreadable:
+            yield phrase("compute", "unreadable")
+        if not self.has_facts:
+            yield phrase("compute", "facts-unseen")
+
+    def _is_within_stated(self, earlier: StatedCompute) -> bool:
+        """Whether an earlier request stated nothing that the facts at hand do not state too."""
+        now = self.stated
+        if self.logged.original(earlier.weights) != self.logged.original(self.weights):
+            return False
+        return earlier.least <= now.least and earlier.least - earlier.base <= now.least - now.base
+
+    def _joined(self, *stated: StatedCompute) -> KnownCompute:
+        return KnownCompute.of(self.logged, self.weights, stated, self.unreadable)
+
+    def _parsed(self, *wanted: str) -> Facts:
+        return Facts.parse(
+            {name: self.facts[name] for name in wanted if name in self.facts}, shipped().vocabulary
+        )
+
+    def _name(self, weights: Digest) -> str:
+        return self.logged.names.get(weights) or names.short(weights)
+
+
+def newest_record(party: Party) -> Record:
+    """Read the log up to its last entry, since a figure may have been logged just now."""
+    client = party.client()
+    return party.follower(client, own=False).update(at_least=client.status()["acknowledged"])
+
+
+def about_weights(party: Party, record: Record, case: LegalCase, weights: Digest) -> LegalCase:
+    """Return a legal case as one for a grant of these weights, with all that is known of their compute."""
+    return replace(case, compute=ModelCompute.read(party, record, weights, case.facts))
+
+
+def about_weights_now(party: Party, case: LegalCase, weights: Digest) -> LegalCase:
+    """Like `about_weights`, but read the log first. If it cannot be verified, only the facts are judged.
+
+    That opens no gate, because a request and its approvers read the log again.
+    """
+    try:
+        if party.home.policy.exists():
+            return about_weights(party, newest_record(party), case, weights)
+        problem = "this home has no trust policy"
+    except (LogError, QuorumError) as error:
+        problem = error.message
+
+    _LOG.warning("the compute in the log was not read: %s", problem)
+    return replace(case, compute=ModelCompute(weights, Graph({}, {}), facts=case.facts))
+
+
+def _lineage_in(record: Record, before: int | None) -> tuple[Graph, frozenset[Digest]]:
+    """Return the log's lineage graph, and the models about which such a statement cannot be read."""
+    readable: list[Entry] = [entry for entry, _ in record.all(Derivation)]
+    unreadable = record.unreadable(Derivation) + record.unreadable(TrainingCompute)
+    for entry, claim in record.all(TrainingCompute):
+        (readable if is_readable(claim) else unreadable).append(entry)
+
+    in_order = sorted(
+        (entry for entry in readable if is_before(entry, before)), key=lambda entry: entry.index
+    )
+    graph = Graph.of_statements((entry.statement, entry.signers) for entry in in_order)
+
+    subjects = (entry.statement.subjects for entry in unreadable if is_before(entry, before))
+    return graph, frozenset(subject.digest for each in subjects for subject in each)

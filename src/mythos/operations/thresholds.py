@@ -1,0 +1,79 @@
+"""Notice when an entry that came after the approvals takes a granted model over a threshold of compute.
+
+The grant stays valid, since only a revocation ends one. Its approvers are warned, and decide.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import date
+
+from mythos.custody.record import Record
+from mythos.errors import MythosError
+from mythos.evidence.predicates import Approval, Grant, GrantRequest
+from mythos.home.law import law_of
+from mythos.home.party import Party
+from mythos.home.rules import rules_of
+from mythos.operations.own_rules import RuleCase, rule_name
+from mythos.operations.regimes import LegalCase, legs_of
+from mythos.regimes import Finding, Pack
+from mythos.regimes.conditions import stops
+from mythos.regimes.own_rules import OwnRules
+from mythos.texts import Phrase, phrase
+from mythos.units import Digest, Instant
+
+
+def crossed(party: Party, request: GrantRequest, record: Record) -> Phrase | None:
+    """Say which thresholds a granted model has crossed since its approval: the law's, or this approver's."""
+    approved_at = _first_approval(request, record)
+    if approved_at is None:
+        return None
+
+    now = RuleCase.read(party, request, record)
+    then = RuleCase.read(party, request, record, before=approved_at)
+    if then.compute == now.compute:
+        return None
+
+    law = law_of(party.home)
+    rules = _readable_rules(party, law)
+    today = Instant.now().datetime.date()
+
+    was_below = {each.instrument.id for each in _findings(then, law, rules, today) if _is_below(each)}
+    findings = [each for each in _findings(now, law, rules, today) if not _is_below(each)]
+    above = tuple(rule_name(finding) for finding in findings if finding.instrument.id in was_below)
+    if not above:
+        return None
+
+    warning = phrase("compute", "crossed", rules=above, figure=now.compute.figure.sentence)
+    if rules and any(stops(finding) for _, finding in now.findings(rules, today)):
+        return phrase("compute", "crossed-unmet", warning=warning)
+    return warning
+
+
+def _first_approval(request: GrantRequest, record: Record) -> int | None:
+    """Return the index of the earliest approval on which a request's grant rests."""
+    entry = record.grant_of(request)
+    grant = record.act(Digest(entry.leaf), Grant) if entry else None
+    approvals = [record.act(cited.leaf, Approval) for cited in grant[1].approvals] if grant else []
+    return min((approval[0].index for approval in approvals if approval), default=None)
+
+
+def _readable_rules(party: Party, law: Pack) -> OwnRules | None:
+    try:
+        return rules_of(party.home, party.name, law)
+    except MythosError:  # `status` warns of that by itself
+        return None
+
+
+def _findings(case: RuleCase, law: Pack, rules: OwnRules | None, on: date) -> list[Finding]:
+    """Apply the law, and the approver's rules as if no safeguard excused a model from their thresholds."""
+    # Whether the owner's facts are at hand has not changed, so it must not hide what has.
+    case = replace(case, compute=replace(case.compute, has_facts=True))
+
+    legal = LegalCase(case.compute.facts, legs_of(case.request.legs), compute=case.compute).determine(on, law)
+    own = case.findings(rules.without_exclusions(), on) if rules else []
+    return [*(finding for _, finding in own), *legal.findings]
+
+
+def _is_below(finding: Finding) -> bool:
+    return finding.outcome == "below_threshold"

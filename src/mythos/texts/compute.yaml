@@ -1,0 +1,21 @@
+# A model's training compute. A page uses these sentences as HTML, so they contain no angle brackets or ampersands.
+title: {en: "Training compute", ja: "学習計算量"}
+total: {en: "{n} operations, {source}.", ja: "演算 {n} 回。{source}。"}
+at-least: {en: "At least {n} operations, {source}. The count is incomplete.", ja: "演算 {n} 回以上。{source}。計数は不完全です。"}
+unknown: {en: "Unknown, which is not zero: the log has no figure, and no stated one is known.", ja: "不明です(ゼロではありません)。ログに数値がなく、申告された値も確認できません。"}
+metered: {en: "metered during training and signed by the owner's side", ja: "学習中に計測され、所有者側が署名した値です"}
+declared: {en: "declared in the log and not measured", ja: "ログで申告された値で、計測値ではありません"}
+stated: {en: "only stated in the owner's facts", ja: "所有者が事実として記載しただけの値です"}
+inherited: {en: "Of these, {n} trained the models from which it was made.", ja: "うち {n} 回は、元になったモデルの学習分です。"}
+differs: {en: "The log says {logged}, but the facts of this request say {stated}. The larger figure is judged.", ja: "ログでは {logged} 回ですが、この申請の事実では {stated} 回です。大きい方で判定します。"}
+stated-earlier: {en: "An earlier request stated {n} for this model, or for one from which it was made. The largest figure is judged.", ja: "以前の申請には、このモデルまたは元のモデルについて {n} 回と記載されていました。最大の値で判定します。"}
+corrected: {en: "The log has several figures for {model}: {figures}. The largest is judged.", ja: "ログには {model} の数値が複数あります: {figures}。最大の値で判定します。"}
+unreadable: {en: "A statement about the lineage or the compute of these weights cannot be read.", ja: "この重みの系譜または計算量に関する記録に、読み取れないものがあります。"}
+crossed: {en: "A later entry takes this model over the threshold of {rules}. Its compute is now: {figure}", ja: "その後の記録により、このモデルは {rules} の閾値を超えました。現在の計算量: {figure}"}
+crossed-unmet: {en: "{warning} Your rules would not approve this grant now.", ja: "{warning}この許諾は、現在のあなたの規則では承認されません。"}
+facts-unseen: {en: "The owner's facts are not known here, and may state a larger figure.", ja: "所有者が申告した事実はここでは確認できません。より大きな値が記載されている可能性があります。"}
+dossier-none: {en: "Nobody has stated it.", ja: "述べる行為はない。"}
+dossier-stated: {en: "The log has no figure. One was stated to the approvers, in facts that this dossier does not hold.", ja: "ログに数値はありません。承認者には申告されていますが、その事実はこの記録に含まれていません。"}
+dossier-perhaps: {en: "The log has no figure. The facts that were stated to the approvers may have one, but this dossier does not hold them.", ja: "ログに数値はありません。承認者に申告された事実には記載がある可能性がありますが、この記録には含まれていません。"}
+dossier-logged: {en: "{figure} A larger figure may have been stated to the approvers, in facts that this dossier does not hold.", ja: "{figure}承認者に申告された事実はこの記録に含まれず、より大きな値が記載されている可能性があります。"}
+dossier-differs: {en: "{figure} The log itself says {logged}.", ja: "{figure}ログ自体の値は {logged} 回です。"}
