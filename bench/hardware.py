@@ -42,7 +42,7 @@ from mythos.operations.platforms import machine_of, read_expected
 from mythos.units import Digest, Instant
 
 NO_PROGRAM = {
-    "a GPU's measurements equal NVIDIA's reference values": "Mythos holds none; give the reports to nvattest",
+    "a GPU's measurements equal NVIDIA's reference values": "give them to trust platform --manifest",
     "the kernel keeps ACPI code from private memory": "read the kernel's patches",
     "a pod's guest denies all without init-data": "start it without the annotation; no container may be created",
     "a pod denies exec and logs": "kubectl exec must fail, and kubectl logs stay empty",

@@ -24,7 +24,7 @@ from mythos.custody.hardware.certificates import blocks
 from mythos.custody.hardware.machine import COLLATERAL, LocalProver
 from mythos.engines import machine as doctor
 from mythos.errors import MachineError, MythosError
-from mythos.operations import platforms
+from mythos.operations import attesting
 from mythos.units import Digest, Instant
 
 from .makers import NOW, Amd, Guest, Intel, Nvidia, board
@@ -296,12 +296,12 @@ def test_nvidias_answers_are_kept_and_sent_and_no_error_replaces_them(tmp_path, 
 
     monkeypatch.setattr(Peer, "request", respond)
     monkeypatch.setattr(Instant, "now", lambda: AT)
-    assert not examined(platforms.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
-    assert examined(platforms.attest(here, gpus=False, responder="http://127.0.0.1:1"), AT, here.makers).gpus
+    assert not examined(attesting.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
+    assert examined(attesting.attest(here, gpus=False, responder="http://127.0.0.1:1"), AT, here.makers).gpus
     while answers:
         with pytest.raises(MythosError, match="gave no status"):
-            platforms.attest(here, gpus=True, responder="http://127.0.0.1:1")
-    assert examined(platforms.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
+            attesting.attest(here, gpus=True, responder="http://127.0.0.1:1")
+    assert examined(attesting.attest(here, gpus=True), AT, here.makers).gpus[0].vouched
 
 
 def test_a_user_who_is_not_root_attests_through_the_entry_that_root_handed_over(

@@ -117,7 +117,7 @@ class Story:
     def now(self) -> str:
         return str(self.clock)
 
-    def trust(self, *, without: str = "") -> str:
+    def trust(self, *, without: str = "", **more: Any) -> str:
         ids = {name: KEYS[name].id for name in ORGANISATIONS}
         body = {
             "version": 1,
@@ -139,8 +139,15 @@ class Story:
             },
             "witnesses": [str(w.verify_key) for w in WITNESSES.values()],
             "verifier": None,
+            **more,
         }
-        return self.add("trust-root", "owner", body, Subject("trust-root", Digest.of(canonical(body))))
+        return self.add(
+            "trust-root",
+            "owner",
+            body,
+            Subject("trust-root", Digest.of(canonical(body))),
+            version=2 if more else 1,
+        )
 
     def identity(self, **change: Any) -> str:
         body = {

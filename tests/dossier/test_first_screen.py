@@ -4,9 +4,11 @@ Each sentence is tested in a log where it would be false.
 """
 
 import pytest
+from tests.dossier.conftest import WITNESSES
 
 from mythos.dossier.page import render
 from mythos.dossier.verdicts import for_readers
+from mythos.evidence.predicates import Platform
 
 
 def answers(passport):
@@ -52,6 +54,26 @@ def test_with_attested_hardware_the_premise_is_the_hardware(story, passport, dos
     assert "attested hardware" in said["reach"]
     assert "administrator" not in said["reach"] + said["basis"]
     assert "No hardware attests" not in page
+
+
+GUEST = {"mrtd": "01" * 48, "rtmr1": "03" * 48, "rtmr2": "04" * 48}
+
+
+@pytest.mark.parametrize(
+    "platform",
+    [
+        Platform("sev-snp-milan", ({"measurement": "ab" * 48},), {"snp": 1}),
+        Platform("tdx", (GUEST,), {"module": 1}, tolerated=("OutOfDate",)),
+    ],
+)
+def test_a_weakness_that_needs_only_software_is_on_the_first_screen(story, passport, asking, platform):
+    organisations = {witness.verify_key.id: name for name, witness in WITNESSES.items()}
+    story.trust(
+        platforms={"tokyo": platform.to_dict()}, noticeSeconds=86_400, witnessOrganisations=organisations
+    )
+    asking(version=3, hardware=["tokyo"], hub={"country": "JP"})
+    story.release(story.grant())
+    assert "by software alone" in answers(passport(story))["reach"]
 
 
 def test_one_grant_without_hardware_decides_the_premise(story, passport, asking):

@@ -13,11 +13,13 @@ from mythos.dossier.parties import names_in
 from mythos.dossier.passport import Passport, determinations, level
 from mythos.dossier.reach import Reach, State, is_closed
 from mythos.dossier.values import show
+from mythos.evidence.predicates import TrustRoot
 from mythos.evidence.predicates.regimes import Determination
 from mythos.regimes.pack import shipped
 from mythos.regimes.verdict import Verdict as LegalVerdict
 from mythos.texts import Phrase, clean, phrase
 from mythos.units import Instant
+from mythos.wording.hardware import software_weaknesses
 from mythos.wording.oversight import Tone
 from mythos.wording.parties import PartyNames, country, route
 
@@ -164,11 +166,29 @@ def _with_exposure(verdict: Verdict, passport: Passport) -> Verdict:
     if hubs := exposed_hubs(passport):
         answer = _answer("reach-exposed", answer=verdict.answer, hubs=names_in(passport).hubs(hubs))
         return replace(verdict, tone="open", answer=answer)
-    return (
-        replace(verdict, answer=_answer("reach-attested", answer=verdict.answer))
-        if _used(passport)
-        else verdict
-    )
+
+    if not _used(passport):
+        return verdict
+    if _is_open_to_software(passport):
+        return replace(verdict, tone="open", answer=_answer("reach-weakened", answer=verdict.answer))
+    return replace(verdict, answer=_answer("reach-attested", answer=verdict.answer))
+
+
+def _is_open_to_software(passport: Passport) -> bool:
+    """Tell whether a grant's platform has had a weakness that needs only software since it was granted."""
+    used_leaves = {reach.grant for reach in _used(passport)}
+    grants = [act for act in passport.trusted if act.leaf in used_leaves]
+    roots = [act for act in passport.trusted if act.kind == "trust-root"]
+
+    for grant in grants:
+        earlier = [root for root in roots if root.index < grant.index]
+        for root in roots[max(len(earlier) - 1, 0) :]:
+            defined = TrustRoot.from_dict(root.predicate).platforms or {}
+            named = [defined[name] for name in grant.predicate["request"]["hardware"] if name in defined]
+            if any(map(software_weaknesses, named)):
+                return True
+
+    return False
 
 
 def _current(passport: Passport) -> tuple[list[Act], bool]:

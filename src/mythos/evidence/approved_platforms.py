@@ -13,11 +13,15 @@ from itertools import pairwise, product
 from typing import Final, TypeVar
 
 from mythos.evidence.predicates import InspectedMachine, Platform, Pod, TrustRoot
+from mythos.evidence.predicates.trust import DevicePin
 
 SignedRoots = Sequence[tuple[TrustRoot, Collection[str]]]
 """Every trust root that came into force, oldest first, with the organisations that signed it."""
 
 _Item = TypeVar("_Item")
+
+UNCOMPARED: Final = "gpu-measurements-not-evaluated"
+"""The weakness that nobody compared a device's measurements with NVIDIA's manifests."""
 
 _CHOSEN_BY_THE_HOST: Final = ("mrConfigId", "mrOwner", "mrOwnerConfig", "rtmr3")
 """The registers of TDX that a host or its firmware may set for each instance. They measure no guest."""
@@ -112,6 +116,7 @@ def intersection(first: Platform, second: Platform) -> Platform | None:
         least_gpu=dict(gpu_versions) or None,
         allowed=weaknesses,
         pods=_common_pods(first, second),
+        pins=_common_pins(first, second) or None,
     )
 
 
@@ -152,6 +157,44 @@ def _common_pods(first: Platform, second: Platform) -> tuple[Pod, ...]:
     listed_by_both = _in_both(first.pods, second.pods)
     pods = _in_either(first.pods, second.pods)
     return tuple(pod for pod in pods if not pod.registers or pod in listed_by_both)
+
+
+def _common_pins(first: Platform, second: Platform) -> dict[str, tuple[DevicePin, ...]]:
+    """Return the pins that both platforms admit, for each device that either of them pins."""
+    common: dict[str, tuple[DevicePin, ...]] = {}
+
+    for serial in {**(first.pins or {}), **(second.pins or {})}:
+        ours = admitted_pins(first, serial)
+        theirs = admitted_pins(second, serial)
+        if ours is None or theirs is None:
+            common[serial] = ours or theirs or ()
+            continue
+
+        common[serial] = tuple(
+            DevicePin(pin.digest, pin.compared or other.compared)
+            for pin, other in product(ours, theirs)
+            if pin.digest == other.digest
+        )
+
+    return common
+
+
+def admitted_pins(platform: Platform, serial: str) -> tuple[DevicePin, ...] | None:
+    """Return what a device may measure under a platform, or None if it may measure anything."""
+    pins = (platform.pins or {}).get(serial)
+    if platform.machines is None or UNCOMPARED in platform.allowed:
+        return pins
+
+    return tuple(pin for pin in pins or () if pin.compared)
+
+
+def listed_devices(platform: Platform) -> set[str]:
+    """Return the serial numbers of the GPUs and switches of all of a platform's machines."""
+    serials: set[str] = set()
+    for machine in platform.machines or ():
+        serials.update(machine.gpus, machine.switches)
+
+    return serials
 
 
 def pod_of(platform: Platform, registers: Mapping[str, str]) -> Pod | None:

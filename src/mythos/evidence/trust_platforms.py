@@ -23,7 +23,7 @@ _TOLERABLE_STATUSES: Final = (
 )
 """The Intel TCB statuses that a trust root may tolerate. Revoked is never one of them."""
 
-_FIELDS_WITH_MACHINES: Final = ("machines", "required", "leastGpu", "allowed", "pods")
+_FIELDS_WITH_MACHINES: Final = ("machines", "required", "leastGpu", "allowed", "pods", "pins")
 """The fields that only a platform with a list of machines may have."""
 
 _CHIP_PATTERN: Final = "[0-9a-f]{128}|[0-9a-f]{32}|[0-9a-f]{16}|vlek:.*"
@@ -57,6 +57,7 @@ def check_platforms(value: Any) -> None:
         if "machines" in platform:
             _check_machine_rules(what, platform)
             _check_machines(what, platform["machines"], chip_countries)
+            _check_pins(what, platform.get("pins", {}))
         for pod in items(platform.get("pods", []), what="pods"):
             _check_pod(f"a pod of {what}", pod)
 
@@ -169,17 +170,33 @@ def _inspected_country(what: str, machine: Json) -> str | None:
     return inspection["country"]
 
 
+def _check_pins(what: str, value: Any) -> None:
+    """Check the measurements that a platform pins: for a device's serial number, a list of digests."""
+    for serial, pins in mapping(value, what=f"the pins of {what}").items():
+        require_pattern(serial, _SERIAL_PATTERN, f"a serial number of {what}")
+
+        for item in items(pins, what=f"the pins of {what}"):
+            pin = {"compared": False, **mapping(item, what=f"a pin of {what}")}
+            fields(pin, "compared", "digest", what=f"a pin of {what}")
+            require_pattern(pin["digest"], _DIGEST_PATTERN, f"a pin of {what}")
+            if not isinstance(pin["compared"], bool):
+                raise MalformedError(f"a pin of {what} does not say whether it was compared")
+
+
 def _check_pod(what: str, value: Any) -> None:
     """Check that a pod has exactly its fields, with text and digests where they belong.
 
     A pod is a confidential guest that may decrypt a hub's state (protocol 13, `Pod`). Its optional
-    `registers` are the two Intel TDX registers, of one SHA-384 hash each, that measure its disk.
+    `registers` are the two Intel TDX registers, of one SHA-384 hash each, that measure its disk, and
+    perhaps the one that measures its firmware.
     """
     # This is a copy, because `registers` is taken out before the required fields are checked.
     pod = dict(mapping(value, what=what))
 
     if "registers" in pod:
-        registers = fields(pod.pop("registers"), "rtmr1", "rtmr2", what=what)
+        stated = mapping(pod.pop("registers"), what=what)
+        optional_names = ["mrtd"] if "mrtd" in stated else []
+        registers = fields(stated, *optional_names, "rtmr1", "rtmr2", what=what)
         for register in registers.values():
             if not re.fullmatch(_RTMR_PATTERN, text(register, what=what)):
                 raise MalformedError(f"{what} has a register that is not 48 bytes in hex")

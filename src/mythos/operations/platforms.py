@@ -1,4 +1,4 @@
-"""Create and verify attestation evidence, and draft platforms: the machines that the trust root accepts."""
+"""Verify attestation evidence, and draft platforms: the machines that the trust root accepts."""
 
 from __future__ import annotations
 
@@ -12,21 +12,19 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_json, strict_yaml
-from mythos._base.files import write_atomic
-from mythos._base.http import Peer
 from mythos._base.records import Reader, misread
-from mythos.custody.hardware import SHOW, Examined, examined, ocsp, platforms, snp
-from mythos.custody.hardware.evidence import read
-from mythos.custody.hardware.machine import LocalProver
+from mythos.custody.hardware import Examined, examined, platforms, snp
+from mythos.custody.hardware.manifests import Manifest
 from mythos.custody.hardware.quote import ANONYMOUS
 from mythos.custody.messages import LIMIT
-from mythos.errors import EvidenceError, InputError, NetworkError
-from mythos.evidence.approved_platforms import image_of, pod_of
+from mythos.errors import EvidenceError, InputError
+from mythos.evidence.approved_platforms import admitted_pins, image_of, listed_devices, pod_of
 from mythos.evidence.estate import with_platform
 from mythos.evidence.hardware_kinds import KINDS
-from mythos.evidence.note import decode64
 from mythos.evidence.predicates import InspectedMachine, Inspection, Platform, Pod, Record, TrustRoot
 from mythos.evidence.trust import Trust
+from mythos.operations.attesting import foreseen_refusal
+from mythos.operations.device_pins import with_pins
 from mythos.operations.trust_changes import Draft
 from mythos.units import Instant
 from mythos.wording.hardware import weaknesses
@@ -35,27 +33,6 @@ NONE: Final = "none"
 """The option value that means an empty list of protections or weaknesses."""
 _GPU_PARTS: Final = ("driver", "bios", "switchBios")
 _LOG: Final = logging.getLogger(__name__)
-
-
-def attest(machine: LocalProver, *, gpus: bool, responder: str | None = None) -> bytes:
-    """Create evidence for inspection. With `responder`, first refresh the GPU certificates' OCSP status."""
-    data = machine.prove(SHOW, [], gpus=gpus or bool(responder), now=Instant.now())
-    if responder is None:
-        return data
-    questions: dict[str, bytes] = {}
-    for device in read(data).gpus:
-        questions |= ocsp.ocsp_requests(
-            [decode64(text, what="a certificate") for text in device.certificates]
-        )
-    machine.files.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with Peer(responder) as peer:
-        for serial, question in questions.items():
-            reply = peer.request("POST", "/", question, headers={"Content-Type": "application/ocsp-request"})
-            # An error must not overwrite an OCSP response that is still valid.
-            if reply.status != 200 or not ocsp.is_answer(reply.body):
-                raise NetworkError(f"{responder} gave no status of {serial}", found=f"HTTP {reply.status}")
-            write_atomic(machine.files / f"{serial}.ocsp", reply.body)
-    return machine.prove(SHOW, [], gpus=True, now=Instant.now())
 
 
 def examine(path: Path, at: Instant | None = None) -> Examined:
@@ -93,6 +70,7 @@ class PlatformChange:
             it.
         pod: a pod whose image is to be allowed, instead of the evidence's image.
         replace: drop the other images, and raise the minimum firmware versions to those of the evidence.
+        manifests: NVIDIA's manifests, with which the devices of the evidence are compared.
         machines: the complete list of inspected machines.
         least: minimum versions by component, for the processor's firmware or the GPUs.
         tolerated: Intel's statuses to accept besides those accepted so far, which `NONE` takes back.
@@ -103,6 +81,7 @@ class PlatformChange:
     evidence: Examined | None = None
     pod: ExpectedMeasurement | None = None
     replace: bool = False
+    manifests: Sequence[Manifest] = ()
     machines: tuple[InspectedMachine, ...] | None = None
     least: Mapping[str, str] = field(default_factory=dict[str, str])
     gpus: int | None = None
@@ -118,25 +97,48 @@ def define(root: TrustRoot, name: str, change: PlatformChange) -> Draft:
         InputError: the change makes no sense.
         AttestationError: the evidence shows a weakness that is not allowed, or lacks a required protection.
     """
-    platform = _with_image((root.platforms or {}).get(name), change)
-    platform = _with_pods(_with_versions(_with_rules(platform, change), change.least), change.pod)
+    before = (root.platforms or {}).get(name)
+    shown = change.evidence
+    devices = (*shown.gpus, *shown.switches) if shown else ()
+
+    platform = _with_image(before, change)
+    platform = _with_rules(platform, change)
+    platform = _with_versions(platform, change.least)
+    platform = _with_pods(platform, change.pod)
+    platform = with_pins(platform, before, devices, change.manifests, drop_others=change.replace)
+
     drafted = with_platform(root, name, platform, version=root.version, now=root.issued_at)
     Trust.parse(drafted.to_dict())
-    if (shown := change.evidence) and platform.machines is not None:
-        platforms.check_strength(shown.quote, (*shown.gpus, *shown.switches), name, platform)
-        if platforms.listed_machine(platform, shown.quote.chip) is None:
-            _LOG.warning(
-                "the chip that made this evidence is not listed, so it gets no key share: %s",
-                shown.quote.chip,
-            )
-    if any(len(machine.gpus) < platform.gpus for machine in platform.machines or ()):
-        _LOG.warning("a machine is listed with fewer than %d GPUs, so it gets no key share", platform.gpus)
-    if platform.gpus and platform.machines and "gpu-measurements-not-evaluated" not in platform.allowed:
-        _LOG.warning("no machine with GPUs gets a key share without --allow gpu-measurements-not-evaluated")
+
+    if shown and platform.machines is not None:
+        platforms.check_strength(shown.quote, devices, name, platform)
+
+    _warn_of_refused_machines(name, platform, shown)
     for weakness in weaknesses(platform):
         _LOG.warning("WEAKER: %s", weakness.text("en"))
+
     machines = "any machine" if platform.machines is None else f"{len(platform.machines)} machines"
     return Draft(drafted, f"{name}: {len(platform.images)} images, {platform.kind}, {machines}")
+
+
+def _warn_of_refused_machines(name: str, platform: Platform, shown: Examined | None) -> None:
+    """Say which machines would get no key share under this draft."""
+    if shown:
+        chip = shown.quote.chip
+        if platform.machines is not None and platforms.listed_machine(platform, chip) is None:
+            _LOG.warning("the chip that made this evidence is not listed, so it gets no key share: %s", chip)
+        elif refusal := foreseen_refusal(shown, {name: platform}):
+            _LOG.warning("the machine that made this evidence gets no key share: %s", refusal)
+
+    if any(len(machine.gpus) < platform.gpus for machine in platform.machines or ()):
+        _LOG.warning("a machine is listed with fewer than %d GPUs, so it gets no key share", platform.gpus)
+
+    if uncompared := [serial for serial in listed_devices(platform) if admitted_pins(platform, serial) == ()]:
+        _LOG.warning(
+            "%d devices get no key share until their evidence is given with --manifest, or with --allow "
+            "gpu-measurements-not-evaluated",
+            len(uncompared),
+        )
 
 
 def remove(root: TrustRoot, name: str) -> Draft:
@@ -189,10 +191,10 @@ def _of_pod(pod: ExpectedMeasurement, basis: Platform | None, change: PlatformCh
 
 
 def _guest_image(guest: Pod, evidence: Examined | None) -> dict[str, str]:
-    """Return a guest's computed registers, with the firmware's from a machine that has booted it."""
+    """Return a guest's computed registers, with the others from a machine that has booted it."""
     if evidence is None:
         raise InputError(
-            "a guest's platform takes the firmware's registers from the evidence of a machine that runs it",
+            "a guest's platform takes rtmr0, which measures the host's tables, from a machine that runs it",
             advice="Boot the guest, save its page /evidence, and add --evidence FILE.",
         )
 
@@ -203,7 +205,7 @@ def _guest_image(guest: Pod, evidence: Examined | None) -> dict[str, str]:
                 f"this machine has not booted the guest that was built, because its {name} differs",
                 expected=computed,
                 found=reported.get(name, "zeros"),
-                advice="Boot the disk guest.raw of this build, without Secure Boot, and give it no kernel or "
+                advice="Boot this build's guest.raw on its firmware guest.fd, and give it no kernel or "
                 "command line. docs/operator/confidential-guest.md lists the other causes.",
                 code="other_measurement",
             )

@@ -809,6 +809,10 @@ def _platform_lines(name: str, platform: Platform) -> list[str]:
         details.append(f"machine {hardware.location(machine).text('en')}: chip {machine.chip}")
         details += [f"GPU {serial} with chip {machine.chip}" for serial in machine.gpus]
         details += [f"switch {serial} with chip {machine.chip}" for serial in machine.switches]
+    for serial, pins in (platform.pins or {}).items():
+        for pin in pins:
+            comparison = "compared" if pin.compared else "NOT COMPARED"
+            details.append(f"device {serial} measures {pin.digest}, {comparison} with NVIDIA's manifests")
     for pod in platform.pods:
         details.append(f"pod {pod.init_data} has the keys and transcripts of {pod.hub} in {pod.country}")
         details += [

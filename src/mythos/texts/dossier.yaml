@@ -153,6 +153,7 @@ verdicts:
   reach-open: {en: "Readable at {hubs}.", ja: "{hubs}で読める。"}
   reach-exposed: {en: "{answer} No confidential hardware is required at {hubs}, so the host's administrator can read the weights during a lease, and could keep a copy.", ja: "{answer}{hubs}には機密コンピューティング用ハードウェアが要求されていないため、ホストの管理者はリース中に重みを読め、写しを残すこともできる。"}
   reach-attested: {en: "{answer} The grants require attested hardware, which does not stop somebody who can open the machine.", ja: "{answer}許諾は構成証明済みのハードウェアを要求している。ただし、機器を物理的に開けられる者は防げない。"}
+  reach-weakened: {en: "{answer} The grants require attested hardware, but with known weaknesses through which the host might read the weights by software alone. The terms of each grant list them.", ja: "{answer}許諾は構成証明済みのハードウェアを要求している。ただし既知の弱点があり、ホストがソフトウェアだけで重みを読める可能性がある。弱点は各許諾の条件に記載されている。"}
   reach-hub: {en: "{hub} until {until}", ja: "{until}まで{hub}"}
   reach-granted: {en: "Granted to {hubs}; no release in the log.", ja: "{hubs}に許諾済み。引き渡しの記録はない。"}
   reach-unconfirmed: {en: "Not known. The host reports no open lease, but the approvers allow one at {hubs}.", ja: "不明。ホストは有効なリースを報告していないが、承認者は{hubs}でのリースを認めている。"}

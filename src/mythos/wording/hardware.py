@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from mythos.evidence.approved_platforms import pod_of
+from mythos.evidence.approved_platforms import UNCOMPARED, admitted_pins, listed_devices, pod_of
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.hardware_kinds import KINDS, HardwareKind
 from mythos.evidence.predicates import InspectedMachine, Platform, Recipe
@@ -17,6 +17,12 @@ from mythos.wording.terms import CountryCode, DigestText, Term, duration, say
 
 _UNKNOWN_KIND: Final = HardwareKind(technology="", firmware_parts=(), kernel_registers=(), kata_name="")
 """A draft is shown before it is checked, and may name any kind."""
+
+_BEYOND_SOFTWARE: Final = frozenset(
+    {"unlisted", "uninspected", "anonymous-chip", "guest-rebuild", "gpu-comparison", "pod-state"}
+)
+"""These concern a machine's place, or the signers' own checks. Any other weakness, also a later release's,
+counts as one that software can use."""
 
 
 def summary(platform: Platform) -> Phrase:
@@ -40,32 +46,49 @@ def location(machine: InspectedMachine) -> Phrase:
 
 def weaknesses(platform: Platform) -> list[Phrase]:
     """List everything that makes a platform's proof weaker than it could be."""
+    return [
+        *(known(f"weak-{name}", name) for name in _weakness_names(platform)),
+        *(say("weak-verdict", verdict=verdict) for verdict in platform.tolerated),
+        say("weak-physical"),
+    ]
+
+
+def software_weaknesses(platform: Platform) -> list[str]:
+    """Name the weaknesses through which a host could read the weights without touching the machine."""
+    names = [name for name in _weakness_names(platform) if name not in _BEYOND_SOFTWARE]
+    return [*names, "verdict"] if platform.tolerated else names
+
+
+def _weakness_names(platform: Platform) -> list[str]:
     kind = KINDS.get(platform.kind, _UNKNOWN_KIND)
     unlisted = platform.machines is None  # such a platform has no list of weaknesses, and allows them all
     pods = [pod_of(platform, image) for image in platform.images]
     computed = [pod is not None and (kind.computes_pods or bool(pod.registers)) for pod in pods]
-    has_guest = any(pod.registers for pod in platform.pods)
+    guests = [pod.registers for pod in platform.pods if pod.registers]
+    knows_firmware = all("mrtd" in registers for registers in guests)
+
+    admitted = [admitted_pins(platform, serial) for serial in listed_devices(platform)]
+    pins = [pin for own in admitted for pin in own or ()]
 
     applies = {
         "unlisted": unlisted,
         "uninspected": any(machine.inspection is None for machine in platform.machines or ()),
         "copied-image": not all(computed),
-        "guest-rebuild": has_guest,
-        "copied-firmware": has_guest,
+        "guest-rebuild": bool(guests),
+        "copied-firmware": not knows_firmware,
+        "copied-tables": bool(guests) and knows_firmware,
         "unmeasured-kernel": any(map(kind.unmeasured, platform.images)),
         "anonymous-chip": unlisted and kind.signs_anonymously,
         "broken-generation": unlisted and kind.is_broken,
-        "gpu-measurements-not-evaluated": unlisted and platform.gpus > 0,
+        UNCOMPARED: unlisted and platform.gpus > 0,
+        "gpu-unpinned": platform.gpus > 0 if unlisted else None in admitted,
+        "gpu-comparison": any(pin.compared for pin in pins),
         "gpu-revocation-not-asked": unlisted and platform.gpus > 0,
         **dict.fromkeys(platform.allowed, True),
         **{name: name not in platform.required for name in kind.expected_protections},
         "pod-state": bool(platform.pods),
     }
-    return [
-        *(known(f"weak-{name}", name) for name, holds in applies.items() if holds),
-        *(say("weak-verdict", verdict=verdict) for verdict in platform.tolerated),
-        say("weak-physical"),
-    ]
+    return [name for name, holds in applies.items() if holds]
 
 
 def platform_terms(name: str, platform: Platform) -> Iterator[Term]:

@@ -16,7 +16,8 @@ from mythos.custody.hardware.machine import LocalProver, SavedReport
 from mythos.custody.hardware.nvidia import GpuReport
 from mythos.errors import EvidenceError, InputError
 from mythos.home.layout import Home, hardware_folder
-from mythos.operations import platforms
+from mythos.home.party import Party
+from mythos.operations import attesting, platforms
 from mythos.units import Instant
 
 
@@ -32,6 +33,12 @@ from mythos.units import Instant
     "send.",
 )
 @click.option(
+    "--pcs",
+    metavar="URL",
+    help="Download Intel's collateral from its Provisioning Certification Service, or from a cache of it, "
+    "and store it for the hub to send.",
+)
+@click.option(
     "--report",
     type=FILE,
     help="Complete the report that a confidential pod gave at /evidence, instead of asking this machine.",
@@ -40,26 +47,35 @@ from mythos.units import Instant
 @as_option("host")
 @json_option
 def attest(
-    out: Path | None, gpus: bool, ocsp: str | None, report: Path | None, home: Home, party: str
+    out: Path | None,
+    gpus: bool,
+    ocsp: str | None,
+    pcs: str | None,
+    report: Path | None,
+    home: Home,
+    party: str,
 ) -> None:
     r"""Create attestation evidence for this machine and show its measurements.
 
     The hardware vendor's certificates, revocation lists and collateral are read from PARTY's folder
-    `hardware`.
+    `hardware`. A warning says if the approvers will refuse the evidence, which would stop a running hub.
 
     \b
     mythos custody attest --out hub.evidence       # then at the owner: mythos trust platform
-    mythos custody attest --report pod.report --out tokyo.evidence
+    mythos custody attest --report pod.report --pcs https://api.trustedservices.intel.com --out tokyo.evidence
     """
     folder = hardware_folder(home, party)
     machine = SavedReport(folder, saved=_read_report(report)) if report else LocalProver(folder)
-    data = platforms.attest(machine, gpus=gpus, responder=ocsp)
+    data = attesting.attest(machine, gpus=gpus, responder=ocsp, pcs=pcs)
     if report:
         examined(data, Instant.now())  # a pod downloads this file, so a bad one must not replace a good one
 
     if out is not None:
         write_atomic(out, data)
-    _show(examined(data, Instant.now()))
+
+    shown = examined(data, Instant.now())
+    _show(shown)
+    attesting.warn_of_refusal(Party(home, party), shown)
 
 
 def _read_report(path: Path) -> Evidence:
@@ -113,7 +129,7 @@ def _show(report: Examined) -> None:
     for device in (*report.gpus, *report.switches):
         driver = "" if device.is_switch else f"driver {device.driver}, "
         status = "good" if device.vouched else "NOT ASKED"
-        said = f"{driver}BIOS {device.bios}; certificates: {status}; what it measured: NOT EVALUATED"
+        said = f"{driver}BIOS {device.bios}; certificates: {status}; measures {device.measured}"
         rows.append(("switch" if device.is_switch else "GPU", f"{device.serial}, {said}"))
     lines = [f"genuine {quote.kind}", *(f"  {name:16} {value}" for name, value in rows)]
     emit(document, "\n".join(lines))
@@ -126,4 +142,5 @@ def _device(device: GpuReport) -> dict[str, str]:
         "bios": device.bios,
         "certificates": "good" if device.vouched else "not asked",
         "measurements": device.measurements,
+        "measured": str(device.measured),
     }

@@ -14,7 +14,7 @@ from mythos.cli.trust import changes
 from mythos.custody.hardware.platforms import WEAKNESSES
 from mythos.errors import InputError
 from mythos.home.party import Party
-from mythos.operations import platforms, trust_changes
+from mythos.operations import device_pins, platforms, trust_changes
 from mythos.units import Instant
 
 _VERDICTS: Final = (
@@ -33,6 +33,14 @@ _VERDICTS: Final = (
 )
 @click.option(
     "--pod", type=FILE, help="Allow the pod described in this expected.json, which `mythos pod write` wrote."
+)
+@click.option(
+    "--manifest",
+    "manifests",
+    type=FILE,
+    multiple=True,
+    help="One of NVIDIA's signed reference manifests (XML), with which the GPUs and switches of the evidence "
+    "are compared. Give one for each driver and each BIOS. Repeatable.",
 )
 @click.option("--at", "time", metavar="TIME", help="When the evidence was made. Default: now.")
 @click.option(
@@ -89,6 +97,7 @@ def platform(
     name: str,
     evidence: Path | None,
     pod: Path | None,
+    manifests: Sequence[Path],
     time: str | None,
     machines: Path | None,
     least: Sequence[str],
@@ -119,8 +128,11 @@ def platform(
             expected="--least PART=VERSION",
             found=", ".join(least)[:80],
         )
+
+    made_at = Instant.parse(time) if time else Instant.now()
     change = platforms.PlatformChange(
-        evidence=platforms.examine(evidence, Instant.parse(time) if time else None) if evidence else None,
+        evidence=platforms.examine(evidence, made_at) if evidence else None,
+        manifests=[device_pins.read_manifest(path, made_at) for path in manifests],
         pod=platforms.read_expected(pod) if pod else None,
         replace=only,
         machines=platforms.read_machines(machines, datetime.now(UTC).date()) if machines else None,

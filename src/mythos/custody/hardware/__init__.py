@@ -3,6 +3,7 @@
     certificates    chains up to the vendors' roots, revocation lists
     snp, tdx        reports of AMD SEV-SNP and quotes of Intel TDX
     nvidia, ocsp    reports of GPUs and their switches; the revocation status of their certificates
+    manifests       NVIDIA's reference values, with which the signers of a platform compare its devices
     platforms       whether verified reports are of a machine that the trust root lists
     evidence        everything that a machine sends, bound to a grant, an engine and the approvers' nonces
     examiner        an approver issues nonces, and verifies the evidence against the trust root

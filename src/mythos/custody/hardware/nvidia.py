@@ -1,8 +1,8 @@
 """NVIDIA Hopper, Blackwell and NVSwitch: verify a signed report (SPDM 1.1 GET_MEASUREMENTS, both messages).
 
 This checks the chain to NVIDIA's root, the signature, the nonce, that the certificate matches the reporting
-firmware, and the certificates' revocation status. The device's measurements are NOT EVALUATED, because Mythos
-has no reference values. So a driver whose reference values NVIDIA withdrew is not noticed here.
+firmware, and the certificates' revocation status. The device's measurements are returned as it signed
+them. A platform pins them, and `manifests` compares them with NVIDIA's reference values.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ _TCB_INFO_OIDS: Final = ("2.23.133.5.4.1", "2.23.133.5.4.1.1")
 # The opaque fields beside the measurements, numbered as in NVIDIA's attestation SDK.
 _DRIVER_FIELD: Final = 3
 _BIOS_FIELD: Final = 6
+_DECODER_FIELD: Final = 11
 _FIRMWARE_FIELD: Final = 20
 _SWITCHES_FIELD: Final = 22
 """In a GPU's report, the ID of the switch at each link. In a switch's report, the switch's own ID."""
@@ -52,6 +53,7 @@ _GPUS_FIELD: Final = 26
 _MODE_FIELD: Final = 36
 
 _PROTECTED_PCIE_MODE: Final = 2
+_DECODER_OFF: Final = b"\x55"
 _DEVICE_ID_BYTES: Final = 8
 
 
@@ -68,6 +70,8 @@ class GpuReport:
         switches: the IDs of the switches that a GPU is wired to; for a switch, its own ID.
         gpus: the IDs of the GPUs that a switch is wired to; None for a GPU.
         vouched: whether NVIDIA currently says that its certificates are good.
+        measurement_record: all its measurements, as it signed them.
+        is_decoder_off: whether its first video decoder is off.
     """
 
     driver: str
@@ -81,6 +85,13 @@ class GpuReport:
     switches: frozenset[bytes] = frozenset()
     gpus: frozenset[bytes] | None = None
     vouched: bool = False
+    measurement_record: bytes = b""
+    is_decoder_off: bool = False
+
+    @property
+    def measured(self) -> Digest:
+        """The digest of all its measurements, which a platform pins."""
+        return Digest.of(self.measurement_record)
 
     @property
     def is_switch(self) -> bool:
@@ -150,6 +161,8 @@ def verify(
         switches=switch_ids,
         gpus=gpu_ids,
         vouched=ocsp.is_good(certificates, responses, now),
+        measurement_record=_measurement_record(report),
+        is_decoder_off=fields.get(_DECODER_FIELD) == _DECODER_OFF,
     )
 
 
@@ -214,6 +227,11 @@ def _verified_opaque_data(report: bytes, signer: Certificate) -> bytes:
         raise _refused("the report is not signed by this GPU", f"{len(report)} bytes")
 
     return report[opaque_start:signed_end]
+
+
+def _measurement_record(report: bytes) -> bytes:
+    start = _REQUEST_BYTES + _RESPONSE_HEADER_BYTES
+    return report[start : start + int.from_bytes(report[_MEASUREMENTS_LENGTH], "little")]
 
 
 def _parse_fields(opaque_data: bytes) -> Mapping[int, bytes]:

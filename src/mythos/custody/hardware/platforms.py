@@ -15,7 +15,7 @@ from mythos.custody.hardware import nvidia
 from mythos.custody.hardware.nvidia import GpuReport
 from mythos.custody.hardware.quote import ANONYMOUS, Quote
 from mythos.errors import AttestationError, InputError
-from mythos.evidence.approved_platforms import gpu_version, image_of, pod_of
+from mythos.evidence.approved_platforms import UNCOMPARED, gpu_version, image_of, pod_of
 from mythos.evidence.hardware_kinds import KINDS
 from mythos.evidence.predicates import InspectedMachine, Platform, TrustRoot
 
@@ -28,14 +28,16 @@ WEAKNESSES: Final = {
     "anonymous-chip": "a cloud provider's key signs, not the chip's own, so nothing proves which machine it "
     "is or where it stands",
     "broken-generation": "a published attack lets the host forge reports of this generation of processors",
-    "gpu-measurements-not-evaluated": "nobody compares the GPUs' firmware and driver with NVIDIA's reference "
-    "values, or notices when NVIDIA withdraws those",
+    UNCOMPARED: "nobody has compared what the GPUs measure with NVIDIA's signed manifests, so their firmware "
+    "and their mode are unproven. In the mode for debugging, the host can read a GPU's memory",
     "gpu-revocation-not-asked": "a GPU passes even if NVIDIA has revoked its certificate or put it on hold",
     "guest-policy-unchecked": "nothing shows that the pod's guest denies everything when the host "
     "withholds its init-data. Kata's default build allows everything, and its host can then read the "
     "weights",
 }
 """The known weaknesses of an attestation, by the name that a platform's `allowed` list uses."""
+
+_REMEDIES: Final = {UNCOMPARED: "Give NVIDIA's manifests for the driver and the BIOS with --manifest. "}
 
 
 def match(
@@ -84,6 +86,7 @@ def _check_platform(
     _check_firmware(quote, name, platform)
 
     if platform.machines is not None:
+        _check_pins(devices, name, platform)
         check_strength(quote, devices, name, platform)
         _check_machine(quote, devices, name, platform, countries)
 
@@ -126,7 +129,8 @@ def check_strength(quote: Quote, devices: Sequence[GpuReport], name: str, platfo
             raise AttestationError(
                 f"the platform {name!r} does not allow {weakness}: {WEAKNESSES[weakness]}",
                 code=code,
-                advice=f"If the organisations accept that: mythos trust platform {name} --allow {weakness}",
+                advice=f"{_REMEDIES.get(weakness, '')}If the organisations accept the weakness: "
+                f"mythos trust platform {name} --allow {weakness}",
             )
 
     # Protocol 13, Platform, `required`: these protections are in force.
@@ -148,14 +152,34 @@ def _weaknesses(quote: Quote, devices: Sequence[GpuReport], platform: Platform) 
     if KINDS[quote.kind].is_broken:
         yield "broken-generation", "broken_generation"
 
-    if devices:
-        yield "gpu-measurements-not-evaluated", "gpu_unevaluated"
+    if not all(_was_compared(device, platform) for device in devices):
+        yield UNCOMPARED, "gpu_unevaluated"
     if not all(device.vouched for device in devices):
         yield "gpu-revocation-not-asked", "gpu_status_unknown"
 
     pod = pod_of(platform, quote.registers)
     if pod and not pod.registers:
         yield "guest-policy-unchecked", "guest_policy_unchecked"
+
+
+def _was_compared(device: GpuReport, platform: Platform) -> bool:
+    pins = (platform.pins or {}).get(device.serial, ())
+    return any(pin.compared and pin.digest == device.measured for pin in pins)
+
+
+def _check_pins(devices: Sequence[GpuReport], name: str, platform: Platform) -> None:
+    """Refuse a GPU or a switch that signs other measurements than those that the signers saw."""
+    # Protocol 13, Platform, `pins`: a device that has an entry measures one of its digests.
+    for device in devices:
+        pins = (platform.pins or {}).get(device.serial)
+        if pins is not None and all(pin.digest != device.measured for pin in pins):
+            raise AttestationError(
+                f"the device {device.serial} measures other values than the trust root pins for {name!r}",
+                found=str(device.measured),
+                code="gpu_measurement",
+                advice="Its firmware, driver or mode has changed. If that was meant: "
+                f"mythos trust platform {name} --evidence FILE --manifest FILE",
+            )
 
 
 def require_measured_kernel(kind: str, image: Mapping[str, str]) -> None:
@@ -221,8 +245,13 @@ def _check_firmware(quote: Quote, name: str, platform: Platform) -> None:
             advice="Update the machine's firmware, and restart the virtual machine.",
         )
 
+    check_makers_verdict(quote, name, platform.tolerated)
+
+
+def check_makers_verdict(quote: Quote, name: str, tolerated: Sequence[str]) -> None:
+    """Refuse firmware that its vendor rates as unsafe, unless the platform of this name tolerates that."""
     # Protocol 13, Platform, `tolerated`: Intel's status is `UpToDate` or one of these. AMD gives none.
-    accepted_verdicts = (UP_TO_DATE, *platform.tolerated)
+    accepted_verdicts = (UP_TO_DATE, *tolerated)
     if quote.verdict and quote.verdict not in accepted_verdicts:
         advisories = ", ".join(quote.advisories) or "no advisory"
         raise AttestationError(
@@ -230,6 +259,8 @@ def _check_firmware(quote: Quote, name: str, platform: Platform) -> None:
             expected=" or ".join(accepted_verdicts),
             found=f"{quote.verdict} ({advisories})",
             code="old_firmware",
+            advice="Update the machine's firmware, and restart the virtual machine. Until then, the signers "
+            f"can accept the risk: mythos trust platform {name} --tolerate {quote.verdict}",
         )
 
 

@@ -112,13 +112,21 @@ class InspectedMachine(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class DevicePin(Record):
+    """The digest of what a GPU or a switch measures, and whether it was compared with NVIDIA's manifests."""
+
+    digest: Digest
+    compared: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Pod(Record):
     """A confidential pod that may decrypt `hub`'s state.
 
     Attributes:
         init_data: the digest of its configuration. Under Kata, HOST_DATA or MRCONFIGID holds it.
         registers: for a guest that holds its configuration on its own verified disk, the registers that
-            measure that disk. They then identify the pod.
+            measure that disk, and `mrtd` if it was computed from the firmware. They then identify the pod.
     """
 
     init_data: Digest
@@ -145,6 +153,7 @@ class Platform(Record):
         least_gpu: the minimum `driver`, `bios` and `switchBios`.
         allowed: the accepted weaknesses, by name (`mythos.custody.hardware.platforms.WEAKNESSES`).
         pods: details of the images that are Confidential Containers pods.
+        pins: what each GPU and switch may measure, by its serial number.
     """
 
     kind: str
@@ -158,6 +167,7 @@ class Platform(Record):
     least_gpu: dict[str, str] | None = None
     allowed: tuple[str, ...] = ()
     pods: tuple[Pod, ...] = ()
+    pins: dict[str, tuple[DevicePin, ...]] | None = None
 
 
 @dataclass(frozen=True, slots=True)
