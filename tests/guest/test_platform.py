@@ -1,24 +1,28 @@
 """A guest's values, the platform that takes its registers, and the reports that this platform admits."""
 
+import errno
 import json
 import subprocess
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 from tests.custody.world import ROOT
 from tests.guest.files import VALUES, built, expected
+from tests.guest.test_firmware import PUBLISHED, example_firmware
 from tests.manual import ROOT as REPOSITORY
 from tests.pod.pods import MEASURED, RECIPE, TDX, written
 
 from mythos.cli import cli
 from mythos.custody.hardware import Examined, platforms
 from mythos.custody.hardware.quote import Quote
-from mythos.errors import AttestationError, InputError, MalformedError
+from mythos.errors import AttestationError, InputError, MachineError, MalformedError
 from mythos.evidence.approved_platforms import intersection, pod_of
 from mythos.evidence.note import SigningKey
 from mythos.evidence.trust import Trust
 from mythos.operations.platforms import PlatformChange, define, read_expected
+from mythos.operations.pod import custodian
 from mythos.operations.pod.write import MeasuredValues, write
 from mythos.units import Digest
 from mythos.wording.hardware import weaknesses
@@ -131,7 +135,7 @@ def test_evidence_of_another_guest_drafts_no_platform(guest, register):
 
 
 def test_a_guest_needs_evidence_for_its_firmware(guest):
-    with pytest.raises(InputError, match="firmware's registers"):
+    with pytest.raises(InputError, match="takes rtmr0"):
         define(ROOT, "tokyo", PlatformChange(pod=guest))
 
 
@@ -184,3 +188,35 @@ def test_no_file_of_the_shipped_guest_knows_the_simulated_processor():
     for path in (path for path in shipped if path.is_file()):
         assert path.suffix != ".pth"
         assert b"binary_bios_measurements" not in path.read_bytes()
+
+
+def test_a_firmware_beside_the_disk_gives_mrtd_and_no_other_firmware_is_drafted(tmp_path):
+    (tmp_path / "guest.fd").write_bytes(example_firmware())
+    guest = expected(tmp_path)
+    assert guest.registers["mrtd"] == PUBLISHED
+
+    with pytest.raises(InputError, match="its mrtd differs"):
+        define(ROOT, "tokyo", PlatformChange(pod=guest, evidence=evidence(guest.registers | FIRMWARE)))
+
+    booted = FIRMWARE | guest.registers
+    platform = define(ROOT, "tokyo", PlatformChange(pod=guest, evidence=evidence(booted))).root.platforms[
+        "tokyo"
+    ]
+    assert admits(platform, booted)
+    assert not admits(platform, booted | FIRMWARE)
+
+    told = " ".join(weakness.text("en") for weakness in weaknesses(platform))
+    assert "rtmr0 was copied" in told
+    assert "mrtd and rtmr0" not in told
+
+
+def test_a_guest_without_tdx_names_the_cause_and_advises_no_login(monkeypatch):
+    def refuse(*_):
+        raise OSError(errno.ENXIO, "No such device or address")
+
+    monkeypatch.setattr(custodian.walls, "mount", refuse)
+    prover = replace(custodian._prepare_attestation(), reports=Path("/nowhere"), device=Path("/nowhere"))
+
+    with pytest.raises(MachineError, match=r"Intel TDX.*No such device.*tdx-guest") as caught:
+        prover.probe()
+    assert "root" not in str(caught.value)

@@ -7,7 +7,6 @@ API server's container (the front) has neither root nor a device, and Kata's own
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import signal
@@ -15,6 +14,7 @@ import socket
 import sys
 import traceback
 from collections.abc import Callable
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -28,7 +28,7 @@ from mythos.custody.recipe import recipe_digest
 from mythos.engines.cell import walls, warden
 from mythos.engines.frames import Frame
 from mythos.engines.process import Channel
-from mythos.errors import GrantError, InputError, ProcessError
+from mythos.errors import GrantError, InputError, MachineError, ProcessError
 from mythos.evidence.predicates import Recipe
 from mythos.operations.pod.write import CDI, HARDWARE, SOCKETS
 from mythos.units import Digest
@@ -85,14 +85,46 @@ def run(recipe: Digest, machine: Prover | None = None) -> None:
     raise ProcessError("a service of the custodian has ended")
 
 
+@dataclass(frozen=True, slots=True)
+class _PodProver(LocalProver):
+    """Explains a missing report to the host's operator, who cannot log in and need not change any rights.
+
+    Attributes:
+        failure: why the kernel's report interface could not be set up, if so.
+    """
+
+    failure: str = ""
+
+    def _report(self, data: bytes) -> tuple[str, bytes, bytes]:
+        try:
+            return LocalProver._report(self, data)  # noqa: SLF001 (`super()` fails in a dataclass with slots)
+        except MachineError as error:
+            if not self.failure:
+                raise
+
+            raise MachineError(
+                "this guest's kernel finds no confidential processor",
+                expected="Intel TDX or AMD SEV-SNP",
+                found=self.failure,
+                advice="Start it as a confidential virtual machine. Under QEMU, Intel TDX needs the object "
+                "tdx-guest and the machine's option confidential-guest-support.",
+                code="no_hardware",
+            ) from error
+
+
 def _prepare_attestation() -> LocalProver:
     """Give the attester's user access to configfs reports. A failure shows at the first attestation."""
-    machine = LocalProver(HARDWARE)
-    with contextlib.suppress(OSError):
+    machine = _PodProver(HARDWARE)
+    entry = machine.reports / ENTRY
+
+    try:
         walls.mount("configfs", Path("/sys/kernel/config"), walls.NO_SUID_NO_DEVICES)
-        (entry := machine.reports / ENTRY).mkdir(exist_ok=True)
+        entry.mkdir(exist_ok=True)
         for path in (*entry.iterdir(), entry):
             os.chown(path, _ATTESTER_USER, 0)
+    except OSError as error:
+        return replace(machine, failure=str(error))
+
     return machine
 
 

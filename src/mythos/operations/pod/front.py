@@ -70,6 +70,9 @@ from mythos.units import Digest, Instant
 IDENTITY: Final = Path("etc/mythos/operator/identity.pem")
 """The operator's TLS client certificate and its key, as the host supplies them."""
 
+KEPT_MODEL: Final = Path("dev/mythos-model")
+"""The partition on which a guest keeps the sealed model, if its host supplies one."""
+
 _PARTY: Final = "host"
 _UPKEEP: Final = 30.0  # seconds between two looks at what the host supplies
 _MAKERS_REFRESH: Final = 3600.0  # seconds between two downloads of the makers' files while the hub serves
@@ -115,7 +118,7 @@ class _Front:
         self._saved = SavedHome(home, _PARTY, SealedState(DISK, log, self._view))
         self._identity = OperatorIdentity(IDENTITY, home.tls)
         self._makers = MakersFiles(measured.sealed, measured.hub, HARDWARE, self._bare_report)
-        self._model = SealedCopy(measured.sealed, SEALED, status.count)
+        self._model = SealedCopy(measured.sealed, SEALED, status.count, KEPT_MODEL)
 
         self._makers_due = 0.0
         self._has_served = False
@@ -195,6 +198,7 @@ class _Front:
 
     def _copy_model(self) -> None:
         self._model.update(set(self._require_grant().values()))
+        self._status.warnings["model"] = self._model.warning
 
     def _open_state(self, settings: HomeSettings) -> VerifyKey:
         return self._saved.open(self._pair_keys(settings), self._measured.hub).verify_key

@@ -11,9 +11,10 @@ from mythos.custody import Record, Refused
 from mythos.custody.copy import copy
 from mythos.custody.grant import check
 from mythos.custody.sealed import LIMIT, MANIFEST, SealManifest
-from mythos.custody.sources import HttpSource
-from mythos.errors import GrantError, NetworkError, SealError
+from mythos.custody.sources import HttpSource, Source
+from mythos.errors import GrantError, MachineError, NetworkError, SealError
 from mythos.evidence.predicates import Grant
+from mythos.operations.pod import kept_model
 from mythos.units import Digest, Instant
 
 _DOWNLOADS: Final = 16  # segments of the sealed model that are requested at a time
@@ -47,13 +48,21 @@ def valid_grants(record: Record, hub: str, now: Instant) -> dict[Digest, Digest]
 
 
 class SealedCopy:
-    """The pod's copy of the sealed folder at `address`."""
+    """The pod's copy of the sealed folder at `address`. A `partition`, if any, keeps it across restarts.
 
-    def __init__(self, address: str, folder: Path, progress: Callable[[int, int], None]) -> None:
+    Attributes:
+        warning: why the partition does not keep it, if so.
+    """
+
+    def __init__(
+        self, address: str, folder: Path, progress: Callable[[int, int], None], partition: Path | None = None
+    ) -> None:
         self._address = address
         self._folder = folder
         self._progress = progress
+        self._partition = partition
         self._verified: Digest | None = None
+        self.warning = ""
 
     def update(self, granted: Collection[Digest]) -> None:
         """Copy the folder that the server has, if it is one of the granted ones and not here yet.
@@ -75,8 +84,38 @@ class SealedCopy:
             if served != self._verified:
                 self._verified = None
                 self._discard_all_but(served)
-                copy(source, self._folder, manifest=served, jobs=_DOWNLOADS, progress=self._progress)
+                if not self._copy_from_partition(served):
+                    self._copy(source, served)
+                    self._keep_on_partition()
                 self._verified = served
+
+    def _copy(self, source: Source, manifest: Digest) -> None:
+        try:
+            copy(source, self._folder, manifest=manifest, jobs=_DOWNLOADS, progress=self._progress)
+        except MachineError as error:
+            error.advice = "Enlarge the volume for the sealed model, which a guest calls mythos-scratch."
+            raise
+
+    def _copy_from_partition(self, wanted: Digest) -> bool:
+        """Tell whether the partition had all of the folder. The server then supplies whatever is missing."""
+        try:
+            kept = self._partition and kept_model.find(self._partition, wanted)
+            if kept:
+                self._copy(kept, wanted)
+        except (SealError, OSError):
+            return False
+
+        return bool(kept)
+
+    def _keep_on_partition(self) -> None:
+        self.warning = ""
+        if self._partition is None or not self._partition.exists():
+            return
+
+        try:
+            kept_model.keep(self._folder, self._partition)
+        except (MachineError, OSError) as error:
+            self.warning = f"The sealed model is not kept, so the next start downloads it again: {error}"
 
     def doubt(self) -> None:
         """Have the next `update` check and repair every segment."""

@@ -17,7 +17,7 @@ from mythos._base.files import write_atomic
 from mythos._base.http import where
 from mythos._base.records import Reader, exactly, misread
 from mythos.access.countries import country
-from mythos.custody.pod import boot, initdata
+from mythos.custody.pod import boot, firmware, initdata
 from mythos.custody.pod.initdata import Container, Guest
 from mythos.custody.recipe import FULL, recipe_digest, recipe_problem
 from mythos.errors import InputError
@@ -156,8 +156,13 @@ def _write_for_guest(
     if f"mythos.measured={init_data.hex}" not in booted.command_line:
         raise InputError(f"{disk} was built from other values or another recipe", advice="Run: make guest")
 
-    pod = Pod(init_data, measured.hub, measured.country, (), recipe_digest(recipe), booted.registers)
-    expected = ExpectedMeasurement(TDX, booted.registers, 0, pod)
+    # Without a firmware beside the disk, as for a cloud that brings its own, mrtd comes from the evidence.
+    registers = booted.registers
+    if (firmware_file := disk.with_suffix(".fd")).exists():
+        registers = {"mrtd": firmware.mrtd(firmware_file.read_bytes())} | registers
+
+    pod = Pod(init_data, measured.hub, measured.country, (), recipe_digest(recipe), registers)
+    expected = ExpectedMeasurement(TDX, registers, 0, pod)
 
     out.mkdir(parents=True, exist_ok=True)
     _write_json(out / "expected.json", expected.to_dict())
