@@ -138,6 +138,11 @@ def test_a_tenants_cache_salt_outlives_the_hubs_process(world, tmp_path):
     assert salts[0] == salts[1]
 
 
+def test_requests_without_a_tenant_share_no_prompt_cache():
+    first, second = (request_body("chat", {}, "m", "vllm")["cache_salt"] for _ in range(2))
+    assert first != second
+
+
 def test_tenants_do_not_share_the_servers_prompt_cache():
     first, again, other = (
         request_body("chat", {"tenant": name}, "m", "vllm")["cache_salt"] for name in "aab"

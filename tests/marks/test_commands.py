@@ -74,6 +74,24 @@ def test_seal_regenerate_and_find(estate, tmp_path):
     assert run(estate, "mark find leak.gguf --original model --hub tokyo")["hubs"] == ["tokyo"]
 
 
+def test_an_original_that_is_taken_for_another_is_hashed_and_searched_again(estate, tmp_path):
+    """Two originals that differ only at their end have one fingerprint, and the second has lost it."""
+    seal(estate, "tokyo")
+    recorded = set(estate.home.path.glob("owner/marks/*.fingerprint"))
+
+    shard = tmp_path / "model/model-00002-of-00002.safetensors"
+    content = shard.read_bytes()
+    shard.write_bytes(content[:-2] + bytes([content[-2] ^ 1]) + content[-1:])
+    seal(estate, "osaka")
+
+    [second] = set(estate.home.path.glob("owner/marks/*.fingerprint")) - recorded
+    assert second.suffixes[0] == recorded.pop().suffixes[0]
+    second.unlink()
+
+    run(estate, "mark copy --original model --hub osaka --out copy")
+    assert run(estate, "mark find copy --original model")["hubs"] == ["osaka"]
+
+
 def test_wrong_input(estate, tmp_path):
     with pytest.raises(InputError, match="no secret"):
         run(estate, "mark find model --original model")

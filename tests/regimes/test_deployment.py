@@ -17,7 +17,7 @@ from mythos.operations.memo_file import ABOUT_THE_MODEL
 from mythos.operations.regimes import facts_template, read_question
 from mythos.place import read_problem
 from mythos.place.law import check_routes
-from mythos.regimes import shipped
+from mythos.regimes import deployment, shipped
 from mythos.regimes.deployment import PARTY_FACTS, determine_case, is_restricted, route_legs, with_defaults
 from mythos.regimes.determine import read_route
 from mythos.regimes.verdict import KINDS, Verdict
@@ -301,3 +301,9 @@ def test_the_file_of_the_manual_lacks_no_fact_with_or_without_its_customer(root,
     assert (
         read_question(path, "US:JP:weights,JP:SG:api").determine(DAY, shipped()).verdict().kind == "partial"
     )
+
+
+@pytest.mark.parametrize("tie", ["operator_hq", "recipient_hq", "controlled_from"])
+def test_an_operator_with_one_restricted_tie_belongs_to_that_country(tie):
+    facts = {"operator_hq": "JP", "recipient_hq": "JP", "controlled_from": "JP"} | {tie: "CN"}
+    assert deployment.Deployment("JP", facts, shipped()).own_serving().facts["operator_hq"] == "CN"
