@@ -19,6 +19,7 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
+import firmware
 import packages
 
 from mythos.engines.cell.installation import examine
@@ -47,7 +48,7 @@ mkosi --directory /build/recipe --output-directory /build/out --workspace-direct
 
 
 def build(values: Path, recipe: Path, out: Path) -> None:
-    """Write measured.env, guest.raw, guest.efi and expected.json into the folder `out`."""
+    """Write measured.env, guest.raw, guest.efi, guest.fd and expected.json into the folder `out`."""
     pod_write = [sys.executable, "-m", "mythos", "pod", "write", values, "--recipe", recipe, "--out", out]
     (out / "measured.env").unlink(missing_ok=True)
     subprocess.run(pod_write, stdout=subprocess.DEVNULL, check=True)
@@ -71,6 +72,7 @@ def build(values: Path, recipe: Path, out: Path) -> None:
         [mythos] = (ROOT / "dist").glob("mythos_hub-*.whl")
         shutil.copy(mythos, work / "recipe" / "wheels")
         unpack_tools(work)
+        (out / "guest.fd").write_bytes(firmware.pinned(CACHE, work / "firmware"))
 
         print(f"Building the disk; mkosi writes to {out / 'build.log'} ...", file=sys.stderr)
         run_mkosi(work, f"mythos.measured={hashlib.sha256(configuration).hexdigest()}", out / "build.log")

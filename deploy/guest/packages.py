@@ -50,13 +50,14 @@ def read_lock() -> tuple[str, list[Package]]:
 def download_all(cache: Path) -> list[Path]:
     """Bring every package of the lock into the cache, and return the files."""
     resolved_at, packages = read_lock()
-    cache.mkdir(parents=True, exist_ok=True)
 
     with ThreadPoolExecutor(4) as pool:
-        return list(pool.map(lambda package: _download(package, resolved_at, cache), packages))
+        return list(pool.map(lambda package: download(package, resolved_at, cache), packages))
 
 
-def _download(package: Package, resolved_at: str, cache: Path) -> Path:
+def download(package: Package, resolved_at: str, cache: Path) -> Path:
+    """Bring one package into the cache, from a mirror or from Debian's archive as it was at that time."""
+    cache.mkdir(parents=True, exist_ok=True)
     file = cache / unquote(package.path.rpartition("/")[2])
     if file.exists() and hashlib.sha256(file.read_bytes()).hexdigest() == package.sha256:
         return file

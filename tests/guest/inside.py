@@ -12,6 +12,12 @@ from pathlib import Path
 
 PROCESSOR = "http://10.0.2.2:7005"  # QEMU forwards this to its host's loopback address
 SERIAL_PORT = "/dev/ttyS0"
+OBSERVED = {
+    "mounts": "/proc/mounts",
+    "commandLine": "/proc/cmdline",
+    "limits": "/proc/self/limits",
+    "clock": "/sys/devices/system/clocksource/clocksource0/current_clocksource",
+}
 
 
 def simulate_the_processor():
@@ -20,14 +26,12 @@ def simulate_the_processor():
     from mythos.custody.hardware.machine import LocalProver
 
     ctypes.CDLL(None).mount(b"securityfs", b"/sys/kernel/security", b"securityfs", 0, None)
-    events = Path("/sys/kernel/security/tpm0/binary_bios_measurements").read_bytes().hex()
+    event_log = Path("/sys/kernel/security/tpm0/binary_bios_measurements")
+    events = event_log.read_bytes().hex() if event_log.exists() else ""
 
     def report(_prover, data):
-        tpm = {
-            path.name: path.read_text().strip() for path in Path("/sys/class/tpm/tpm0/pcr-sha384").iterdir()
-        }
-        mounts = Path("/proc/mounts").read_text()
-        request = json.dumps({"data": data.hex(), "events": events, "tpm": tpm, "mounts": mounts})
+        observed = {name: Path(path).read_text() for name, path in OBSERVED.items()}
+        request = json.dumps({"data": data.hex(), "events": events, **observed})
         return "tdx", urlopen(PROCESSOR, request.encode()).read(), b""
 
     LocalProver._report = report

@@ -1,8 +1,10 @@
 """A simulated Intel processor for a guest under QEMU. It believes the guest's event log, so it proves nothing.
 
-processor.py FOLDER     writes intel.der and collateral.json there, and answers the guest on the loopback address
+processor.py FOLDER     writes intel.der there, and answers the guest and the hub on the loopback address
 
-The events are those that OVMF, systemd's stub and Linux really gave to the guest's software TPM.
+The events are those that OVMF, systemd's stub and Linux really gave to the guest's software TPM. A boot without a
+TPM gets the registers of an earlier boot with the same command line, which holds the hash of the root. MRTD is
+computed from guest.fd in the working directory, and RTMR0 is made up.
 """
 
 import hashlib
@@ -10,13 +12,16 @@ import json
 import os
 import sys
 from datetime import UTC, datetime, timedelta
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import HTTPServer
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from tests.custody import makers
+from tests.custody.pcs import PcsHandler
 from tests.guest.events import SEPARATOR, read_events
+
+from mythos.custody.pod.firmware import mrtd
 
 PORT = 7005
 TDX_REGISTERS = {0: "mrtd", 1: "rtmr0", 7: "rtmr0", **dict.fromkeys(range(2, 7), "rtmr1")}
@@ -34,10 +39,14 @@ def tdx_registers(log):
     return {name: value.hex() for name, value in registers.items()}
 
 
-class Handler(BaseHTTPRequestHandler):
+class Handler(PcsHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["content-length"])))
-        registers = tdx_registers(bytes.fromhex(request["events"]))
+        if request["events"]:
+            measured[request["commandLine"]] = tdx_registers(bytes.fromhex(request["events"]))
+
+        firmware = {"mrtd": mrtd(Path("guest.fd").read_bytes()), "rtmr0": "02" * 48}
+        registers = measured[request["commandLine"]] | firmware
         (folder / "booted.json").write_text(json.dumps(request | registers))
 
         # A cloud gives each instance its own MROWNER. It does not count, so this one never repeats.
@@ -53,5 +62,8 @@ if __name__ == "__main__":
     makers.NOW = datetime.now(UTC)  # its certificates begin then
     intel = makers.Intel()
     (folder / "intel.der").write_bytes(intel.root.der)
-    (folder / "collateral.json").write_text(intel.collateral(issued=makers.NOW - timedelta(days=1)))
-    HTTPServer(("127.0.0.1", PORT), Handler).serve_forever()
+    measured = {}
+
+    server = HTTPServer(("127.0.0.1", PORT), Handler)
+    server.collateral = intel.collateral(issued=makers.NOW - timedelta(days=1))
+    server.serve_forever()

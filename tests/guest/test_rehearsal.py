@@ -22,7 +22,8 @@ import pytest
 from tests.e2e.hosts import network
 from tests.e2e.test_pilot import MACHINES, check_answer, commands, follow, machines_for, prepare_model
 from tests.e2e.test_pilot import PAGE as PILOT
-from tests.guest.emulator import FIRMWARE, QEMU
+from tests.guest.emulator import MEASURING, QEMU
+from tests.guest.processor import PORT
 from tests.manual import ROOT, blocks
 
 HERE = Path(__file__).parent
@@ -30,6 +31,12 @@ PAGE = ROOT / "docs" / "operator" / "confidential-guest.md"
 PROGRAMS = (QEMU, "swtpm", "dnsmasq", "busybox", "socat", "/sbin/sfdisk", "bwrap", "dpkg-deb", "llama-server")
 CACHE = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
 SITE_PACKAGES = "deploy/guest/mkosi.extra/usr/lib/python3/dist-packages"
+INTELS_SERVER = "https://api.trustedservices.intel.com"
+GENERAL_FIRMWARE = (
+    "05c1593998ba58700ff86c062bde306321af1f5a2943ea9ceef6c2332f3f3374",
+    "debian/pool/main/e/edk2/ovmf-generic_2026.08%2bds-2_all.deb",
+)
+"""Debian's build of the guest's firmware, in the same version, for machines with a TPM."""
 SMALL_BUFFERS = " --slots 1 --context 512 -- --ubatch-size 16 --no-warmup"
 
 BELIEVING_MYTHOS = """#!{python}
@@ -79,11 +86,19 @@ def clone(folder, *, umask, written_at):
 
 def fill_the_cache(folder):
     """Download what the build needs, because the hosts have no way out."""
-    program = (
-        "import build, packages, sys; packages.download_all(build.CACHE); build.collect_wheels(sys.argv[1])"
-    )
+    program = f"""
+import build, firmware, packages, subprocess
+from pathlib import Path
+
+folder = Path({str(folder)!r})
+packages.download_all(build.CACHE)
+build.collect_wheels(folder / "wheels")
+firmware.pinned(build.CACHE, folder / "pinned")
+general = packages.download(packages.Package(*{GENERAL_FIRMWARE}), firmware.PUBLISHED_AT, build.CACHE)
+subprocess.run(["dpkg-deb", "--extract", general, folder / "general"], check=True)
+"""
     download = subprocess.run(
-        [sys.executable, "-B", "-c", program, folder],
+        [sys.executable, "-B", "-c", program],
         cwd=ROOT / "deploy/guest",
         capture_output=True,
         text=True,
@@ -123,6 +138,7 @@ class Rehearsal:
         self.hub.type("dnsmasq --keep-in-foreground --no-resolv --local=/example/ --pid-file= --conf-file= &")
         self.hub.type(f"python {HERE / 'processor.py'} {self.folder} 2> /dev/null &")
 
+        shutil.copy(self.folder / "general/usr/share/ovmf/OVMF.fd", self.hub_files / MEASURING)
         prepare_model(self.hosts["developer"].home / "pilot", model, PILOT)
         follow(self.hosts, "2.", "3.", "4.")
 
@@ -131,8 +147,7 @@ class Rehearsal:
         printed = []
         for heading in headings:
             for prompt, command in commands(PAGE, heading):
-                if "get_collateral_from_pcs" in command:
-                    command = f"cp {self.folder / 'collateral.json'} {command.rpartition('> ')[2]}"
+                command = command.replace(INTELS_SERVER, f"http://127.0.0.1:{PORT}")
                 if command.startswith("mythos cell recipe"):
                     command += SMALL_BUFFERS
 
@@ -142,10 +157,11 @@ class Rehearsal:
 
         return "\n".join(printed)
 
-    def start(self, more_options="", *, disk="guest.raw", state="state.raw"):
+    def start(self, more_options="", *, disk="guest.raw", state="state.raw", firmware="guest.fd"):
         """Type the page's command for QEMU, as a dishonest host would change it."""
         (_, command), _ = commands(PAGE, "4.")
         command = command.replace("file=guest.raw", f"file={disk}").replace("file=state.raw", f"file={state}")
+        command = command.replace("-bios guest.fd", f"-bios {firmware}")
         self.hub.type(command.replace("> guest.out", f"{more_options} > guest.out"))
 
     def wait_for(self, code):
@@ -169,11 +185,11 @@ class Rehearsal:
 @contextlib.contextmanager
 def rehearsing():
     missing = [program for program in PROGRAMS if not shutil.which(program)]
-    if missing or not Path(FIRMWARE).exists():
-        pytest.skip(f"program missing: {', '.join(missing) or FIRMWARE}")
+    if missing:
+        pytest.skip(f"program missing: {', '.join(missing)}")
 
     with tempfile.TemporaryDirectory(prefix="mythos-guest-") as name, network(Path(name), *MACHINES) as hosts:
-        fill_the_cache(Path(name) / "wheels")
+        fill_the_cache(Path(name))
         yield Rehearsal(Path(name), hosts)
 
 
@@ -188,19 +204,33 @@ def build_twice(rehearsal):
     (developer.home / "pilot/values.yaml").write_text(f"{values.text}\n", encoding="utf-8")
     printed = rehearsal.follow("1.", "2.")
 
-    registers = re.findall(r"^(rtmr[12]) +([0-9a-f]{96})$", printed, re.MULTILINE)
-    assert len(registers) == 4
-    assert registers[:2] == registers[2:]
-    assert filecmp.cmp(
-        *(host.home / "pilot/guest/guest.raw" for host in (developer, ministry)), shallow=False
-    )
+    registers = re.findall(r"^(mrtd|rtmr[12]) +([0-9a-f]{96})$", printed, re.MULTILINE)
+    assert len(registers) == 6
+    assert registers[:3] == registers[3:]
+    for name in ("guest.raw", "guest.fd"):
+        assert filecmp.cmp(
+            *(host.home / "pilot/guest" / name for host in (developer, ministry)), shallow=False
+        )
     return dict(registers)
 
 
-def serve_for_the_first_time(rehearsal, predicted):
-    rehearsal.follow("3.", "4.", "5.")
+def record_the_events_of_a_boot(rehearsal, predicted):
+    rehearsal.follow("3.")
+    rehearsal.start(firmware=MEASURING)
+    rehearsal.wait_for("makers")
+    rehearsal.pull_the_plug()
+
     booted = rehearsal.booted()
+    assert booted["events"]
     assert {name: booted[name] for name in predicted} == predicted
+
+
+def serve_for_the_first_time(rehearsal, predicted):
+    rehearsal.follow("4.", "5.")
+    booted = rehearsal.booted()
+    assert (booted["events"], booted["clock"]) == ("", "tsc\n")
+    assert re.search(r"open files +65536 +65536", booted["limits"])
+    assert re.search(r"locked memory +unlimited +unlimited", booted["limits"])
 
     signing = rehearsal.follow("6.")
     assert all(
@@ -209,7 +239,7 @@ def serve_for_the_first_time(rehearsal, predicted):
     )
 
     granting = rehearsal.follow("7.")
-    assert "mrtd and rtmr0, were copied" in " ".join(granting.rpartition("Hardware")[2].split())
+    assert "rtmr0 was copied" in " ".join(granting.rpartition("Hardware")[2].split())
     assert "SOFTWARE ONLY" not in granting
     assert re.search(
         r"^/dev/mapper/scratch /etc/mythos/sealed ext4 ", rehearsal.booted()["mounts"], re.MULTILINE
@@ -238,7 +268,7 @@ def boot_a_changed_block(rehearsal):
 
 
 def boot_another_command_line(rehearsal):
-    rehearsal.start("-smbios type=11,value=io.systemd.stub.kernel-cmdline-extra=quiet")
+    rehearsal.start("-smbios type=11,value=io.systemd.stub.kernel-cmdline-extra=quiet", firmware=MEASURING)
     assert '"stage":"approvers"' in rehearsal.wait_for("other_measurement")
     rehearsal.pull_the_plug()
 
@@ -250,6 +280,10 @@ def boot_an_older_state(rehearsal):
 
 
 def serve_again_until_revoked(rehearsal):
+    """The web server has lost the sealed files, so the model comes from the guest's own partition."""
+    for file in (rehearsal.hub_files / "www/sealed").glob("*.sealed"):
+        file.unlink()
+
     rehearsal.follow("4.")
     rehearsal.hub.type("stage serving")
     [(_, question)] = [step for step in commands(PAGE, "8.") if step[1].startswith("curl")]
@@ -263,12 +297,13 @@ def serve_again_until_revoked(rehearsal):
 @pytest.mark.e2e
 @pytest.mark.extra("attestation")
 def test_the_guest_is_rebuilt_booted_and_granted_as_printed(smollm2):
-    faulthandler.cancel_dump_traceback_later()  # five boots outlast the limit for a test; each command has its own
+    faulthandler.cancel_dump_traceback_later()  # six boots outlast the limit for a test; each command has its own
 
     with rehearsing() as rehearsal:
         rehearsal.prepare(smollm2)
         predicted = build_twice(rehearsal)
 
+        record_the_events_of_a_boot(rehearsal, predicted)
         serve_for_the_first_time(rehearsal, predicted)
         assert rehearsal.count_releases() == 2
 
