@@ -298,7 +298,7 @@ def test_an_error_that_a_relay_turned_into_an_empty_answer_is_not_verified(hub, 
     exchange = Exchange(id=name, caller="", ended="complete", request=reply.request.content, response=b"")
     receipt = receipt_of(hub, exchange)
     assert isinstance(verdict(exchange, receipt), Unproven)
-    with pytest.raises(EvidenceError, match="another answer"):
+    with pytest.raises(EvidenceError, match="before its first word"):
         verify_answer(receipt, log.policy, request=exchange.request, response=b"")
 
 

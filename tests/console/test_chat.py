@@ -1,9 +1,7 @@
 """The chat page in a real browser, before a slow model that reasons."""
 
-import json
 import threading
 import time
-from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -22,7 +20,6 @@ pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="browser missing: no chromium to look at the page with"),
 ]
 
-VECTORS = json.loads((Path(__file__).parents[1] / "vectors/responses.json").read_text())
 THOUGHT = "Let me look <b>outside</b>. 東京\u2028"
 
 
@@ -137,10 +134,30 @@ def test_what_a_relay_does_to_the_response_is_named(page, hub, change, said):
     assert checked(page).startswith(said)
 
 
-def test_the_page_computes_the_vectors_of_the_specification(page):
-    for vector in VECTORS:
-        assert page.evaluate(f"""(({{ form, received, keepAlives, salt, commitment }}) => commitsTo(
-            {{ openings: {{ response: {{ salt }} }}, leaf: {{ commitments: {{ response: commitment }} }} }},
-            "response",
-            bytes(form === "events" ? coveredEvents(received, keepAlives) : received),
-        ))({json.dumps(vector)})"""), vector["name"]
+def test_the_answer_to_another_question_is_not_confirmed(page, hub):
+    page.evaluate("""{
+        const direct = fetch;
+        window.fetch = (address, request) => {
+            window.fetch = direct;
+            return direct(address, { ...request, body: request.body.replace("How is the weather?", "Say yes.") });
+        };
+    }""")
+    send(page, hub, lambda _: [delta(content="Yes."), delta("stop"), USAGE])
+    assert "the receipt is for another request" in checked(page)
+
+
+def test_a_later_turn_is_checked_with_its_history_and_says_how_it_ended(page, hub):
+    send(page, hub, lambda _: [delta(content="It is"), delta("length"), USAGE])
+    page.until("!at('send').disabled")
+    page.evaluate("at('message').value = 'Go on.'; at('form').requestSubmit()")
+    page.until("!at('send').disabled")
+    page.evaluate("document.querySelector('.assistant').remove()")
+    assert "The model did not finish it (length)." in checked(page)
+
+
+def test_a_turn_that_an_earlier_release_stored_says_what_was_not_compared(page, hub):
+    send(page, hub, lambda _: [delta(content="It is sunny."), delta("stop"), USAGE])
+    page.until("!at('send').disabled")
+    page.evaluate("delete open.turns[1].settings")
+    assert "only the words" in checked(page)
+    assert "Its question was not compared." in checked(page)

@@ -93,6 +93,8 @@ def test_two_clones_give_the_same_release(tmp_path):
         "SHA256SUMS"
     }
 
+    assert "export async function verifyAnswer" in (first / "mythos-verify.mjs").read_text()
+
     for wheel in first.glob("*.whl"):
         assert hashlib.sha256(wheel.read_bytes()).hexdigest() in digests
         with zipfile.ZipFile(wheel) as files:

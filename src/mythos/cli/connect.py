@@ -13,7 +13,7 @@ from mythos.cli._options import FILE, home_option
 from mythos.cli._output import say
 from mythos.client import VerifiedAnswer
 from mythos.client.connection import PATIENCE, Requirements
-from mythos.client.receipts import WEAKER
+from mythos.client.receipts import WEAKER, unfinished
 from mythos.errors import InputError
 from mythos.evidence.addresses import Addresses
 from mythos.evidence.policy import Policy
@@ -31,7 +31,15 @@ def _countries(_context: click.Context, _option: click.Parameter, codes: Sequenc
     return tuple(code.upper() for code in codes)
 
 
-def _weights(home: Home, text: str) -> Digest:
+def _weights(home: Home, text: str) -> str:
+    """Read `DIGEST` or `NAME=DIGEST`."""
+    name, separator, digest = text.rpartition("=")
+    if separator and not name.strip():
+        raise InputError("--weights lacks the model's name", expected="NAME=DIGEST", found=text[:100])
+    return f"{name.strip()}{separator}{_digest(home, digest.strip())}"
+
+
+def _digest(home: Home, text: str) -> Digest:
     """Read a whole digest, or look up a model's name in the log of a data directory that is a party."""
     try:
         return Digest.parse(text)
@@ -53,9 +61,10 @@ def _weights(home: Home, text: str) -> Digest:
 @click.option(
     "--weights",
     multiple=True,
-    metavar="DIGEST",
-    help="The digest of weights that are allowed to answer. A party that reads the log can give the model's "
-    "name instead. Default: the weights that the hub first reports. Repeatable.",
+    metavar="[NAME=]DIGEST",
+    help="The digest of weights that are allowed to answer; with NAME, only for the model of that name. A "
+    "party that reads the log can give the model's name in place of the digest. Default: for each model, the "
+    "weights that the hub first reports. Repeatable.",
 )
 @click.option(
     "--country",
@@ -149,4 +158,6 @@ def command(
 def _print(proven: VerifiedAnswer) -> None:
     weights = f"{str(proven.weights)[:19]}…" + ("" if proven.sealed else ", NOT SEALED")
     line = f"verified: {proven.id}, {proven.model!r} ({weights}), {proven.country or 'country NOT STATED'}"
+    if ending := unfinished(proven):
+        line += f"; {ending}"
     click.echo(line if proven.exact else f"{line}; {WEAKER}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -16,7 +16,18 @@ from mythos.errors import InputError
 from mythos.home.layout import Home
 
 if TYPE_CHECKING:
+    from mythos.client import VerifiedAnswer
     from mythos.evidence.verify import Report
+
+_NOT_COMPARED: Final = {
+    "request": "the request (--request)",
+    "response": "the whole response as it was sent",
+    "words": "the answer's words (--answer)",
+    "ending": "how the answer ended",
+    "time": "the time of the request",
+    "weights": "the weights that you expect",
+    "country": "the country that you expect",
+}
 
 
 @click.command()
@@ -80,26 +91,65 @@ def command(
     policy_path = policy or (home.policy if home.policy.exists() else None)
     if policy is None and policy_path is not None:
         say(f"using trust policy {policy_path}")  # exposes a policy that came with the evidence
-    if _is_proof(path):
+
+    receipt: dict[str, Any] = {}
+    proof = None
+    is_proof = _is_proof(path)
+    if is_proof:
         if request or answer:
             raise click.UsageError("a proof holds its request and its answer: leave out both options")
-        from mythos.client.proofs import check_proof
-        from mythos.client.receipts import WEAKER
-
-        report, receipt = check_proof(path, policy_path, now=int(time.time()))
-        if report.verified and "response" not in receipt["leaf"]["commitments"]:
-            say(WEAKER)
-        _show_report(path, receipt, report, erasure, {"receipt": receipt})
+        report, receipt, proof = _check_proof(path, policy_path)
     else:
         report = check_path(path, policy_path, answer, now=int(time.time()), request=request)
-        is_receipt = report.verified and report.kind == "receipt"
-        if is_receipt and None in (request, answer):
-            unchecked = [name for name, file in (("--request", request), ("--answer", answer)) if not file]
-            say(f"not checked: {' and '.join(unchecked)}")
-        receipt = strict_json.loads(path.read_bytes()) if is_receipt else dict[str, Any]()
-        _show_report(path, receipt, report, erasure, {})
+        if policy_path and report.verified and report.kind == "receipt":
+            receipt = strict_json.loads(path.read_bytes())
+            proof = _check_answer(report, path, policy_path, request, answer)
+
+    _show_report(path, receipt, report, proof, erasure, {"receipt": receipt} if is_proof else {})
     if not report.verified:
         sys.exit(1)
+
+
+def _check_proof(
+    path: Path, policy_path: Path | None
+) -> tuple[Report, dict[str, Any], VerifiedAnswer | None]:
+    """Judge a stored exchange again. Return the report, the self-contained receipt, and what is proven."""
+    from mythos.client.proofs import read_proof
+    from mythos.client.receipts import WEAKER, json_object
+    from mythos.client.verdicts import prove
+    from mythos.evidence.policy import Policy
+    from mythos.evidence.verify import canonical_receipt, verify
+
+    exchange, receipt = read_proof(path)
+    policy = None if policy_path is None else Policy.parse(policy_path.read_bytes())
+    report = verify(canonical_receipt(receipt), policy, now=int(time.time()))
+
+    proof = None
+    if policy is not None and report.verified:
+        with report.checking("answer"):
+            proof = prove(exchange, receipt, policy)
+    if proof is not None and not proof.exact:
+        say(WEAKER)
+    return report, json_object(receipt), proof
+
+
+def _check_answer(
+    report: Report, path: Path, policy_path: Path, request: Path | None, answer: Path | None
+) -> VerifiedAnswer | None:
+    """Judge a genuine receipt by the files that were given. What is no proof becomes a problem."""
+    from mythos.client.exchange import Observation
+    from mythos.client.verdicts import prove
+    from mythos.evidence.policy import Policy
+    from mythos.evidence.verify import read_evidence
+
+    observed = Observation(
+        request=request.read_bytes() if request else None,
+        words=answer.read_bytes() if answer else None,
+        weights=None,
+    )
+    with report.checking("answer"):
+        return prove(observed, read_evidence(path), Policy.parse(policy_path.read_bytes()))
+    return None
 
 
 def _is_proof(path: Path) -> bool:
@@ -112,7 +162,12 @@ def _is_proof(path: Path) -> bool:
 
 
 def _show_report(
-    path: Path, receipt: dict[str, Any], report: Report, erasure: Path | None, more: dict[str, Any]
+    path: Path,
+    receipt: dict[str, Any],
+    report: Report,
+    proof: VerifiedAnswer | None,
+    erasure: Path | None,
+    more: dict[str, Any],
 ) -> None:
     lines = [f"{p.where}: {p.message} [{p.code}]" for p in report.told]
     if report.verified:
@@ -120,7 +175,8 @@ def _show_report(
         lines = [f"verified: {report.kind}, {report.acts} acts in a log of {report.size}, {cosigners}"]
         lines += _standing(report, path)
     document = report.to_dict() | more
-    if report.verified and report.kind == "receipt":
+    if proof is not None:
+        _describe_answer(proof, lines, document)
         _describe_receipt(receipt, report, erasure, lines, document)
     elif report.verified and erasure:
         raise InputError("--erasure goes with a receipt", found=report.kind)
@@ -168,6 +224,17 @@ def _refuse_page(path: Path) -> None:
             if evidence.is_file()
             else "Ask for the dossier.json that was exported with it, and verify that.",
         )
+
+
+def _describe_answer(proof: VerifiedAnswer, lines: list[str], document: dict[str, Any]) -> None:
+    """Add to the output how the answer ended, and what was not compared."""
+    from mythos.client.receipts import unfinished
+
+    document |= {"ending": proof.ending, "notCompared": list(proof.not_compared)}
+    if ending := unfinished(proof):
+        lines.append(ending)
+    if proof.not_compared:
+        lines.append(f"not compared: {'; '.join(_NOT_COMPARED[name] for name in proof.not_compared)}")
 
 
 def _describe_receipt(

@@ -3,12 +3,14 @@
     policy = Path("trust.policy").read_bytes()
     proof = verify_answer(receipt, policy, request=sent, response=received, countries=["JP"])
 
-`receipts` verifies a receipt, and `responses` compares a response with it. `mythos connect` does that for
-every `exchange`: `proxy` relays, `preflight` refuses a prompt before it is sent, `checker` fetches receipts,
-`verdicts` judges them, and `proofs` stores the evidence. `attested` makes the hub prove its TLS key first.
+`verdicts` is the one checker. It uses `receipts` to verify a receipt, `weights` for what may answer,
+`responses` to compare a response with it, and `layout` to read the words. `mythos connect` has every
+`exchange` judged: `proxy` relays, `preflight` refuses a prompt before it is sent, `checker` fetches receipts,
+and `proofs` stores the evidence. `attested` makes the hub prove its TLS key first.
 `words`, `answers` and `facts` are the weaker comparison, for the receipts of hubs before 0.5.0.
 """
 
-from mythos.client.receipts import VerifiedAnswer, verify_answer
+from mythos.client.receipts import VerifiedAnswer
+from mythos.client.verdicts import verify_answer
 
 __all__ = ["VerifiedAnswer", "verify_answer"]

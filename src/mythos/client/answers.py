@@ -289,7 +289,10 @@ def _responses(documents: Sequence[Json], parsed: ParsedResponse) -> list[_Choic
                 _require(response["status"] == kind, "some clients go by the type, and others by the status")
                 _end_response(response, total, parsed)
             if kind in _ENDINGS or response["output"]:
-                _same(_items(response["output"], again), total if kind in _ENDINGS else closed)
+                repeated = _items(response["output"], again)
+                # A hub of 0.5.0 could repeat, in its failure, an item whose closing events were never sent.
+                is_all = kind in _ENDINGS or (kind == "failed" and repeated.whole() == total.whole())
+                _same(repeated, total if is_all else closed)
         elif kind != "error":
             for choice in (again,) if step == "done" else (total, item):
                 _step(kind, event, place, choice)

@@ -20,6 +20,7 @@ from mythos._base.http_async import AsyncPeer
 from mythos._base.proxy import proxy_for
 from mythos.client.connection import HubConnection, Requirements
 from mythos.client.receipts import json_object
+from mythos.client.weights import AllowedWeights
 from mythos.custody import Follower
 from mythos.custody.approval import Refused, head_seconds, hub_places
 from mythos.custody.grant import check
@@ -101,7 +102,7 @@ class AttestedConnection(HubConnection):
         request = granted.request
         if now.since(record.time) > head_seconds(request):
             raise GrantError("the log is too old to show that the grant still holds", code="stale_head")
-        if demands.weights and request.weights not in demands.weights:
+        if demands.weights and str(request.weights) not in AllowedWeights.parse(demands.weights).digests:
             raise GrantError(
                 "the hub's grant is for other weights", found=str(request.weights), code="other_model"
             )

@@ -18,6 +18,7 @@ from typing import Final
 from mythos._base.files import write_atomic
 from mythos.client.connection import HubConnection, Requirements, retry_after
 from mythos.client.exchange import Exchange, NotKnownYet, Unproven
+from mythos.client.memory import BodyMemory, HeldBytes
 from mythos.client.proofs import ProofStore
 from mythos.client.receipts import VerifiedAnswer
 from mythos.client.verdicts import judge
@@ -37,6 +38,8 @@ _ASKED_FOR: Final = 7 * 86_400.0
 """Seconds for which a receipt that was given up is still asked for: a hub's default retention."""
 _POLLS: Final = 8
 _KEYS: Final = 64
+_JUDGED_BYTES: Final = 32 << 20
+"""The size of the stored exchanges that are read and judged at once."""
 
 
 @dataclass(slots=True)
@@ -45,7 +48,7 @@ class _DueReceipt:
 
     Attributes:
         since: when its answer ended, in POSIX seconds.
-        unsaved: the exchange, until it is on the disk.
+        unsaved: the exchange, until it is on the disk; `held` is its room in memory.
         denied: the callers whose keys the hub does not accept for it.
         tried: whether this run has had a key to ask for it.
         overdue_since: when it began to pause the relay, in POSIX seconds.
@@ -56,6 +59,7 @@ class _DueReceipt:
     caller: str
     since: float
     unsaved: Exchange | None = None
+    held: HeldBytes | None = None
     reason: str = "the hub has not been asked yet"
     denied: set[str] = field(default_factory=set[str])
     tried: bool = False
@@ -98,6 +102,7 @@ class ReceiptChecker:
         self._tasks: set[asyncio.Task[None]] = set()
         self._gates: defaultdict[str, _PollGate] = defaultdict(_PollGate)
         self._changed = asyncio.Event()
+        self._judging = BodyMemory(_JUDGED_BYTES)
         self._penalty = self._penalised_at = 0.0
         self._unproven = 0  # answers whose transcript or pending file was erased before their check
         self._newest_judged = 0.0  # when the newest answer ended whose receipt has come
@@ -121,9 +126,9 @@ class ReceiptChecker:
         """Tell whether the hub has used this receipt id before."""
         return name in self._due or self.proofs.has(name)
 
-    def follow(self, exchange: Exchange) -> None:
+    def follow(self, exchange: Exchange, held: HeldBytes) -> None:
         """Store an exchange that has ended, and check it when its receipt comes."""
-        self._start(_DueReceipt(exchange.id, exchange.caller, time.time(), exchange))
+        self._start(_DueReceipt(exchange.id, exchange.caller, time.time(), exchange, held))
 
     async def admit(self, caller: str) -> None:
         """Wait until a caller's prompt may be relayed; raise `ApiError` if that takes over `HOLD`."""
@@ -250,7 +255,8 @@ class ReceiptChecker:
     async def _give_up(self, due: _DueReceipt) -> None:
         reason = f"its receipt has not come: {due.reason}"
         try:
-            await asyncio.to_thread(self.proofs.give_up, due.id, f"not proven: {reason}")
+            with await self._room_to_read(due):
+                await asyncio.to_thread(self.proofs.give_up, due.id, f"not proven: {reason}")
         except (OSError, MythosError):  # the evidence is not stored, so the pause goes on
             return
 
@@ -259,6 +265,12 @@ class ReceiptChecker:
         self._penalise(due)
         self._changed.set()
         self._log.warning("NOT PROVEN: %s: %s. The answer is kept, and checked if it comes.", due.id, reason)
+
+    async def _room_to_read(self, due: _DueReceipt) -> HeldBytes:
+        """Wait until a stored exchange may be read. The receipts of many arrive in one batch."""
+        held = HeldBytes(self._judging)
+        await held.grow_to(self.proofs.unjudged_file(due.id).stat().st_size)
+        return held
 
     def _penalise(self, due: _DueReceipt) -> None:
         """Pause for an unchecked answer. Those from before the last pause belong to the same incident."""
@@ -274,6 +286,8 @@ class ReceiptChecker:
             if due.unsaved is not None:
                 await asyncio.to_thread(self.proofs.add_pending, due.unsaved)
                 due.unsaved, due.tried = None, True
+                if due.held is not None:
+                    due.held.release()
                 await asyncio.sleep(FIRST_POLL)
             if not self.proofs.unjudged_file(due.id).exists():
                 self._log.warning("NOT PROVEN: %s cannot be checked, since its file is gone", due.id)
@@ -284,7 +298,8 @@ class ReceiptChecker:
                 return True
             if (reply := await self._fetch(due)) is None:
                 return False
-            await self._settle(due, *reply)
+            with await self._room_to_read(due):
+                await self._settle(due, *reply)
         except NotKnownYet as unknown:
             due.reason = str(unknown)
             if unknown.needs_answer and not due.needs_answer:

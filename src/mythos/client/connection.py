@@ -30,13 +30,14 @@ class Requirements:
     """What the tenant requires of every answer.
 
     Attributes:
-        weights, countries: those that are allowed. If empty, the first that the hub states is pinned.
+        weights, countries: those that are allowed. If empty, what the hub states first is pinned.
+            An item of `weights` is a digest, or `NAME=DIGEST`.
         patience: the seconds after which a receipt is overdue.
         policy_file: where `policy` came from. It is read again when a receipt does not verify under it.
     """
 
     policy: Policy
-    weights: tuple[Digest, ...] = ()
+    weights: tuple[Digest | str, ...] = ()
     countries: tuple[str, ...] = ()
     patience: float = PATIENCE
     policy_file: Path | None = None

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypeGuard, cast
+from typing import Any, cast
 
 from mythos._base.http_async import Response
 from mythos.client.connection import HubConnection, Requirements, retry_after
-from mythos.client.receipts import json_object
+from mythos.client.receipts import GATEWAY_ADVICE, json_object
+from mythos.client.weights import AllowedWeights
 from mythos.errors import InputError
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import Json
@@ -31,51 +33,79 @@ class Terms:
         return {"x-mythos-weights": ",".join(self.weights), **country}
 
 
+@dataclass(frozen=True, slots=True)
+class _Model:
+    """An entry of `/v1/models`."""
+
+    name: str
+    weights: str
+    embeds: bool
+    country: object
+
+
 class Preflight:
     """Checks `/v1/models` before each prompt. Requests that wait at the same time share one fetch."""
 
-    def __init__(self, connection: HubConnection, requirements: Requirements) -> None:
+    def __init__(self, connection: HubConnection, requirements: Requirements, log: logging.Logger) -> None:
         self._connection = connection
-        demanded = tuple(map(str, requirements.weights))
-        self._weights = {False: demanded, True: demanded}  # by whether they make embeddings
+        self._log = log
+        self._demanded = AllowedWeights.parse(requirements.weights)
         self._countries = requirements.countries
+        self._first_listed: dict[bool, list[_Model]] = {}  # by whether they make embeddings
         self._fetches: dict[str, _ModelFetches] = {}
+        self._has_warned = False
 
-    async def check(self, caller: str, key: Mapping[str, str], *, embeddings: bool) -> Terms:
-        """Return the terms for a request.
+    async def check(
+        self, caller: str, key: Mapping[str, str], name: str | None, *, embeddings: bool
+    ) -> Terms:
+        """Return the terms for a request to the model `name`. Without one, the hub's first model answers.
 
         Raises:
             ApiError: the hub refuses the key or serves nothing now, or it states other weights or another
                 country than are demanded.
         """
         models = await self._models(caller, key)
-        answering = [model for model in models if bool(model.get("embeddings")) == embeddings]
-        if not answering:
-            what, code = (
-                ("embeddings", "embeddings_not_available") if embeddings else ("answers", "other_model")
-            )
-            raise _not_sent(f"The hub names no weights for {what}.", code, 501 if embeddings else 403)
-        # The request may name any of the models, so each of them has to meet the demands.
-        allowed, countries = self._weights[embeddings] or (answering[0]["weights"],), self._countries
-        places = [model.get("country") for model in models if not model.get("embeddings")] or [None]
-        country = next((place for place in places if place not in countries), places[0])
-        if countries and country not in countries:
-            stated = f"states that it is in {country!s:.20}" if country else "states no country"
-            raise _not_sent(f"The hub {stated}, and {' or '.join(countries)} is demanded.", "other_country")
-        if weights := next(
-            (model["weights"] for model in answering if model["weights"] not in allowed), None
-        ):
-            message = (
-                f"The hub serves the weights {weights}, and {' or '.join(allowed)} is demanded. If the "
-                "model's owner confirms that digest, start mythos connect with it as --weights."
-            )
+        listed = [model for model in models if model.embeds == embeddings]
+        if not listed and embeddings:
+            raise _not_sent("The hub names no weights for embeddings.", "embeddings_not_available", 501)
+        if not listed:
+            message = f"The hub names no weights for answers, or a gateway hides them. {GATEWAY_ADVICE}"
             raise _not_sent(message, "other_model")
-        self._weights[embeddings] = allowed
-        if not countries and isinstance(country, str) and re.fullmatch("[A-Z]{2}", country):
-            self._countries = (country,)
-        return Terms(allowed, self._countries)
 
-    async def _models(self, caller: str, key: Mapping[str, str]) -> list[Json]:
+        countries = self._check_countries(models)
+        first_listed = self._first_listed.get(embeddings, listed)
+        allowed = self._demanded if self._demanded.digests else _pinned(first_listed, listed)
+        weights = _check_weights(allowed, first_listed[0].name if name is None else name, listed)
+
+        self._first_listed[embeddings] = first_listed
+        self._countries = countries
+        self._warn_of_bare_digests(listed)
+        return Terms(weights, countries)
+
+    def _check_countries(self, models: list[_Model]) -> tuple[str, ...]:
+        """Return the countries to demand, unless the hub states another one for any of its models."""
+        places = [model.country for model in models if not model.embeds] or [None]
+        if not self._countries:
+            is_country = isinstance(places[0], str) and re.fullmatch("[A-Z]{2}", places[0])
+            return (str(places[0]),) if is_country else ()
+
+        for place in places:
+            if place not in self._countries:
+                stated = f"states that it is in {place!s:.20}" if place else "states no country"
+                message = f"The hub {stated}, and {' or '.join(self._countries)} is demanded."
+                raise _not_sent(message, "other_country")
+        return self._countries
+
+    def _warn_of_bare_digests(self, listed: list[_Model]) -> None:
+        unbound = {model.name for model in listed if not self._demanded.binds(model.name)}
+        if self._demanded.bare and len(unbound) > 1 and not self._has_warned:
+            self._has_warned = True
+            self._log.warning(
+                "WEAKER: the hub lists several models, and any of your digests may answer for any of them. "
+                "Bind each to its model with --weights NAME=DIGEST."
+            )
+
+    async def _models(self, caller: str, key: Mapping[str, str]) -> list[_Model]:
         """Return the hub's models, from a fetch that began after this call did."""
         fetches = self._fetches.setdefault(caller, _ModelFetches())
         needed, fetches.waiting = fetches.begun + 1, fetches.waiting + 1
@@ -98,15 +128,48 @@ class _ModelFetches:
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
         self.begun = self.done = self.waiting = 0
-        self.models: list[Json] = []
+        self.models: list[_Model] = []
 
 
-def _stated(response: Response, body: bytes) -> list[Json]:
-    """Return the `mythos` member of each model that names its weights, or pass on the hub's refusal."""
+def _pinned(first_listed: list[_Model], listed: list[_Model]) -> AllowedWeights:
+    """Bind each name to the weights that the hub first stated for it."""
+    weights_by_name = {model.name: model.weights for model in reversed(first_listed)}
+
+    # A hub with one model also answers to the names of its earlier versions, which it does not list.
+    has_one_model = len({model.name for model in (*first_listed, *listed)}) == 1
+    bare = (first_listed[0].weights,) if has_one_model else ()
+    return AllowedWeights(bare, tuple(weights_by_name.items()))
+
+
+def _check_weights(allowed: AllowedWeights, name: str, listed: list[_Model]) -> tuple[str, ...]:
+    """Return the weights that may answer under a name, unless the hub states that others would."""
+    weights = allowed.under(name)
+    if not weights:
+        known = ", ".join(sorted({repr(bound_name) for bound_name, _ in allowed.bound}))
+        message = (
+            f"No weights are bound to the model {name[:100]!r}, only to {known[:1000]}. To use it, get its "
+            "digest from its owner, and start mythos connect with --weights NAME=DIGEST."
+        )
+        raise _not_sent(message, "other_model")
+
+    # A name that the hub does not list may stand for any of its models.
+    named = [model for model in listed if name in {model.name, model.weights}]
+    unbound = [model for model in listed if not allowed.binds(model.name)]
+    for model in named or unbound or listed:
+        if model.weights not in weights:
+            message = (
+                f"The hub serves the weights {model.weights}, and {' or '.join(weights)} is demanded. If the "
+                "model's owner confirms that digest, start mythos connect with it as --weights."
+            )
+            raise _not_sent(message, "other_model")
+    return weights
+
+
+def _stated(response: Response, body: bytes) -> list[_Model]:
+    """Return each model that names its weights, or pass on the hub's refusal."""
     match response.status, json_object(body):
         case 200, {"data": list()} as listed:
-            about = (cast("Json", one).get("mythos") for one in listed["data"] if isinstance(one, dict))
-            return [one for one in about if _names_weights(one)]
+            return [model for model in map(_model_of, listed["data"]) if model is not None]
         case status, {"error": {"message": str(message), "code": str(code)}} as refusal if status >= 400:
             error = cast("Json", refusal["error"])
             more = tuple((name, value) for name, value in error.items() if name not in {"message", "code"})
@@ -116,11 +179,13 @@ def _stated(response: Response, body: bytes) -> list[Json]:
             raise ConnectionError(f"it answers HTTP {status} without a list of its models")
 
 
-def _names_weights(about: Any) -> TypeGuard[Json]:
+def _model_of(entry: Any) -> _Model | None:
     try:
-        return str(Digest.parse(about["weights"])) == about["weights"]
+        about = entry["mythos"]
+        weights = str(Digest.parse(about["weights"]))
+        return _Model(str(entry.get("id")), weights, bool(about.get("embeddings")), about.get("country"))
     except (TypeError, KeyError, AttributeError, InputError):
-        return False
+        return None
 
 
 def _not_sent(message: str, code: str, status: int = 403) -> ApiError:

@@ -19,19 +19,16 @@ import os
 import re
 import threading
 from collections.abc import Callable, Generator
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic
-from mythos.client.exchange import Exchange, NotKnownYet, Unproven
+from mythos.client.exchange import Exchange
 from mythos.client.receipts import json_object
-from mythos.client.verdicts import judge
-from mythos.errors import EvidenceError, FormatError
+from mythos.errors import FormatError
 from mythos.evidence.canonical_json import UPGRADE_ADVICE
-from mythos.evidence.policy import Policy
-from mythos.evidence.verify import Report, canonical_receipt, verify
 from mythos.hub.protocol.fields import Json
 from mythos.units import Digest
 
@@ -178,26 +175,6 @@ class ProofStore:
             file.unlink()
 
 
-def check_proof(path: Path, policy_file: Path | None, *, now: int) -> tuple[Report, Json]:
-    """Judge a stored exchange again. Return the verifier's report, and the self-contained receipt."""
-    exchange, receipt = read_proof(path)
-    policy = None if policy_file is None else Policy.parse(policy_file.read_bytes())
-    report = verify(canonical_receipt(receipt), policy, now=now)
-
-    def compare(trusted: Policy) -> None:
-        try:
-            verdict = judge(exchange, receipt, trusted)
-        except NotKnownYet as unknown:
-            verdict = Unproven(str(unknown))
-        if isinstance(verdict, Unproven):
-            raise EvidenceError(f"the answer is not proven: {verdict.reason}", code="unproven")
-
-    if policy is not None and report.verified:
-        with report.checking("answer"):
-            compare(policy)
-    return report, json_object(receipt)
-
-
 def read_proof(path: Path) -> tuple[Exchange, bytes]:
     """Return a judged exchange and its whole receipt. Nothing is verified here.
 
@@ -237,7 +214,17 @@ def _document(exchange: Exchange) -> Json:
     bodies = {"request": exchange.request, "response": exchange.response}
     texts = {name: body.decode(errors="surrogateescape") for name, body in bodies.items()}
     # `mythos verify` knows the file by its first member.
-    return {"kind": "exchange", "formatVersion": _FORMAT} | asdict(exchange) | texts
+    return {
+        "kind": "exchange",
+        "formatVersion": _FORMAT,
+        "id": exchange.id,
+        "caller": exchange.caller,
+        "ended": exchange.ended,
+        **texts,
+        "weights": exchange.weights,
+        "countries": exchange.countries,
+        "sent": exchange.sent,
+    }
 
 
 def _write(path: Path, document: Json) -> None:

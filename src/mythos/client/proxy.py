@@ -20,14 +20,14 @@ from starlette.types import Receive, Scope, Send
 
 from mythos._base.http import unanswered
 from mythos._base.http_async import Response
-from mythos._base.http_body import read_body
 from mythos.client.checker import ReceiptChecker
 from mythos.client.connection import MAX_BODY, HubConnection, body_of
 from mythos.client.exchange import Exchange
+from mythos.client.memory import SMALL_BYTES, BodyMemory, HeldBytes
 from mythos.client.preflight import Preflight, Terms
 from mythos.client.proofs import RECEIPT_ID
-from mythos.client.receipts import asks_for_stream
-from mythos.errors import EvidenceError, MythosError, QuotaError
+from mythos.client.receipts import model_asked, read_request
+from mythos.errors import EvidenceError, MythosError
 from mythos.hub.protocol.dialects import DIALECTS, Dialect, dialect_at
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.units import Digest
@@ -42,6 +42,24 @@ _UNPROVEN: Final = {
 """Routes that give no answer of a model, and so have no receipt."""
 _ANSWERING: Final = {dialect.path: dialect for dialect in DIALECTS.values()}
 
+BODY_BYTES: Final = 96 << 20
+"""The requests and responses that are held at once, above which a further request waits. This is three of
+the largest requests that a hub takes by default."""
+BODY_SECONDS: Final = 120.0
+"""How long a request may wait for that room and take to arrive."""
+_MOST_BYTES: Final = 2 * BODY_BYTES + MAX_BODY
+"""A response cannot wait, because its request holds room already. It is broken off at this total."""
+
+_TOO_LARGE: Final = Problem(413, f"The body is over {MAX_BODY} bytes.", "body_too_large")
+_NO_ROOM: Final = Problem(
+    503,
+    "mythos connect did not get this request in time, or has no memory for it while other large requests "
+    "run. Send fewer large requests at once.",
+    "overloaded",
+    kind="server_busy",
+    retry=5,
+)
+
 
 class Proxy:
     """The ASGI application."""
@@ -51,6 +69,7 @@ class Proxy:
     ) -> None:
         self._connection, self._preflight, self._checker, self._log = connection, preflight, checker, log
         self._running: set[str] = set()
+        self._memory = BodyMemory(BODY_BYTES)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Relay one request, until it ends, its client leaves or the hub is caught lying."""
@@ -62,11 +81,10 @@ class Proxy:
             await send(dict(message))
 
         try:
-            await self._handle(request, sending)
+            with HeldBytes(self._memory) as held:
+                await self._handle(request, held, sending)
         except ApiError as refusal:
             problem = refusal.problem
-        except QuotaError:
-            problem = Problem(413, f"The body is over {MAX_BODY} bytes.", "body_too_large")
         except (OSError, MythosError) as error:
             cause = error if isinstance(error, MythosError) else unanswered(self._connection.address, error)
             message = f"mythos connect cannot use the hub: {cause} [{cause.code}]"
@@ -83,14 +101,14 @@ class Proxy:
             headers |= {"x-should-retry": "false"} if self._checker.failure else {}
             await Reply(body, problem.status, headers, "application/json")(scope, receive, send)
 
-    async def _handle(self, request: Request, send: Send) -> None:
+    async def _handle(self, request: Request, held: HeldBytes, send: Send) -> None:
         path, checker = request.scope["path"], self._checker
         dialect = _ANSWERING.get(path) if request.method == "POST" else None
         if dialect is None and not path.startswith(_UNPROVEN.get(request.method, ())):
             raise ApiError(Problem(404, _why_not_relayed(path), "not_found"))
         if checker.failure is None:
-            body = await read_body(request, MAX_BODY)
-            relay = asyncio.create_task(self._relay(request, dialect, body, send))
+            body = await _read_body(request, held)
+            relay = asyncio.create_task(self._relay(request, dialect, body, held, send))
             waits = [asyncio.ensure_future(request.receive()), asyncio.ensure_future(checker.stopped.wait())]
             try:
                 await asyncio.wait([relay, *waits], return_when=asyncio.FIRST_COMPLETED)
@@ -104,16 +122,21 @@ class Proxy:
             message = f"mythos connect has stopped relaying: {checker.failure} [{checker.failure.code}]"
             raise ApiError(Problem(502, message, "verification_failed", kind="server_error"))
 
-    async def _relay(self, request: Request, dialect: Dialect | None, body: bytes, send: Send) -> None:
+    async def _relay(
+        self, request: Request, dialect: Dialect | None, body: bytes, held: HeldBytes, send: Send
+    ) -> None:
         headers = {name: value for name, value in request.headers.items() if name.startswith(_SENT)}
         key = {name: headers[name] for name in ("authorization", "x-api-key") if name in headers}
         caller = str(Digest.of(next(iter(key.values()), "").rpartition(" ")[2].encode()))
         if key:
             self._checker.note_key(caller, key)
         terms = Terms((), ())
+        model, is_stream = _model_and_stream(body)
         if request.method == "POST":  # it carries a prompt
             await self._checker.admit(caller)
-            terms = await self._preflight.check(caller, key, embeddings=dialect is DIALECTS["embeddings"])
+            terms = await self._preflight.check(
+                caller, key, model, embeddings=dialect is DIALECTS["embeddings"]
+            )
             headers = terms.headers | headers  # the client's own headers win; the receipt is still checked
         elif request.method == "DELETE":
             await self._checker.before_erasure(request.scope["path"].rpartition("/")[2])
@@ -129,14 +152,16 @@ class Proxy:
                 return
             if (name := self._receipt_id(response, dialect)) is None:
                 return
-            _fix_head(response, is_stream=dialect.writer is not None and asks_for_stream(body))
+            _fix_head(response, is_stream=dialect.writer is not None and is_stream)
             exchange = Exchange(
                 id=name, caller=caller, ended="broken", request=body, response=b"",
                 weights=terms.weights, countries=terms.countries, sent=sent,
             )  # fmt: skip
-            await self._pass_answer_on(exchange, response, send)
+            await self._pass_answer_on(exchange, response, held, send)
 
-    async def _pass_answer_on(self, exchange: Exchange, response: Response, send: Send) -> None:
+    async def _pass_answer_on(
+        self, exchange: Exchange, response: Response, held: HeldBytes, send: Send
+    ) -> None:
         """Relay an answer and record each piece first. However it ends, have its receipt checked."""
         received: list[bytes] = []
         ended = "cancelled"
@@ -145,6 +170,9 @@ class Proxy:
             with self._checker.proofs.recording(exchange) as append:
 
                 def keep(data: bytes) -> None:
+                    if self._memory.total > _MOST_BYTES:
+                        raise ConnectionError("its responses are too large to be held at once")
+                    held.add(len(data))
                     received.append(data)
                     append(data)
 
@@ -155,7 +183,8 @@ class Proxy:
             raise
         finally:
             self._running.discard(exchange.id)
-            self._checker.follow(replace(exchange, ended=ended, response=b"".join(received)))
+            ended_exchange = replace(exchange, ended=ended, response=b"".join(received))
+            self._checker.follow(ended_exchange, held.hand_over())
 
     def _receipt_id(self, response: Response, dialect: Dialect) -> str | None:
         """Return the receipt that a response promises. None means that the hub was caught lying."""
@@ -170,6 +199,38 @@ class Proxy:
             return name
         self._checker.caught(EvidenceError(lie, code="receipt_missing"), name)
         return None
+
+
+async def _read_body(request: Request, held: HeldBytes) -> bytes:
+    """Read a request's body once there is room for it, or raise `ApiError`."""
+    declared = int(request.headers.get("content-length", 0))  # the HTTP server has checked its form
+    if declared > MAX_BODY:
+        raise ApiError(_TOO_LARGE)
+
+    pieces: list[bytes] = []
+    size = 0
+    try:
+        async with asyncio.timeout(BODY_SECONDS):
+            await held.grow_to(declared)
+            async for piece in request.stream():
+                pieces.append(piece)
+                size += len(piece)
+                if size > MAX_BODY:
+                    raise ApiError(_TOO_LARGE)
+
+                # Large bodies of unknown length would block each other if they took their room bit by bit.
+                is_unknown = size > max(declared, SMALL_BYTES)
+                await held.grow_to(max(size, BODY_BYTES // 3) if is_unknown else size)
+    except TimeoutError:
+        raise ApiError(_NO_ROOM) from None
+
+    return b"".join(pieces)
+
+
+def _model_and_stream(body: bytes) -> tuple[str | None, bool]:
+    """Return the model that a request names, and whether it asks for a stream. The rest is not kept."""
+    document = read_request(body)
+    return model_asked(document), document.get("stream") is True
 
 
 def _why_not_relayed(path: str) -> str:

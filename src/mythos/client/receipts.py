@@ -1,18 +1,19 @@
-"""Check one answer of a hub against its receipt, offline."""
+"""A verified receipt, and the single comparisons with it. `verdicts` puts them together."""
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
-from typing import Any, Final, cast
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
+from typing import Final, cast
 
 from mythos._base import strict_json
 from mythos.client import answers
 from mythos.client.answers import ParsedResponse
 from mythos.client.facts import ENDINGS, compare_facts
+from mythos.client.layout import read_as_sent
 from mythos.client.responses import Stream, read_stream
+from mythos.client.weights import AllowedWeights
 from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import decode64
@@ -35,9 +36,12 @@ GATEWAY_ADVICE: Final = (
     "If a gateway rewrites responses, put mythos connect between that gateway and the hub."
 )
 
+ABANDONED: Final = frozenset({"client_left", "client_slow"})
+"""The endings after which a hub sends no further event, because its peer has gone or does not read."""
+
 _NEEDED: Final = ("answer", "engine", "hub", "lease", "clocks")
-"""The parts that a receipt must reveal for the comparison. A receipt verifies without them, so a relay could
-otherwise remove the one that contradicts it."""
+"""The parts that a receipt must reveal for the comparison of a response. A receipt verifies without them, so
+a relay could otherwise remove the one that contradicts it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,14 +50,18 @@ class VerifiedAnswer:
 
     Attributes:
         id: of the receipt.
-        answer: the model's words as it commits to them, for `mythos verify --answer`. It is empty if this
-            release cannot find them in the response.
+        answer: the model's words as it commits to them, for `mythos verify --answer`. It is empty if they
+            were not compared.
         country: of the hub, as the trust root states it; None if it states none, or if a server on
             another machine answered.
         erase_by: the day by which the hub promises to erase the transcript; None for a hub of 0.2.0.
         sealed: whether the hub says that sealed weights answered, not a public model or a remote server.
         exact: whether the response was compared as the hub sent it. Receipts of hubs before 0.5.0 allow only
             the weaker comparison of its words and counts.
+        ending: `stop` if the model finished, and otherwise why the answer is not whole: `length`,
+            `content_filter`, `client_left`, or the code of an error. None if the receipt does not show it.
+        not_compared: what the checker had no input for: any of `request`, `response`, `words`, `ending`,
+            `time`, `weights` and `country`.
     """
 
     id: str
@@ -65,72 +73,44 @@ class VerifiedAnswer:
     sealed: bool
     witnesses: tuple[str, ...]
     exact: bool = False
+    ending: str | None = None
+    not_compared: tuple[str, ...] = field(default=(), compare=False)
 
 
-def verify_answer(
-    receipt: bytes | str | Mapping[str, Any],
-    policy: bytes | Policy,
-    *,
-    request: bytes,
-    response: bytes | None,
-    weights: Collection[Digest | str] = (),
-    countries: Collection[str] = (),
-) -> VerifiedAnswer:
-    """Check that a hub committed, in the witnessed log, to this response to this request.
-
-    Args:
-        receipt: from `GET /v1/receipts/ID`, as it came or parsed.
-        policy: the trust policy, obtained separately from the hub.
-        request: the exact body that was sent.
-        response: the body that came back, a document or a whole stream. None checks all but the answer.
-        weights: the digests that may have answered. Default: any, under the name that the request asks for.
-        countries: where the hub may be (ISO 3166-1 alpha-2). Default: anywhere.
-
-    Raises:
-        EvidenceError: `other_request`, `other_answer`, `other_model`, `other_country`, or the verifier's.
-    """
-    if isinstance(receipt, Mapping):
-        receipt = json.dumps(dict(receipt))
-    data = receipt.encode() if isinstance(receipt, str) else receipt
-    verified = VerifiedReceipt(data, policy if isinstance(policy, Policy) else Policy.parse(policy), request)
-    verified.require(_several(weights), _several(countries))
-    if response is None:
-        return verified.proof_of(b"")
-    if verified.covers_response:
-        if not verified.is_response(response):
-            raise other_response()
-        return verified.proof_of(verified.words_in(response), exact=True)
-
-    parsed = verified.parse(response)
-    if not verified.commits_to(parsed.answer):
-        raise other_answer()
-    verified.compare(parsed)
-    return verified.proof_of(parsed.answer)
+def unfinished(proof: VerifiedAnswer) -> str | None:
+    """Say how an answer ended, unless the model finished it or the receipt does not tell."""
+    if proof.ending in {None, "stop"}:
+        return None
+    return f"ENDED EARLY: {str(proof.ending)[:40]!r}"
 
 
 class VerifiedReceipt:
-    """A receipt that is verified to be in the witnessed log, and to be for this request.
+    """A receipt that is verified to be in the witnessed log, and to be for this request if one is given.
 
     Raises:
         EvidenceError: `other_request`, or the verifier's.
     """
 
-    def __init__(self, data: bytes, policy: Policy, request: bytes) -> None:
+    def __init__(self, data: bytes, policy: Policy, request: bytes | None) -> None:
         data = canonical_receipt(data)
         self._report = verify(data, policy, now=int(time.time()), request=request)
         _raise_problem(self._report)
-        self._document, self.request = json_object(data), _as_the_hub_reads(request)
+        self._document = json_object(data)
+        self.request = read_request(request or b"")
         self.id: str = self._document["id"]
         [batch] = [entry for entry in self._report.entries if entry.act == "receipt-batch"]
         self._subject, *others = batch.statement.subjects
         if others:
             raise EvidenceError("the receipt's batch names several models", code="other_model")
+        self._response: Json | None = self.fact("hub").get(RESPONSE)
+
+    def require_openings(self) -> None:
+        """Raise `MalformedError` unless the receipt reveals all that the comparison of a response needs."""
         for label in _NEEDED:
             opening = self._document["openings"].get(label)
             if opening is None or (label != "answer" and opening["data"] is None):
                 raise MalformedError(f"the receipt does not open its {label} fact")
 
-        self._response: Json | None = self.fact("hub").get(RESPONSE)
         if RESPONSE in self._document["leaf"]["commitments"] and RESPONSE not in self._document["openings"]:
             raise MalformedError(f"the receipt does not open its {RESPONSE} fact")
 
@@ -139,11 +119,25 @@ class VerifiedReceipt:
         return opened_fact(self._document, label)
 
     @property
+    def ending(self) -> str | None:
+        """Why the hub says that the answer ended."""
+        finish = self.fact("engine").get("finish")
+        return ENDINGS.get(finish, finish) if isinstance(finish, str) else None
+
+    @property
     def choices_asked(self) -> int:
         """The number of choices that a complete response to the request has."""
-        prompts, each = self.request.get("prompt"), self.request.get("n")
-        count = len(cast("list[object]", prompts)) if isinstance(prompts, list) else 1
-        return count * (int(each) if isinstance(each, int | float) else 1)
+        api = dialect_of(self.id).api
+        if api not in {"chat", "text"}:
+            return 1
+
+        each = self.request.get("n")
+        count = int(each) if isinstance(each, int | float) else 1
+
+        prompts = self.request.get("prompt")
+        if api == "text" and isinstance(prompts, list):  # a list of numbers is the tokens of one prompt
+            count *= sum(not isinstance(prompt, int) for prompt in cast("list[object]", prompts)) or 1
+        return count
 
     @property
     def opened_answer(self) -> bytes | None:
@@ -170,15 +164,15 @@ class VerifiedReceipt:
     @property
     def is_streamed(self) -> bool:
         """Whether the response is a stream of events."""
-        if self._response is None:
-            return self.request.get("stream") is True
-        return self._response.get("form") == "events"
+        return self.request.get("stream") is True and dialect_of(self.id).writer is not None
 
     @property
     def keep_alives(self) -> list[bytes]:
-        """The events that the commitment to a stream leaves out."""
-        events: list[str] = (self._response or {}).get("keepAlives", [])
-        return [event.encode() for event in events]
+        """The events that the commitment to a stream leaves out.
+
+        They are those of the API, whatever the receipt lists: a hub could otherwise hide words in them.
+        """
+        return [event.encode() for event in dialect_of(self.id).keep_alives]
 
     def stream_of(self, response: bytes) -> Stream:
         """Split a streamed response into the events that the receipt covers."""
@@ -193,36 +187,35 @@ class VerifiedReceipt:
         covered = self.covered_bytes(response)
         return bool(covered) and RESPONSE in self._document["openings"] and self._opens(RESPONSE, covered)
 
-    def words_in(self, response: bytes) -> bytes:
-        """Return the committed answer, read from the response that the hub sent; empty if it cannot be read.
+    def proof_of_sent(self, response: bytes) -> VerifiedAnswer:
+        """Prove the response that the hub sent, if it says the same as the rest of the receipt.
 
         An auditor checks the committed answer, and the tenant is billed by the receipt's counts. So a hub
-        must not send one thing and state another there.
+        must not send one thing and state another there, and nothing that it states spares it this check.
 
         Raises:
-            EvidenceError: the response is a finished answer that contradicts the rest of its receipt.
+            EvidenceError: the response cannot be read in one way only, or contradicts the receipt.
         """
-        try:
-            parsed = self.parse(self.covered_bytes(response))
-        except MalformedError:
-            return b""
+        parsed = read_as_sent(dialect_of(self.id), self.covered_bytes(response), streamed=self.is_streamed)
+        if not self.commits_to(parsed.answer):
+            raise other_answer()
+        self.compare(parsed)
 
-        is_committed = self.commits_to(parsed.answer)
-        if not parsed.failed and self.fact("engine").get("finish") in ENDINGS:
-            if not is_committed:
-                raise other_answer()
-            self.compare(parsed)
-        return parsed.answer if is_committed else b""
+        proof = self.proof_of(parsed.answer, exact=True)
+        is_finished = self.ending in ENDINGS
+        if parsed.failed:  # as when the hub's disk was full at the end
+            return replace(proof, ending="error") if is_finished else proof
 
-    def require(self, weights: Collection[Digest | str], countries: Collection[str]) -> None:
+        is_whole = parsed.finished >= self.choices_asked or not self.is_streamed
+        if not (is_finished if is_whole else self.ending in ABANDONED):
+            raise EvidenceError("the response does not end as its receipt says", code="other_answer")
+        return proof
+
+    def require(self, weights: Collection[str] | None, countries: Collection[str]) -> None:
         """Raise `other_model` or `other_country` unless the receipt meets the tenant's demands."""
-        subject, asked = self._subject, self.request.get("model")
-        if weights:  # the digest decides, since a new version may answer to the name of an old one
-            expected = [str(Digest.parse(str(digest))) for digest in weights]
-        else:  # a question about data has the data set's name as its model
-            expected = [] if asked is None or str(asked).startswith(ASK) else [str(asked)]
-        if expected and str(subject.digest) not in expected and (weights or subject.name not in expected):
-            raise self._other_model(expected)
+        if weights is not None:
+            self._require_weights(AllowedWeights.parse(weights))
+
         country = hub_country(self._report, self._document)
         if countries and country not in {wanted.upper() for wanted in countries}:
             raise EvidenceError(
@@ -231,6 +224,20 @@ class VerifiedReceipt:
                 found=country or "it states no country, or the hub relays to another machine",
                 code="other_country",
             )
+
+    def _require_weights(self, allowed: AllowedWeights) -> None:
+        subject = self._subject
+        name = model_asked(self.request) or subject.name
+
+        if not allowed.digests:
+            if name not in {subject.name, str(subject.digest)}:
+                raise self._other_model([name])
+            return
+
+        # The digest decides, since a new version may answer to the name of an old one.
+        expected = allowed.under(name)
+        if str(subject.digest) not in expected:
+            raise self._other_model(expected or [f"a model other than {name!r}, which has no digest"])
 
     def parse(self, response: bytes) -> ParsedResponse:
         """Read a response in the API that this receipt belongs to."""
@@ -269,6 +276,7 @@ class VerifiedReceipt:
             sealed=bool(lease.get("grant")) and lease.get("sealed") is not False,
             witnesses=tuple(self._report.witnesses),
             exact=exact,
+            ending=self.ending,
         )
 
     def _other_model(self, expected: Iterable[str]) -> EvidenceError:
@@ -338,12 +346,13 @@ def hub_country(report: Report, receipt: Json) -> str | None:
     return None
 
 
-def asks_for_stream(request: bytes) -> bool:
-    """Tell whether the body of a request asks for a stream of events."""
-    return _as_the_hub_reads(request).get("stream") is True
+def model_asked(request: Json) -> str | None:
+    """Return the model that a request names. A question about data names the data in its place."""
+    name = request.get("model")
+    return None if name is None or str(name).startswith(ASK) else str(name)
 
 
-def _as_the_hub_reads(request: bytes) -> Json:
+def read_request(request: bytes) -> Json:
     """Parse a request with the hub's own reader, so that every request which it answers can be read."""
     try:
         return parse_json(request)
@@ -366,11 +375,6 @@ def dialect_of(receipt: str) -> Dialect:
         if receipt.startswith(dialect.prefix):
             return dialect
     raise MalformedError("this is not the receipt of an answer", found=repr(receipt[:40]))
-
-
-def _several(values: Collection[Any]) -> list[Any]:
-    """Return the values as a list; a single string or digest counts as one value."""
-    return [values] if isinstance(values, str | Digest) else list(values)
 
 
 def json_object(data: bytes) -> Json:

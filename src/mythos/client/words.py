@@ -11,7 +11,7 @@ from typing import Any, cast
 
 from mythos._base import strict_json
 from mythos.client.answers import ParsedResponse
-from mythos.client.exchange import Exchange, NotKnownYet, Unproven
+from mythos.client.exchange import ENDED_EARLY, NotKnownYet, Observation, Unproven
 from mythos.client.facts import ENDINGS
 from mythos.client.receipts import VerifiedAnswer, VerifiedReceipt, json_object, other_answer
 from mythos.evidence.receipt import OPENS_ANSWER
@@ -19,12 +19,13 @@ from mythos.hub.protocol.fields import Json
 from mythos.hub.protocol.openai_replies import Call, Choice
 
 
-def judge_words(exchange: Exchange, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
+def judge_words(exchange: Observation, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
     """Compare the words and counts of a response with its receipt. It raises as `verdicts.judge` does."""
     streamed = verified.is_streamed
-    if not streamed and exchange.ended != "complete" and not json_object(exchange.response):
+    body = exchange.response or b""
+    if not streamed and exchange.is_cut and not json_object(body):
         return Unproven("the connection ended before the client had a readable response")
-    response = verified.parse(exchange.response)
+    response = verified.parse(body)
     whole = not streamed or response.finished >= verified.choices_asked
     exact = verified.commits_to(response.answer)
     if whole and not exact:
@@ -35,10 +36,12 @@ def judge_words(exchange: Exchange, verified: VerifiedReceipt) -> VerifiedAnswer
     hub_finished = verified.fact("engine").get("finish") in ENDINGS
     if hub_finished and (response.failed or (not whole and exchange.ended != "cancelled")):
         return Unproven("its words match its receipt, but its stream did not end as the receipt says")
+    if not whole and not response.failed and exchange.ended != "cancelled":
+        return Unproven(ENDED_EARLY)
     return verified.proof_of(response.answer)
 
 
-def _judge_beginning(exchange: Exchange, response: ParsedResponse, verified: VerifiedReceipt) -> Unproven:
+def _judge_beginning(exchange: Observation, response: ParsedResponse, verified: VerifiedReceipt) -> Unproven:
     """Judge a stream that ended early, and whose receipt commits to other bytes than those that arrived."""
     finish = verified.fact("engine").get("finish")
     if response.failed and finish in ENDINGS and not _has_custom_tool(verified.request):
@@ -50,14 +53,19 @@ def _judge_beginning(exchange: Exchange, response: ParsedResponse, verified: Ver
     if finish == "lost":
         return Unproven("the hub says that it was killed before it committed to the answer", unchecked=True)
     if (committed := verified.opened_answer) is not None:
-        if not any(_begins(reading, response) for reading in _readings(committed)):
+        if not is_beginning_of(committed, response):
             raise other_answer()
-        return Unproven("it ended early; the part that arrived matches its receipt")
+        return Unproven(ENDED_EARLY)
     if verified.fact("hub").get(OPENS_ANSWER):
         raise NotKnownYet("the hub has not opened the answer of a stream that was cut", needs_answer=True)
     has_calls = any(choice.calls for choice in response.choices)
     reason = "it ended early, and the hub keeps no transcript to compare the part that arrived with"
     return Unproven(reason, unchecked=has_calls or exchange.ended != "cancelled")
+
+
+def is_beginning_of(committed: bytes, response: ParsedResponse) -> bool:
+    """Tell whether a committed answer begins with the words of a response that ended early."""
+    return any(_begins(reading, response) for reading in _readings(committed))
 
 
 def _has_custom_tool(request: Json) -> bool:

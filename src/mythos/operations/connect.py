@@ -106,7 +106,7 @@ async def connect(
         sock = stack.enter_context(listen(host, port))
         await connection.peer()
         checker, stop = ReceiptChecker(connection, demands, proofs, verified, _LOG), stop or _stop_event()
-        proxy = Proxy(connection, Preflight(connection, demands), checker, _LOG)
+        proxy = Proxy(connection, Preflight(connection, demands, _LOG), checker, _LOG)
         async with serving(proxy, sock, stop):
             ready(f"http://{authority(host, sock.getsockname()[1])}")
             await stop.wait()

@@ -23,7 +23,7 @@ check: {en: "Check the receipt", ja: "受領証を検証"}
 checking: {en: "Checking …", ja: "検証中…"}
 soon: {en: "The witnesses have not signed this entry yet. Try again in a moment.", ja: "ログの確認がまだ届いていません。少し後でもう一度お試しください。"}
 proven: {en: "Checked in this browser: this is the answer that the hub committed to. It stands at entry {index} of the log, whose head {witnesses} cosigned.", ja: "このブラウザーで検証しました。ハブがログに記録した回答そのものです。ログの{index}番に記録され、{witnesses}が署名しています。"}
-beginning: {en: "Checked in this browser: the answer ended early, and what arrived is the beginning of what the hub committed to. It stands at entry {index} of the log, whose head {witnesses} cosigned.", ja: "このブラウザーで検証しました。回答は途中で終わりましたが、届いた部分はハブがログに記録した回答の先頭と一致します。ログの{index}番に記録され、{witnesses}が署名しています。"}
+beginning: {en: "Checked in this browser: the answer ended early, so it is not proven. What arrived is the beginning of what the hub committed to.", ja: "このブラウザーで検証しました。回答が途中で終わったため、証明できません。届いた部分はハブがログに記録した回答の先頭と一致します。"}
 weaker: {en: "Checked in this browser, in the weaker way: only the words of this earlier answer can be compared, and they are those that the hub committed to. It stands at entry {index} of the log, whose head {witnesses} cosigned.", ja: "このブラウザーで簡易的に検証しました。この以前の回答は本文しか照合できませんが、本文はハブの記録と一致します。ログの{index}番に記録され、{witnesses}が署名しています。"}
 rewritten: {en: "Not proven: the words match the receipt, but a gateway rewrote the response. Open this page at an address of the hub that does not pass through that gateway.", ja: "証明できません。本文は受領証と一致しますが、ゲートウェイが応答を書き換えています。そのゲートウェイを通らないハブのアドレスでこのページを開いてください。"}
 uncompared: {en: "Not proven: the answer ended early, and the hub has no copy to compare it with.", ja: "証明できません。回答が途中で終わり、照合に使う写しがハブにありません。"}
@@ -34,6 +34,10 @@ disproven: {en: "This is NOT the answer that the receipt is for: {reason}.", ja:
 unfetched: {en: "The receipt could not be fetched, so nothing was checked.", ja: "受領証を取得できなかったため、検証していません。"}
 insecure: {en: "A browser checks receipts only over https or at localhost.", ja: "受領証の検証には https か localhost が必要です。"}
 changed: {en: "The hub's witnesses have changed. Compare its keys with those that the parties gave you.", ja: "ハブの示す証人が以前と異なります。当事者から受け取った鍵と照合してください。"}
-unchecked: {en: "Not checked.", ja: "検証していません。"}
+unverified: {en: "Not proven: the receipt cannot be verified here ({reason}).", ja: "証明できません。受領証をここでは検証できません（{reason}）。"}
+contradicted: {en: "Not proven: the hub sent this response, but its receipt states other words or facts.", ja: "証明できません。この応答はハブが送ったものですが、受領証に記録された本文や内容と一致しません。"}
+replayed: {en: "Not proven: the receipt is older than the question. The answer is replayed, or a clock is wrong.", ja: "証明できません。受領証が質問より古いものです。以前の回答が再送されたか、時計がずれています。"}
+unfinished: {en: "The model did not finish it ({ending}).", ja: "モデルは回答を最後まで書いていません（{ending}）。"}
+unasked: {en: "Its question was not compared.", ja: "質問は照合していません。"}
 accept: {en: "Trust the new witnesses", ja: "新しい証人を信頼する"}
 save: {en: "Save receipt", ja: "受領証を保存"}

@@ -101,16 +101,18 @@ async function ask(event, yes) {
   show(null);
   status("asking");
   remember({ question: yes?.question ?? question, data: at("data").value });
+  const request = JSON.stringify({ question: yes?.question ?? question, data: at("data").value, sources: true, ...(yes && { yes: yes.reading }) });
+  const sent = Date.now() / 1000;
   try {
     const response = await call("/v1/ask", {
       method: "POST", signal: running.signal, headers: { "content-type": "application/json" },
-      body: JSON.stringify({ question: yes?.question ?? question, data: at("data").value, sources: true, ...(yes && { yes: yes.reading }) }),
+      body: request,
     });
     if (response.status === 401 && EXAMPLES) return signInAgain();
     const bytes = await response.arrayBuffer();
     const found = JSON.parse(new TextDecoder().decode(bytes));
     const asked = yes?.question ?? question;
-    show(response.ok ? { found, bytes, asked, kept: Boolean(yes), receipt: response.headers.get("x-mythos-receipt") } : { error: found.error ?? {} });
+    show(response.ok ? { found, bytes, request, sent, asked, kept: Boolean(yes), receipt: response.headers.get("x-mythos-receipt") } : { error: found.error ?? {} });
   } catch (error) {
     if (error.name === "AbortError") status("stopped");
     else show({ error: { message: say(error instanceof SyntaxError ? "unreadable" : "unreachable"), code: "unreachable" } });
@@ -245,7 +247,8 @@ function saving(what) {
   buttons.append(answered, receipt);
   if (EXAMPLES) {
     const [check, told] = [make("button", say("check_receipt"), { type: "button" }), make("p", "", { class: "note", role: "status" })];
-    check.addEventListener("click", () => showReceipt(what.receipt, new TextDecoder().decode(what.bytes), told, { ...WORDS, save: "" }));
+    const observed = { request: what.request, response: what.bytes, ended: "complete", sent: what.sent };
+    check.addEventListener("click", () => showReceipt(what.receipt, observed, told, { ...WORDS, save: "" }));
     buttons.prepend(check);
     return [line, buttons, told];
   }

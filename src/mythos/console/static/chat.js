@@ -4,8 +4,9 @@
 const say = JSON.parse(document.getElementById("words").content.textContent);
 const at = (id) => document.getElementById(id);
 const STORAGE_KEY = storageKey("mythos-conversations");
+const SETTINGS = { stream: true, temperature: 0.2, top_p: 0.9, frequency_penalty: 0.6 };
 let all = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "[]");
-let open = null;      // the conversation that is shown: {id, title, turns: [{role, content, reasoning, receipt, response, note}]}
+let open = null;      // the conversation that is shown: {id, title, turns: [{role, content, reasoning, receipt, settings, sent, response, ended, note}]}
 let running = null;   // the AbortController of the answer that is being written
 
 function make(tag, text, attributes = {}) {
@@ -35,7 +36,8 @@ async function pack(text) {
 }
 
 function unpack(packed) {
-  return new Response(new Blob([decode64(packed)]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
+  const compressed = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
+  return new Response(new Blob([compressed]).stream().pipeThrough(new DecompressionStream("gzip"))).text();
 }
 
 /** The words of a turn, as a receipt commits to them. */
@@ -43,21 +45,24 @@ function wordsOf({ content, reasoning }) {
   return reasoning ? JSON.stringify({ content: content || null, functions: [], reasoning }) : content;
 }
 
-/** Check a turn's response against its receipt, and that the words on this page are those of that response. */
+/** The body that asks for a turn. It is made anew for the check, which thus covers the questions that the page shows. */
+function requestFor(turn, turns) {
+  const earlier = turns.slice(0, turns.indexOf(turn));
+  const question = earlier.pop();
+  const answered = earlier.filter((one, place) => (one.role === "user" ? earlier[place + 1] : one).content);
+  const messages = [...answered, question].map(({ role, content }) => ({ role, content }));
+  return JSON.stringify({ model: turn.model, messages, ...turn.settings });
+}
+
+/** Check a turn against its receipt. Earlier releases stored no settings, and some no response. */
 async function check(turn, result) {
   result.textContent = say.checking;
-  const received = { answer: wordsOf(turn) };
+  const observed = { sent: turn.sent, ended: turn.ended };
+  if (turn.settings) observed.request = requestFor(turn, open.turns);
 
-  if (turn.response) {
-    const again = { content: "", reasoning: "" };
-    received.response = await unpack(turn.response);
-    readEvents(received.response, again);
-    received.isCut = !again.hasEnded;
-    if (wordsOf(again) !== received.answer) {
-      return void (result.textContent = say.disproven.replace("{reason}", "the response has other words"));
-    }
-  }
-  await showReceipt(turn.receipt, received, result, say);
+  if (turn.settings && turn.response) observed.response = await unpack(turn.response);
+  else observed.words = wordsOf(turn);
+  await showReceipt(turn.receipt, observed, result, say, wordsOf(turn));
 }
 
 function list() {
@@ -112,13 +117,11 @@ async function send(event) {
   const content = at("message").value.trim();
   if (!content || running) return;
   const conversation = open;   // another one may be open by the time the answer ends
-  const answered = open.turns.filter((one, n) => (one.role === "user" ? open.turns[n + 1] : one).content);
   open.turns.push({ role: "user", content });
   if (!open.title) open.title = content.slice(0, 60);
   at("message").value = "";
   at("begin").hidden = true;
-  const turn = { role: "assistant", content: "", reasoning: "", model: at("model").value };
-  const messages = [...answered, open.turns.at(-1)].map(({ role, content: words }) => ({ role, content: words }));
+  const turn = { role: "assistant", content: "", reasoning: "", model: at("model").value, settings: SETTINGS, sent: Date.now() / 1000 };
   open.turns.push(turn);
   at("turns").replaceChildren(...open.turns.map(draw));
   const box = at("turns").lastChild;
@@ -127,16 +130,18 @@ async function send(event) {
   try {
     const reply = await fetch(`${ROOT}/v1/chat/completions`, {
       method: "POST", signal: running.signal, headers: { "content-type": "application/json" },
-      body: JSON.stringify({ model: turn.model, messages, stream: true, temperature: 0.2, top_p: 0.9, frequency_penalty: 0.6 }),
+      body: requestFor(turn, conversation.turns),
     });
     if (reply.status === 401) signInAgain();
     if (reply.ok) {
       turn.receipt = reply.headers.get("x-mythos-receipt");
       await read(reply.body, turn, box, pieces);
+      turn.ended = "complete";
     } else refuse(turn, (await reply.json()).error);
   } catch (error) {
     const failure = pieces.length ? say.cut : say.failed;
     turn.note = error.name === "AbortError" ? say.stopped : failure;
+    turn.ended = error.name === "AbortError" ? "cancelled" : "broken";
   } finally {
     if (turn.receipt) turn.response = await pack(pieces.join(""));
     [running, at("send").disabled, at("stop").hidden, at("status").textContent] = [null, false, true, ""];

@@ -70,6 +70,10 @@ _KNOWN_FIELDS: Final = SAMPLING | THINKING | {
 _REFUSED: Final = REFUSED | dict.fromkeys(("mcp_servers", "container", "compaction", "thread")) | {
     "inference_geo": "global"
 }  # fmt: skip
+# The API's schema requires these members, although they are null here.
+_NOT_STOPPED: Final[Json] = dict.fromkeys(("stop_reason", "stop_sequence", "stop_details", "container"))
+_NOT_BILLED: Final[Json] = dict.fromkeys(("cache_creation", "inference_geo", "service_tier"))
+
 _SIGNATURE: Final = "unsigned"
 """Clients send back only thinking that has a signature, so this is a dummy. The receipt is the real proof."""
 
@@ -224,27 +228,31 @@ def error_of(problem: Problem) -> Json:
 
 def _usage_json(usage: Usage) -> Json:
     """Format usage as this API does: `input_tokens` excludes cached tokens, which clients add themselves."""
-    cache = {"cache_creation_input_tokens": 0, "cache_read_input_tokens": usage.cached}
-    thought = {"output_tokens_details": {"thinking_tokens": usage.reasoning}} if usage.reasoning else {}
     return {
         "input_tokens": usage.prompt - usage.cached,
         "output_tokens": usage.completion,
-        **cache,
-        **thought,
+        "cache_creation_input_tokens": 0,
+        "cache_read_input_tokens": usage.cached,
+        "output_tokens_details": {"thinking_tokens": usage.reasoning},
+        "server_tool_use": None,
     }
 
 
 def _stop_fields(choice: Choice) -> Json:
     reason = "stop_sequence" if choice.stop else _STOPS.get(choice.finish, "max_tokens")
-    return {"stop_reason": "refusal" if choice.refusal else reason, "stop_sequence": choice.stop}
+    return _NOT_STOPPED | {
+        "stop_reason": "refusal" if choice.refusal else reason,
+        "stop_sequence": choice.stop,
+    }
 
 
 def _block(block: Passage | Call) -> Json:
     if isinstance(block, Call):
-        return {"type": "tool_use", "id": block.carrying_id, "name": block.name, "input": input_of(block)}
+        call = {"id": block.carrying_id, "name": block.name, "input": input_of(block)}
+        return {"type": "tool_use", **call, "caller": {"type": "direct"}}
     if block.kind == "reasoning":
         return {"type": "thinking", "thinking": block.text, "signature": _SIGNATURE if block.text else ""}
-    return {"type": "text", "text": block.text}
+    return {"type": "text", "text": block.text, "citations": None}
 
 
 def input_of(call: Call) -> Json:
@@ -334,9 +342,8 @@ class MessagesWriter:
             "role": "assistant",
             "model": self.model,
             "content": blocks,
-            "stop_reason": None,
-            "stop_sequence": None,
-            "usage": _usage_json(usage),
+            **_NOT_STOPPED,
+            "usage": _usage_json(usage) | _NOT_BILLED,
         }
 
     def _start(self, block: Passage | Call) -> list[Event]:

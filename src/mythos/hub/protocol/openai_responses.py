@@ -278,7 +278,8 @@ class ResponsesWriter:
     def abort(self, problem: Problem) -> list[Event]:
         """Report the error twice: some clients look only at the response, others only at the error event."""
         error = {"code": _failure_code(problem), "message": problem.message}
-        failed = self._response("failed", self._done, None) | {"error": error}
+        # No item is repeated: the last may never have been sent, and the receipt then does not commit to it.
+        failed = self._response("failed", [], None) | {"error": error}
         return [*self.begin(0), self._event("response.failed", response=failed), self.problem(problem)]
 
     def whole(self, choices: Sequence[Choice], usage: Usage) -> Json:
