@@ -2,7 +2,7 @@
 
 import pytest
 
-from mythos._base.resources import cores
+from mythos._base.resources import cores, free_memory
 
 V1 = {"proc/self/cgroup": "3:cpuset:/x\n2:cpu,cpuacct:/a", "sys/fs/cgroup/cpu/a/cpu.cfs_period_us": "100000"}
 V2 = {"proc/self/cgroup": "0::/a/b"}
@@ -36,3 +36,12 @@ def test_the_least_limit_counts(files, variable, expected, tmp_path, monkeypatch
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{content}\n")
     assert cores(tmp_path) == expected
+
+
+def test_a_container_has_free_only_what_it_does_not_hold_already(tmp_path):
+    group = "sys/fs/cgroup/a"
+    files = V2 | {f"{group}/memory.max": "1000", f"{group}/memory.stat": "anon 600\nfile 300\nshmem 100"}
+    for name, content in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(f"{content}\n")
+    assert free_memory(tmp_path) == 300

@@ -240,7 +240,9 @@ class Sequence:
             part = self.world.run(hub.request_release(site, self.granted, ready, engine.public, estate.now))
             manifest = (site.folder / "seal.json").read_bytes()
             answers = list(part.answers.values())
-            _, self.lease = engine.combine(answers, request=part.signed_request, manifest=manifest)
+            _, self.lease = engine.combine(
+                answers, request=part.signed_request, manifest=manifest, quorums=part.smaller_quorums()
+            )
         except MythosError as error:
             self.failure = error
             return False
@@ -444,7 +446,7 @@ DEFECTS = {
         "4",
         {
             "mythos.hub.backends.approver_answers.require_share": lambda *_: None,
-            "mythos.custody.engine_release.EngineRelease.combine": Edit("errors.append(error)", "raise"),
+            "mythos.hub.backends.release_client.ReleasedPart.smaller_quorums": lambda _: [],
         },
     ),
     "one refusal ends the engine": (

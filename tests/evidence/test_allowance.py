@@ -127,6 +127,13 @@ def test_no_flood_keeps_out_a_revocation_a_trust_root_or_the_largest_figure(log)
     assert flood(log, lambda number: revocation(Digest(leaf_hash(GRANT)), str(number))) == 0
 
 
+def test_the_log_takes_no_trust_root_with_a_control_character_in_a_keys_name(log):
+    key = VerifyKey("new\x9bcomer", LOG.verify_key.public)
+    root = replace(ROOT, version=2, keys={**ROOT.keys, key.id: TrustedKey(str(key), "Newcomer", None)})
+    with pytest.raises(MalformedError, match="control character"):
+        log.append([first_entry(root)])
+
+
 def test_the_entries_of_an_earlier_release_cannot_be_repeated_either(tmp_path, monkeypatch):
     monkeypatch.setattr(allowance, "_PAGE", 2)
     entries = [FIRST, *map(refusal, range(6))]

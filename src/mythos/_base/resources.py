@@ -118,10 +118,32 @@ def _meminfo() -> dict[str, int]:
     return figures
 
 
-def free_memory() -> Bytes:
-    """Return the machine's free memory, or a container's whole limit if that is less; 0 if it is unknown."""
+def free_memory(root: Path = Path("/")) -> Bytes:
+    """Return the machine's free memory, or what a container has left if that is less; 0 if it is unknown."""
     available = _meminfo().get("MemAvailable", 0)
-    return Bytes(min([available, *memory_limits()]))
+
+    left: list[int | None] = []
+    for folder in _control_groups(root, _VERSION_2):
+        left.append(_memory_left(folder, "memory.max", {"anon", "shmem"}))
+    for folder in _control_groups(root, "memory"):
+        left.append(_memory_left(folder, "memory.limit_in_bytes", {"total_rss", "total_shmem"}))
+
+    return Bytes(min([available, *(size for size in left if size is not None)]))
+
+
+def _memory_left(folder: Path, limit_file: str, held: set[str]) -> int | None:
+    """Return a control group's limit less the `held` kinds of memory, which the kernel cannot reclaim."""
+    limit = read_setting(folder / limit_file)
+    if not limit.isdecimal():
+        return None
+
+    used = 0
+    for line in read_setting(folder / "memory.stat").splitlines():
+        name, _, size = line.partition(" ")
+        if name in held and size.isdecimal():
+            used += int(size)
+
+    return max(0, int(limit) - used)
 
 
 def swap() -> Bytes:

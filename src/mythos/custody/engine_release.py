@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import itertools
 import time
-from collections.abc import Callable, Sequence
-from typing import Final
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from mythos.custody.keys import HpkePrivateKey, Keyring
 from mythos.custody.lease import Lease, LeaseClock, LeaseTerm
@@ -29,9 +27,6 @@ from mythos.evidence.canonical_json import parse_canonical
 from mythos.evidence.note import VerifyKey, decode64
 from mythos.evidence.statement import Envelope
 from mythos.units import Digest
-
-_MAX_SELECTIONS: Final = 256
-"""How many smaller sets of answers are tried. That is all of them for up to eight approvers."""
 
 _Opened = tuple[EngineShare, bytes]
 """A decrypted answer: its share, and the bytes of its keyring."""
@@ -78,6 +73,7 @@ class EngineRelease:
         manifest: bytes,
         purpose: str = "serve",
         recipe: Digest | None = None,
+        quorums: Iterable[Collection[int]] = (),
     ) -> tuple[dict[str, bytearray], Lease]:
         """Decrypt the shares, rebuild the key, and unwrap the data keys of this manifest.
 
@@ -87,6 +83,7 @@ class EngineRelease:
             manifest: the exact bytes of seal.json.
             purpose: what this engine will do with the weights; `export` for `export:HUB`.
             recipe: the digest of the recipe that it is going to run; None for Mythos's own engine.
+            quorums: the positions of smaller sets of answers that would do, if one of the others is bad.
 
         Returns:
             Data keys by id (wipe them after opening), and the lease that the answers state. Anybody can make
@@ -102,20 +99,20 @@ class EngineRelease:
         release_request = Digest.of(request)
 
         # Protocol 10, Opening, step 1: each answer decrypts, and is signed by the approver in its share.
-        opened: list[_Opened] = []
+        opened: dict[int, _Opened] = {}
         errors: list[CustodyError | EvidenceError] = []
-        for answer in answers:
+        for position, answer in enumerate(answers):
             try:
-                opened.append(_open_answer(answer, release_request, key))
+                opened[position] = _open_answer(answer, release_request, key)
             except CustodyError as error:
                 errors.append(error)
 
-        # Protocol 10, What the engine does: a bad answer is left out if the others suffice.
-        for chosen in _selections(opened):
+        # Protocol 10, What the engine does: a bad answer is left out if the others are a quorum.
+        for chosen in _selections(opened, [range(len(answers)), *quorums]):
             try:
                 data_keys = self._data_keys(chosen, manifest, purpose, recipe)
             except (CustodyError, EvidenceError) as error:
-                if len(chosen) == len(opened):
+                if len(chosen) == len(answers):
                     errors.append(error)
                 continue
 
@@ -152,15 +149,14 @@ class EngineRelease:
         return data_keys
 
 
-def _selections(opened: Sequence[_Opened]) -> list[Sequence[_Opened]]:
-    """List the sets of answers to try: larger before smaller, and those with like times before the others.
+def _selections(opened: Mapping[int, _Opened], quorums: Iterable[Collection[int]]) -> list[list[_Opened]]:
+    """List the sets of answers to try, in their order, but those with like times before the others.
 
-    The front could drop any answer itself, so it gains nothing by this. An approver that is not needed
-    loses the means to spoil an opening with a wrong share or a false time.
+    Only the front knows which answers are a quorum. It could drop any answer, so it gains nothing by lying.
+    If the engine chose freely, an owner could deal shares of which its own approvers' alone suffice.
     """
-    sizes = range(len(opened) - 1, 1, -1)
-    smaller = itertools.chain.from_iterable(itertools.combinations(opened, size) for size in sizes)
-    selections = [opened, *itertools.islice(smaller, _MAX_SELECTIONS)]
+    decrypted = [quorum for quorum in quorums if opened.keys() >= set(quorum)]
+    selections = [[opened[position] for position in quorum] for quorum in decrypted]
     return sorted(selections, key=_has_unlike_times)
 
 

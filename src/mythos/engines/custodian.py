@@ -229,6 +229,7 @@ class SealedCustodian:
             manifest=manifest.to_bytes(),
             purpose=self._purpose,
             recipe=self._recipe,
+            quorums=frame.get("quorums", ()),
         )
 
     def new_release_key(self, frame: Frame) -> Frame:

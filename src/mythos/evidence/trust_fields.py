@@ -48,7 +48,7 @@ def check_field_names(root: Json, *, format_2: bool) -> None:
 
 
 def check_time_and_verifier(root: Json) -> None:
-    """Refuse a root whose `issuedAt` is not a time, or whose `verifier` is not null, empty or a digest.
+    """Refuse a root whose `issuedAt` is not a time, or whose `verifier` is neither null nor a digest.
 
     `verifier` names the offline verifier that the root's signers reviewed.
     """
@@ -56,9 +56,7 @@ def check_time_and_verifier(root: Json) -> None:
         Instant.parse(text(root["issuedAt"], what="issuedAt"))
 
         if root["verifier"] is not None:
-            verifier = text(root["verifier"], what="verifier")
-            if verifier:
-                Digest.parse(verifier)
+            Digest.parse(text(root["verifier"], what="verifier"))
     except InputError as error:
         raise MalformedError("the trust root is malformed", found=str(error)) from error
 

@@ -1,11 +1,12 @@
-"""Refuse Ed25519 keys under which anybody can sign.
+"""Refuse keys under which anybody can sign, and keys whose names have control characters.
 
-Such a key is one of the curve's eight points of small order. Readers do not check for them, because a root
+The former are Ed25519's eight points of small order. Readers do not check for them, because a root
 that is in a log must stay readable. Signers and the log refuse a root that adds one.
 """
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Iterable
 from typing import Final
 
@@ -24,7 +25,12 @@ def refuse_weak_keys(after: Trust, before: Trust | None) -> None:
     known = set(_keys_of(before)) if before else set[VerifyKey]()
 
     for key in _keys_of(after):
-        if key not in known and _has_small_order(key):
+        if key in known:
+            continue
+
+        if any(unicodedata.category(character) == "Cc" for character in key.name):
+            raise MalformedError("a key's name has a control character", found=ascii(key.name))
+        if _has_small_order(key):
             raise MalformedError(
                 "anybody can sign under this key",
                 found=key.id,

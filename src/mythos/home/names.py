@@ -140,7 +140,11 @@ def grant(
                 leaf for leaf in named if requests[leaf].hub.name == hub or requests[leaf].model not in own
             ]
         if to_revoke:
-            named = [*{(requests[leaf].weights, hub_name(requests[leaf])): leaf for leaf in named}.values()]
+            newest = {
+                (requests[leaf].model, requests[leaf].weights, hub_name(requests[leaf])): leaf
+                for leaf in named
+            }
+            named = list(newest.values())
         granted = {request.model for request in requests.values()}
         known = [(leaf, request.model if leaf in named else "") for leaf, request in requests.items()]
         return [*known, *((digest, "" if model in granted else model) for digest, model in waiting)]

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from mythos._base.http import time_limit
 from mythos.custody import Follower, Record, Refused, read_request, request_digest
+from mythos.custody.approval import ORGANISATIONS
 from mythos.custody.approver_files import ApproverFiles
 from mythos.custody.grant import Granted, check
 from mythos.custody.record import hub_name
@@ -25,6 +26,7 @@ from mythos.evidence.client import LogClient
 from mythos.evidence.grants import GrantStatus
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.note import SigningKey
+from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Approval, Grant, GrantRequest, Revocation
 from mythos.evidence.statement import Envelope, Subject
 from mythos.home import names
@@ -261,7 +263,8 @@ def _result(
     granted = after.grant_of(stored.request)
     is_witnessed = after.act(Digest(leaf_hash(stored.data)), Revocation) is not None
     withdrawn = granted is None and is_witnessed
-    has_ended = granted is not None and Digest(granted.leaf) in {status.grant for status in ended}
+    granted_status = after.status(Digest(granted.leaf)) if granted else None
+    has_ended = granted_status is not None and granted_status.revocation is not None
     if not has_ended:
         binding_ends.append(_end_after_withdrawal(stored, told, after, now))
     if not has_ended and not withdrawn:
@@ -346,11 +349,29 @@ def _has_host(party: Party, name: str, releases: Mapping[str, str]) -> bool:
 
 def _at_hub(request: GrantRequest, record: Record) -> dict[Digest, Grant]:
     """Return the grants of a request's weights to its hub, which one revocation ends together."""
-    return {
-        Digest(entry.leaf): grant
-        for entry, grant in record.all(Grant)
-        if (grant.request.weights, hub_name(grant.request)) == (request.weights, hub_name(request))
-    }
+    grants: dict[Digest, Grant] = {}
+
+    for entry, grant in record.all(Grant):
+        is_related = grant.request.weights == request.weights and hub_name(grant.request) == hub_name(request)
+        if is_related and _was_approved(entry, grant, record):
+            grants[Digest(entry.leaf)] = grant
+
+    return grants
+
+
+def _was_approved(entry: Entry, grant: Grant, record: Record) -> bool:
+    """Tell whether a grant can ever have been valid. The owner alone can log one that never was."""
+    digest = request_digest(grant.request)
+    logged = [record.act(approved.leaf, Approval) for approved in grant.approvals]
+    approvals = [pair for pair in logged if pair is not None and pair[1].request == digest]
+
+    organisations = {record.organisation_at(approval_entry) for approval_entry, _ in approvals}
+    if len(organisations) < ORGANISATIONS:
+        return False
+
+    # Approvals of release 0.2.0 and earlier allow several grants of one request.
+    allows_several = all(approval.revocations is None for _, approval in approvals)
+    return allows_several or record.grant_of(grant.request) == entry
 
 
 def read_log_or_cache(view: Follower) -> tuple[Record, MythosError | None]:

@@ -235,6 +235,9 @@ class _Cell:
                 is_measuring = self._measuring is not None and not self._measuring.done()
                 if self._relay is not None and not is_measuring:
                     self._measuring = self._loop.create_task(self._measure(self._relay, frame["id"]))
+                else:  # The front must not take the cell for silent.
+                    with contextlib.suppress(OSError):
+                        self._channel.send({"kind": "measured", "id": frame["id"], "load": None})
 
             case "take_up":  # the front that waited for the answers is gone
                 for request_id in list(self._answers):

@@ -104,13 +104,24 @@ def _exceptions(output: str, recipe: Recipe | None) -> list[str]:
     for path, line, name in _TRACEBACK_LINE.findall(output):
         if path and recipe and _is_pinned(path, recipe):
             _, _, path_in_package = path.rpartition("-packages/")
-            place = f" at {path_in_package[-100:]}:{line}"
+            place = f" at {path_in_package[-100:]}"
+            if _has_line(path, int(line), recipe):  # Any other number could carry a secret.
+                place += f":{int(line)}"
         elif name and (place or name in _EXCEPTIONS):
             shown_name = name if name in _EXCEPTIONS else "an error"  # another name could carry a secret
             descriptions[shown_name + place] = None
             place = ""
 
     return list(descriptions)[:_SHOWN_EXCEPTIONS]
+
+
+def _has_line(path: str, number: int, recipe: Recipe) -> bool:
+    """Tell whether a pinned file has a line of this number."""
+    root = recipe.files[0] if recipe.image else ""
+    try:
+        return 0 < number <= len(Path(root + path).read_bytes().splitlines())
+    except OSError:
+        return False
 
 
 def _is_pinned(path: str, recipe: Recipe) -> bool:

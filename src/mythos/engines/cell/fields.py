@@ -16,7 +16,9 @@ import msgspec
 from mythos.engines.frames import Body, Frame, Sampling
 from mythos.engines.templates import ControlTokens
 
-_JSON_ESCAPE: Final = re.compile(r"\\(?:u[0-9A-Fa-f]{4}|.)")
+_JSON_ESCAPE: Final = re.compile(r"(?i)\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}|\\.")
+"""One escaped character. Beyond U+FFFF it is written as a pair of surrogates."""
+
 _Word = Annotated[str, msgspec.Meta(pattern=r"\A[a-z]{1,20}\Z")]
 
 
@@ -161,15 +163,12 @@ def _undo_needless_escape(match: re.Match[str]) -> str:
     Otherwise a control word with an escaped character would be overlooked here, and be whole in the prompt.
     """
     escape = match[0]
-    if escape == "\\/":
-        return "/"
-
-    hex_digits = escape[2:]  # only an escape with `u` has any
-    if not hex_digits:
+    try:
+        character = msgspec.json.decode(f'"{escape}"', type=str)
+    except (msgspec.DecodeError, UnicodeError):  # It is half of a pair, or no escape of JSON.
         return escape
 
-    character = chr(int(hex_digits, 16))
-    needs_escape = not character.isprintable() or character in '"\\'
+    needs_escape = character < " " or character in '"\\'
     return escape if needs_escape else character
 
 

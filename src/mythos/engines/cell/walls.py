@@ -14,6 +14,7 @@ import socket
 import struct
 import subprocess
 import time
+import zlib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -111,8 +112,9 @@ def probe() -> IsolationSupport:
 def _spare_user() -> int | None:
     """Choose a user id for the server from a range that systemd leaves unused. None unless this is root.
 
-    It follows from this process's id, so that cells in one PID namespace get different users. The first range
-    has a user for every possible process id. In the small second range, two cells can get the same one.
+    It follows from this process's id, so that cells in one PID namespace get different users. Containers
+    tend to use the same few process ids, so each namespace begins at another place in the range. The first
+    range has a user for every possible process id. In the small second range, two cells can get the same one.
     """
     if os.geteuid() != _ROOT:
         return None
@@ -123,8 +125,11 @@ def _spare_user() -> int | None:
         first, _first_outside, count = map(int, line.split())
         mapped_ranges.append(range(first, first + count))
 
+    namespace = Path("/proc/self/ns/pid")
+    offset = zlib.crc32(bytes(namespace.readlink())) if namespace.is_symlink() else 0
+
     for unused_users in _UNUSED_USERS:
-        user = unused_users[os.getpid() % len(unused_users)]
+        user = unused_users[(offset + os.getpid()) % len(unused_users)]
         if any(user in mapped for mapped in mapped_ranges):
             return user
     return None

@@ -68,7 +68,21 @@ class ReleasedPart:
             "folder": str(self.site.folder.resolve()),
             "request": encode64(self.signed_request),
             "answers": [encode64(answer) for answer in self.answers.values()],
+            "quorums": self.smaller_quorums(),
         }
+
+    def smaller_quorums(self) -> list[list[int]]:
+        """List the positions of the answers that are left without each organisation that is not needed."""
+        organisations = holders(self.granted)
+        names = list(self.answers)
+
+        quorums: list[list[int]] = []
+        for left_out in dict.fromkeys(organisations[name] for name in names):
+            others = [name for name in names if organisations[name] != left_out]
+            if suffice(self.granted, others):
+                quorums.append([names.index(name) for name in others])
+
+        return quorums
 
 
 class ReleaseClient:
