@@ -1,4 +1,6 @@
-/* A model of release, renewal and revocation, for the model checker Spin. See section 16 of protocol.md.
+/* A model of release, renewal and revocation, for the model checker Spin. Change it with sections 6
+ * and 10 to 12 of protocol.md. `pytest tests/protocol/test_model.py` searches all its states, and then removes each
+ * check in turn and requires a counterexample.
  *
  *     spin -run protocol.pml                          every claim holds
  *     spin -DREMOVED=STALE_HEAD -run protocol.pml     without that check, a claim fails
@@ -7,6 +9,11 @@
  * The log's operator is dishonest, and so is its own witness: it shows any history to anybody, and signs any
  * time. Two other witnesses and one release service are honest. The service may restart at any moment, and the
  * hub's front may delay or drop any message. Signatures cannot be forged, and honest clocks are right.
+ *
+ * The claims are that a share leaves only after a witnessed release and within the grant's window, that no share
+ * leaves and no engine runs after the time that a revoker was promised, and that no faulty party moves a service's
+ * clock. The model leaves out keys and signatures, parsing, trust roots, repeats, pending revocations, quorums of
+ * approvers and the switch of grants. It says nothing about longer runs or about the code.
  */
 
 /* The bounds, in ticks. There is one grant, one opening and one revocation. */

@@ -19,6 +19,7 @@ from mythos.evidence.client import LogClient
 from mythos.units import Instant
 
 from .homes import LOG, homes, sample
+from .parties import FACTS
 from .relay import FAULTS, Relay, forward_to
 
 LEASE = 16
@@ -38,8 +39,8 @@ class Deployment:
 
     def found(self):
         estate = self.estate
-        for name, data in sample().items():
-            (estate.sent / name).write_bytes(data)
+        (estate.sent / "model.gguf").write_bytes(sample()["model.gguf"])
+        (estate.sent / "facts.yaml").write_text(json.dumps({"route": "US:JP:weights", "facts": FACTS}))
 
         estate.follow("## 1.")
         cards = " ".join(f"--card {name}.json" for name in ("officer", "ministry", "observatory", "hub"))

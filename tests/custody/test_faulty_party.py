@@ -1,4 +1,4 @@
-"""What one faulty party can do, as SECURITY.md's table has it, searched by a state machine.
+"""What one faulty party can do, as SECURITY.md lists it, searched by a state machine.
 
 In each sequence at most one party is faulty. It signs anything with its own keys, repeats, withholds and reorders
 messages, sets its clock, and restarts from an older disk. Meanwhile honest services go down, lose the log and

@@ -57,6 +57,7 @@ from mythos.home.processes import is_locked
 from mythos.operations import inbox, missing_facts, own_law, own_rules
 from mythos.operations.model_compute import ModelCompute
 from mythos.operations.request_review import history_of, objections_to, plain_values, terms_in
+from mythos.operations.revocation_kinds import revocation_terms
 from mythos.units import Digest, Instant
 from mythos.wording.terms import Term, rows, say
 
@@ -398,6 +399,7 @@ def review_in(party: Party, record: Record, wanted: GrantRequest) -> Review:
     terms = terms_in(record, wanted, law)
     place = next(index for index, term in enumerate(terms) if term.topic == "law")
     terms[place:place] = [*case.compute.terms(), *own.terms[:1]]  # its own verdict comes before the owner's
+    terms += revocation_terms(record.organisation(party.key_in(record).id), wanted, record)
     terms += [*own.terms[1:], *history_of(wanted, record, law), *rules.terms]
 
     if invalid := _refuse(wanted, record):
@@ -585,11 +587,13 @@ def post(address: str, path: str, message: bytes, timeout: float = 30.0) -> None
     """Send a signed message to a release service, and raise an error if the service refuses it."""
     with Peer(address, timeout=timeout, tls=PARTIES) as peer:
         reply = peer.request("POST", path, message)
-    if reply.status == 200:
+
+    # A proxy's own page may have the status 200 too. A release service answers with nothing, or with JSON.
+    if reply.status == 200 and (not reply.body or reply.body.startswith(b'{"digest":')):
         return
     try:
         problem = strict_json.loads(reply.body)
-        refused = Refused(problem["code"], problem["message"], problem["found"])
+        refused = Refused(*(str(problem[name])[:300] for name in ("code", "message", "found")))
     except (ValueError, KeyError, TypeError) as error:
         raise NetworkError(
             f"the release service at {address} answered with HTTP {reply.status}",

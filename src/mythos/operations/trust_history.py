@@ -7,10 +7,9 @@ because a lost witness or a lost key of the log is mended by a root that cannot 
 
 from __future__ import annotations
 
-import contextlib
 from dataclasses import dataclass, replace
 
-from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError
+from mythos.errors import EvidenceError, InputError, MythosError, NetworkError, NotTrustedError
 from mythos.evidence.monitor import act_of
 from mythos.evidence.policy import Policy, admit, is_newer_root
 from mythos.evidence.predicates import TrustRoot
@@ -62,8 +61,12 @@ def read_history(party: Party) -> RootHistory:
 
     Without a policy, none is verified.
     """
-    with contextlib.suppress(MythosError):  # Nothing newer may be witnessed, or the policy may be outdated.
+    try:
         party.follower(own=False).update()
+    except NetworkError:
+        raise  # A second request would only wait as long again.
+    except MythosError:
+        pass  # Nothing newer may be witnessed, or the policy may be outdated.
 
     history = stored_history(party)
     policy = policy_of(party.home) if party.home.policy.exists() else None

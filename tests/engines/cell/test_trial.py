@@ -242,9 +242,12 @@ def test_a_failed_start_names_its_cause_without_quoting_the_server(printed, caus
 
 def test_an_unknown_cause_is_named_by_the_pinned_line_that_raised_it(tmp_path):
     (source := tmp_path / "site-packages/server/config.py").parent.mkdir(parents=True)
-    source.touch()
+    source.write_text("\n" * 2000)
     frames = [(source, 7), (source, 1687), (source.with_name("SECRET.py"), 1), (Path(contextlib.__file__), 2)]
     printed = "".join(f'(Core pid=9) ERROR  File "{path}", line {line}, in SECRET\n' for path, line in frames)
     recipe = replace(RECIPE, files=(str(tmp_path),))
     error = diagnose(1, f"{printed}ValueError: SECRET".encode(), served=False, memory_kills=0, recipe=recipe)
     assert "found exit status 1, after ValueError at server/config.py:1687." in str(error)
+
+    beyond_the_end = f'File "{source}", line 99999\nValueError: SECRET'.encode()
+    assert "99999" not in str(diagnose(1, beyond_the_end, served=False, memory_kills=0, recipe=recipe))
