@@ -170,7 +170,10 @@ class Network:
         def request(_method, path, body=b""):
             if (approver := self.estate.services.get(address)) is None:
                 raise NetworkError(f"no answer from {address}")
-            routes = {"/v1/share": approver.deposit, "/v1/revoke": approver.revoke}
+            routes = {
+                "/v1/share": lambda data: json.dumps({"digest": str(approver.deposit(data))}).encode(),
+                "/v1/revoke": approver.revoke,
+            }
             try:
                 return Reply(200, "", routes.get(path, lambda _: approver.judge())(body))
             except GrantError as error:
