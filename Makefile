@@ -25,6 +25,14 @@ UP ?=
 BASE ?= HEAD~1
 PYTEST ?= --numprocesses 2 --dist loadfile --no-loadscope-reorder
 
+# Turns pip's output into one line that counts the packages. Its errors go to standard error, and stay visible.
+PROGRESS = { \
+	total=$$(cat lock/build.txt lock/core.txt | grep -o '^[a-z0-9][^=]*' | sort -u | wc -l); \
+	while read -r word name _; do case $$word in \
+		Collecting) printf '\r  fetching %d of %d packages: %-32s' $$((++count)) $$total "$${name%%==*}";; \
+		Installing) printf '\r  %-64s' "unpacking them ...";; \
+	esac; done; echo; }
+
 # Tests start many processes, and each would compile the package anew where no bytecode is kept.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -79,7 +87,7 @@ $(BIN)/python:
 # with an extra ends the installation.
 $(CORE): lock/core.txt lock/build.txt pyproject.toml | $(BIN)/python
 	@echo "Installing Mythos into $(VENV) (once) ..."
-	@$(PIP) install --quiet --no-deps --require-hashes -r lock/build.txt -r lock/core.txt
+	@set -o pipefail; $(PIP) install --no-deps --require-hashes -r lock/build.txt -r lock/core.txt | $(PROGRESS)
 	@$(PIP) install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
