@@ -438,6 +438,17 @@ def test_screening_is_measured_beside_its_peer(program, sanctions):
     assert printed.count("| mythos |") == printed.count("| peer |") == 4
 
 
+@pytest.mark.extra("screening")
+@runs("screening_companies.py")
+def test_subsidiaries_are_screened_beside_unlisted_companies(program):
+    (program.folder / "list.csv").write_text("id,source,name\n1,Example,Zentrovix Digital Co.\n")
+    (program.folder / "unlisted.txt").write_text("Blue Heron Foods Ltd.\n")
+
+    printed = program.run("unlisted.txt", "list.csv")
+    assert "a place and a legal form | 1 | 1.000 |" in printed
+    assert "| an unlisted company | 1 | 0.000 |" in printed
+
+
 @pytest.mark.extra("place")
 @runs("place.py")
 def test_a_placement_is_measured(program):

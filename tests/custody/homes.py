@@ -56,7 +56,12 @@ def sample() -> dict[str, bytes]:
     archive = Path(__file__).parents[1] / "golden" / "released" / "0.1.0" / "home.tar.xz"
     with tarfile.open(archive) as held:
         names = {"model.gguf": "model/mythos-small.gguf", "facts.yaml": "facts.yaml"}
-        return {name: (held.extractfile(path) or io.BytesIO()).read() for name, path in names.items()}
+        files = {name: (held.extractfile(path) or io.BytesIO()).read() for name, path in names.items()}
+
+    # That release did not ask these, and a new grant needs them.
+    screened = b"controlled_from: JP, recipient_listed: false, listed_owner_share: 0, end_use: civil, "
+    facts = files["facts.yaml"].replace(b"facts: {", b"facts: {" + screened + b"data_us_personal: false, ")
+    return files | {"facts.yaml": facts}
 
 
 def engines_of(hub: int) -> set[str]:

@@ -1,12 +1,13 @@
 """The cases: shared, our own, and what the linter asks of both shipped and user rules."""
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
 
 from mythos.regimes import check, lint, shipped
-from mythos.regimes.cases import questions, uncovered
+from mythos.regimes.cases import questions, uncovered, unknown_facts
 from mythos.regimes.determine import evaluate
 from mythos.regimes.facts import Facts
 from mythos.regimes.pack import load
@@ -61,6 +62,17 @@ def test_a_case_may_name_a_route_and_a_verdict() -> None:
     case = {"id": "x", "date": "2026-12-26", "facts": {}, "route": "US:IR:api", "expect": [unknown]}
     [failed] = check({"cases": [case | {"verdict": "clear | partial"}]}, shipped())["failed"]
     assert (failed["instrument"], failed["got"]) == ("the verdict", "barred")
+
+
+def test_a_misspelt_fact_is_named_wherever_a_case_states_it(tmp_path: Path) -> None:
+    facts = {"end_us": "wmd", "ops_note": "a comment", "customers": [{"country": "JP", "recipent_hq": "CN"}]}
+    case = {"id": "x", "date": "2026-12-26", "facts": facts, "route": "JP:JP:api", "verdict": "needs_fact"}
+    document = {"cases": [case | {"variants": [{"set": {"flops": "1"}, "verdict": "needs_fact"}]}]}
+    assert unknown_facts(document, shipped(), "a.yaml") == ["end_us", "flops", "recipent_hq"]
+
+    shutil.copytree(MINE, tmp_path, dirs_exist_ok=True)
+    (tmp_path / "cases" / "a.yaml").write_text(json.dumps(document))
+    assert "a.yaml: no rule reads the fact end_us" in lint(tmp_path, shipped())
 
 
 def test_a_good_folder_lacks_nothing() -> None:

@@ -26,7 +26,7 @@ EXTRAS: Final = {
     "cluster": ("fastapi", "ray"),
     "remote": ("aiohttp", "fsspec", "s3fs"),
     "scim": ("scim2_models", "scim2_server"),
-    "screening": ("pypinyin", "rapidfuzz"),
+    "screening": ("pypinyin", "python_calamine", "rapidfuzz", "spellchecker"),
     "signing": ("model_signing",),
     "synthesis": (
         "docx",

@@ -159,10 +159,13 @@ def cases(file: Path, pack: Pack) -> None:
     \b
     mythos regimes cases cases.yaml --json
     """
-    from mythos.regimes import check
+    from mythos.operations.regimes import warn_of_unknown
+    from mythos.regimes.cases import check, unknown_facts
     from mythos.regimes.pack import load
 
-    result = check(load(file), pack, file.name)
+    document = load(file)
+    result = check(document, pack, file.name)
+    warn_of_unknown(unknown_facts(document, pack, file.name))
     for row in result["failed"]:
         variant = "" if row["variant"] is None else f" variant {row['variant']}"
         say(f"{row['case']}{variant}: {row['instrument']} is {row['got']}, expected {row['expected']}")

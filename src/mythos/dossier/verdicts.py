@@ -112,9 +112,12 @@ class _LegalAnswer(Phrase):
     verdict: LegalVerdict
 
     def text(self, language: str, shown: Callable[[str], str] = clean) -> str:
-        """Give the whole answer in a language."""
-        words = {"verdict": self.verdict.summary(language, shipped()), "law": self.verdict.law_line(language)}
-        return Phrase(self.section, self.key, {**self.values, **words}).text(language, shown)
+        """Give the whole answer in a language, with each kind of reason on a line of its own."""
+        values = {**self.values, "verdict": self.verdict.headline(language), "law": ""}
+        headline = Phrase(self.section, self.key, values).text(language, shown).rstrip()
+
+        sentences = [*self.verdict.reasons(language, shipped()), self.verdict.law_line(language)]
+        return "\n".join([headline, *map(shown, sentences)])
 
 
 def _readable(passport: Passport) -> Verdict:

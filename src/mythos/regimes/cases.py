@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 
 from mythos.errors import InputError
-from mythos.regimes.deployment import determine_case
+from mythos.regimes.deployment import CUSTOMERS, customers_in, determine_case
 from mythos.regimes.derived import DERIVED
 from mythos.regimes.determine import determine_route, evaluate, read_route, without_defaults
 from mythos.regimes.facts import Facts
@@ -123,6 +123,17 @@ def check(document: Any, pack: Pack, where: str = "cases") -> dict[str, Any]:
     }
 
 
+def unknown_facts(document: Any, pack: Pack, where: str) -> list[str]:
+    """List the facts of a file of cases that no rule reads. With a misspelt one, a case passes by chance."""
+    vocabulary = with_terms(pack).vocabulary
+    names: set[str] = set()
+    for question in questions(document, where):
+        customers = customers_in(question.facts)
+        names.update(question.facts, *(customer.facts for customer in customers))
+
+    return sorted(name for name in names - {*vocabulary, CUSTOMERS} if not name.endswith("_note"))
+
+
 def _actual(name: str, question: Question, pack: Pack) -> tuple[str, ...]:
     """Return the verdict or an instrument's outcome, followed by any other answer that counts as right."""
     if name != _VERDICT and all(rule.id != name for rule in pack.instruments):
@@ -159,6 +170,11 @@ def lint(folder: Path, pack: Pack) -> list[str]:
         for name, document in files.items()
         for one in check(document, combined, name)["failed"]
     ]
+    for name, document in files.items():
+        problems += [
+            f"{name}: no rule reads the fact {fact}" for fact in unknown_facts(document, combined, name)
+        ]
+
     all_questions = [question for name, document in files.items() for question in questions(document, name)]
     user_rules = [instrument for instrument in combined.instruments if instrument.user]
     return problems + [problem for one in user_rules for problem in uncovered(one, all_questions, combined)]

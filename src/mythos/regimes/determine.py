@@ -66,7 +66,10 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """The outcome for one instrument. The last line of the trace is the verdict."""
+    """The outcome for one instrument. The last line of the trace is the verdict.
+
+    If a prohibition goes to a lawyer, its `obligations` are those that it would impose.
+    """
 
     instrument: Instrument
     outcome: Outcome
@@ -502,6 +505,7 @@ class _Trace:
         self, instrument: Instrument, outcome: Outcome, cite: str, state: Interval | None, on: date
     ) -> Finding:
         binds = outcome in BINDING
+        is_referred = outcome == "needs_review" and bool(instrument.bars_when)
         verdict = None if outcome in {"needs_fact", "needs_review"} else binds
         status = state.state if state else "not_in_force"
         self.lines.append(Line("verdict", "", outcome, "", status, instrument.title.en, cite, verdict))
@@ -516,7 +520,7 @@ class _Trace:
             tuple(self.needs),
             tuple(self.review),
             max(confidence, key="HML".index, default="M"),
-            tuple(o for o in instrument.obligations if binds and self.may_hold(o.when)),
+            tuple(o for o in instrument.obligations if (binds or is_referred) and self.may_hold(o.when)),
             (*notes, *instrument.unverified),
             tuple(sorted(self.unstated)),
         )

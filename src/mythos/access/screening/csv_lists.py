@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Final
 
 from mythos.access.screening.json_lists import consolidated_record
+from mythos.access.screening.meti_list import delimiter_of, read_meti
 from mythos.access.screening.source import Record, clean, incomplete
 from mythos.access.tables import Row, rows, table
 from mythos.errors import AccessError
@@ -34,6 +35,8 @@ def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Rec
     """The records of a CSV list, whose format is recognised by its header; `comments` are OFAC's, by id."""
     if ofac_part(text):
         return (_ofac(cells, at, comments) for cells, at in rows(text, ",", where))
+    if delimiter := delimiter_of(text):
+        return read_meti(text, delimiter, where)
     formats: dict[tuple[str, ...], Callable[[Row, str], Record]] = {
         ("source", "name"): _consolidated,
         ("id", "schema", "name", "aliases"): _opensanctions,

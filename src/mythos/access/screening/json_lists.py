@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, cast
 
 from mythos.access.people import json_lines, json_object
-from mythos.access.screening.source import Record, clean, incomplete
+from mythos.access.screening.source import Record, clean, incomplete, names_in
 from mythos.errors import AccessError
 
 _NAME_PROPERTIES: Final = ("name", "alias", "weakAlias", "previousName", "abbreviation")
+_ALIAS_TITLE: Final = re.compile(
+    r"alias|^a\.?k\.?a|known_as|^(?:alt|alternate|alternative|other|former|previous)_?names?|別名|別称|旧称"
+)
+"""The Consolidated Screening List has `alt_names`. A list that was made by hand has any such title."""
 
 
 def read_json(text: str, where: str) -> Iterator[Record]:
@@ -36,7 +41,11 @@ def consolidated_record(fields: Mapping[str, Any], at: str) -> Record:
     if not (name and source and identity):
         raise AccessError(f"{at} is incomplete", expected="name, source and id")
     countries = [*_values(fields, "citizenships", "nationalities"), fields.get("country")]
-    names = [name, *_values(fields, "alt_names", "aliases", "alias", "aka")]
+
+    names = names_in(fields["name"], is_one_name=True)
+    for cell in _values(fields, *filter(_ALIAS_TITLE.search, fields)):
+        names += names_in(cell.replace("|", "\n")) if isinstance(cell, str) else []
+
     return Record(source, identity, names, countries, _values(fields, "dates_of_birth"), fields)
 
 

@@ -17,6 +17,7 @@ from typing import Final
 
 import numpy as np
 
+from mythos.access.screening.brands import BrandIndex
 from mythos.access.screening.fields import aliases_in, parties_in, runs_in
 from mythos.access.screening.names import forms, is_arabic, rewritings, without_legal_form, without_titles
 from mythos.access.screening.similarity import Form, score
@@ -61,6 +62,7 @@ class Screen:
         self._forms: list[tuple[int, str, Form]] = []
         self._exact_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
         self._possible_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
+        self._brands = BrandIndex()
         for number, entry in enumerate(watchlist.entries):
             for name in entry.names:
                 self._add(number, name)
@@ -92,6 +94,11 @@ class Screen:
             for key in filter(None, map(_words_of, names)):
                 index[key].setdefault(number, field)
 
+        # Of what may be only a note, abbreviations such as "(CETC)" and names in other scripts are names.
+        bracketed = [text for text in maybe if text.isupper() or not text.isascii()]
+        for text in dict.fromkeys((field, *aliases, *bracketed)):
+            self._brands.add(number, field, text)
+
     def search(self, name: str, *, threshold: int = THRESHOLD) -> tuple[Hit, ...]:
         """The entries that a name may mean, the likeliest first; each once."""
         best: dict[int, Hit] = {}
@@ -104,6 +111,14 @@ class Screen:
                 if value >= threshold and (entry not in best or best[entry].score < value):
                     compared = getattr(query, by), getattr(form, by)
                     best[entry] = Hit(self.watchlist.entries[entry], value, listed, compared, by)
+
+        for spelling in spellings:
+            for entry, listed, shared, value in self._brands.search(spelling):
+                if value >= threshold and (entry not in best or best[entry].score < value):
+                    best[entry] = Hit(
+                        self.watchlist.entries[entry], value, listed, (shared, shared), "spelled"
+                    )
+
         exact = [
             (self._possible_names, name),
             *((self._exact_names, text) for text in (*parties, *runs_in(name))),

@@ -164,6 +164,7 @@ _SPECIAL_LETTERS: Final = str.maketrans(
 )
 
 
+@lru_cache(64)
 def forms(name: str) -> tuple[str, ...]:
     """Every Latin form of a name, the likeliest first; empty when no letter of it can be read."""
     romanised = dict.fromkeys(form for form in map(latin, _read(_plain(name))) if form)
@@ -195,6 +196,7 @@ def is_arabic(name: str) -> bool:
     return not name.isascii() and "arabic" in _scripts(name[:MAX_NAME])
 
 
+@lru_cache(64)
 def without_legal_form(name: str) -> str:
     """A company's name without `GmbH`, `ООО` or 株式会社 before or after it; empty where it has none."""
     plain = _plain(name)

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from mythos.access import tables
 from mythos.errors import AccessError
+
+_BULLETS: Final = "・･•●▪◦‣"
+_LEADING_BULLET: Final = re.compile(rf"^\s*(?:[{_BULLETS}]|[-*]\s)\s*")
+# Between kana, the same dot parts the words of one name.
+_INNER_BULLET: Final = re.compile(rf"(?<![\u3040-\u30ff])(?=[{_BULLETS}])")
 
 
 class Record(NamedTuple):
@@ -30,6 +36,36 @@ def clean(value: object) -> str:
     return " ".join(value.split()) if isinstance(value, str) else ""
 
 
+def names_in(cell: str, *, is_one_name: bool = False) -> list[str]:
+    """Split a cell into the names that stand on its lines or behind its bullets.
+
+    A line without a bullet may also be the rest of a long name, so it is read in both ways.
+
+    Args:
+        cell: the text.
+        is_one_name: the column is meant for one name, so its lines count as if the first had a bullet.
+    """
+    has_bullets = bool(_LEADING_BULLET.match(cell))
+    lines = (_INNER_BULLET.sub("\n", cell) if has_bullets else cell).splitlines()
+
+    names: list[str] = []
+    wrapped: list[str] = []
+    for line in filter(str.strip, lines):
+        name = clean(_LEADING_BULLET.sub("", line))
+        is_bracketed = name[:1] in "(（" and name[-1:] in ")）"
+        may_continue = (has_bullets or is_one_name) and not _LEADING_BULLET.match(line)
+
+        if is_bracketed:
+            wrapped.append(name[1:-1])
+        elif names and may_continue:
+            wrapped += [names[-1], name]
+            names[-1] += f" {name}"
+        else:
+            names.append(name)
+
+    return [*names, *wrapped]
+
+
 def incomplete(where: str, sign: str) -> AccessError:
     """Build the error for a list of which a part is missing, so that it can clear nobody."""
     return AccessError(f"{where} is incomplete: {sign}", advice="Download the whole list again.")
@@ -38,7 +74,7 @@ def incomplete(where: str, sign: str) -> AccessError:
 def decode(data: bytes, where: str) -> str:
     """Decode UTF-8 or UTF-16, or a legacy encoding where the content shows which one it is."""
     start, legacy = data[:4096], None
-    if "氏名".encode("cp932") in start:
+    if any(title.encode("cp932") in start for title in ("氏名", "企業名")):
         legacy = "cp932"
     elif b"-0-" in start or (b"Name 6" in start and b"non-latin" not in start.lower()):
         legacy = "cp1252"  # OFAC's and OFSI's files with Latin names only

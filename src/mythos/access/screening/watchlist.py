@@ -15,6 +15,7 @@ from typing import Final
 
 from mythos.access.screening.csv_lists import doubts, ofac_comments, ofac_cut, ofac_part, read_csv
 from mythos.access.screening.json_lists import read_json
+from mythos.access.screening.meti_list import workbook_as_csv
 from mythos.access.screening.source import Record, clean, decode
 from mythos.access.screening.xml_lists import read_xml
 from mythos.errors import AccessError
@@ -72,7 +73,7 @@ def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
     parts: dict[tuple[str, str], dict[Digest, Entry]] = {}
     for where, data in files:
         check_size(len(data), where)
-    texts = [(where, text := decode(data, where), ofac_part(text)) for where, data in files]
+    texts = [(where, text := _text_of(data, where), ofac_part(text)) for where, data in files]
     ofac = [part for _, _, part in texts]
     comments: dict[str, str] = {}
     for where, text, _ in (file for file in texts if file[2] == "comments"):
@@ -99,6 +100,15 @@ def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
         )
     entries = tuple(_merged(list(versions.values())) for versions in parts.values())
     return Watchlist(entries, _combined(Digest.of(data) for _, data in files), tuple(warnings), tuple(counts))
+
+
+def _text_of(data: bytes, where: str) -> str:
+    if data.startswith(b"%PDF"):
+        raise AccessError(
+            f"{where} is a PDF, whose tables cannot be read reliably",
+            advice="Use the publisher's CSV or XML file. METI publishes its End User List as a workbook too.",
+        )
+    return workbook_as_csv(data, where) if data.startswith(b"PK\x03\x04") else decode(data, where)
 
 
 def _add(
