@@ -104,7 +104,8 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str) -> None:
     with progress("hashing") as report:
         digests = original.hash(report)
     code = registry.code(digests.tensors)
-    sealed = next((c for c in registry.copies() if (c.original, c.hub) == (digests.root, hub)), None)
+    copies = [copy for copy in registry.copies() if (copy.original, copy.hub) == (digests.root, hub)]
+    sealed = max(copies, key=lambda copy: copy.drafts, default=None)
     if sealed is None:
         raise InputError(
             f"no marked copy of {model} was sealed for the hub {hub!r}",
@@ -112,6 +113,8 @@ def regenerate(model: str, hub: str, out: Path, home: Home, party: str) -> None:
             advice="See which were: mythos mark list",
         )
 
+    if not sealed.drafts:
+        original = original.without_drafts()
     for name in original.left_out:
         say(f"left out of the copy, since it may hold unmarked weights: {name}")
     with tempfile.TemporaryDirectory(prefix=f".{out.name}.", dir=out.parent) as folder:

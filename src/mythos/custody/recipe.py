@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from mythos.evidence.canonical_json import canonical
@@ -20,6 +21,10 @@ SERVERS: Final = ("vllm", "sglang", "llamacpp", "transformers", "other")
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _DEVICE: Final = re.compile(r"[a-z0-9.-]+/[\w.-]+=[\w.:-]+", re.ASCII)
 MAX_SLOTS: Final = 4096
+
+_MODEL_PATH: Final = re.compile(r"""\{model\}/((?:(?!\{model\})[^"'])*)""")
+_DRAFT_OPTION: Final = re.compile(r"-md|-sc|--spec.*|--model-draft.*")
+_WEIGHT_SUFFIXES: Final = (".safetensors", ".gguf", ".bin", ".pt", ".pth")
 
 
 def recipe_digest(recipe: Recipe) -> Digest:
@@ -48,6 +53,36 @@ def recipe_problem(recipe: Recipe) -> str | None:
         return "holds a character that cannot be shown"
 
     return _problem_with_files(recipe) or _problem_with_resources(recipe)
+
+
+def missing_model_file(words: Sequence[str], files: Collection[str]) -> str | None:
+    """Return a path below `{model}` that a recipe names and the model lacks, or None if all are there.
+
+    Args:
+        words: the recipe's command, and the values of its environment.
+        files: the names of the model's files.
+    """
+    for option, word in zip(["", *words], words, strict=False):
+        # The folder of a draft model is of no use without its weights.
+        is_draft = any(_DRAFT_OPTION.fullmatch(text) for text in (option, word))
+        usable = [name for name in files if name.endswith(_WEIGHT_SUFFIXES)] if is_draft else files
+
+        for path in _MODEL_PATH.findall(word):
+            if not _is_among(path, usable):
+                return path
+
+    return None
+
+
+def _is_among(text: str, files: Collection[str]) -> bool:
+    """Tell whether a text begins with the path of one of these files, or of a folder above one.
+
+    An option can go on after the path, as in `a.gguf:0.5`.
+    """
+    ends = [separator.start() for separator in re.finditer("[,:; ]|$", text)]
+    paths = {posixpath.normpath(text[:end]) for end in ends}
+    folders = tuple(f"{path}/" for path in paths)
+    return "." in paths or any(f"{name}/".startswith(folders) for name in files)
 
 
 def _problem_with_files(recipe: Recipe) -> str | None:

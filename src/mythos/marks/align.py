@@ -11,21 +11,20 @@ from __future__ import annotations
 
 import functools
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
 
+from mythos.marks.lookalikes import SIMILAR, Lookalikes, sketch
 from mythos.marks.matrices import Floats, Matrix
 from mythos.marks.original import Original
 from mythos.weights.manifest import Progress
 
-_SKETCH_COLUMNS: Final = 256
 _PROBE_ROWS: Final = 8
 _CHUNK_ROWS: Final = 1024
 _SEARCHED: Final = 128  # how many matrices of the nearest layers a renamed one is compared with
-_SIMILAR: Final = 0.55  # threshold for the share of equal signs minus that of opposite signs
 _SAME: Final = 0.9
 _NORMED: Final = re.compile(r"(blk\.\d+\.(?:attn|ffn))_(?:q|k|v|qkv|gate|up)(?:_exps)?\.weight")
 
@@ -62,34 +61,58 @@ class _View:
 def pairs(original: Original, suspect: Sequence[Matrix], progress: Progress | None = None) -> Iterator[Pair]:
     """Pair each marked matrix at most once: by name where the contents agree, then by contents alone."""
     aligner = _Aligner(original.matrices, suspect)
-    unpaired = {matrix.common_name: matrix for matrix in original.marked}
-    projections = [matrix for matrix in suspect if matrix.is_projection]
-    total = sum(matrix.size for matrix in projections)
+    unpaired = Unpaired(original.marked)
+    lookalikes = Lookalikes(original.marked)
+
+    def by_name(matrix: Matrix) -> Iterator[Pair]:
+        return aligner.match(matrix, unpaired.namesakes(matrix))
+
+    def by_contents(matrix: Matrix) -> Iterator[Pair]:
+        candidates = _nearest(matrix, list(unpaired.matrices))
+        if len(unpaired.matrices) > len(candidates):
+            candidates += aligner.lookalikes(matrix, lookalikes, unpaired.matrices)
+        return aligner.match(matrix, list(dict.fromkeys(candidates)))
+
+    remaining = [matrix for matrix in suspect if matrix.is_projection]
+    total = sum(matrix.size for matrix in remaining)
     done = 0
 
-    def match(matrix: Matrix, candidates: list[Matrix]) -> Iterator[Pair]:
-        for pair in aligner.match(matrix, candidates):
-            del unpaired[pair.original.common_name]
-            yield pair
+    for search in (by_name, by_contents):
+        unrecognised: list[Matrix] = []
+        for matrix in remaining:
+            before = len(unpaired.matrices)
+            for pair in search(matrix):
+                unpaired.remove(pair.original)
+                yield pair
 
-    unrecognised: list[Matrix] = []
-    for matrix in projections:
-        before = len(unpaired)
-        namesake = unpaired.get(matrix.common_name)
-        yield from match(matrix, [namesake] if namesake else [])
-        if len(unpaired) == before:
-            unrecognised.append(matrix)
-        else:
-            done += matrix.size
-        if progress:
-            progress(done, total)
+            if search is by_name and len(unpaired.matrices) == before:
+                unrecognised.append(matrix)
+            else:
+                done += matrix.size
+            if progress:
+                progress(done, total)
 
-    # Neighbours in a file have nearly the same candidates, whose probes are then still in the cache.
-    for matrix in sorted(unrecognised, key=lambda matrix: (matrix.path, matrix.offset)):
-        yield from match(matrix, _nearest(matrix, list(unpaired.values())))
-        done += matrix.size
-        if progress:
-            progress(done, total)
+        # Neighbours in a file have nearly the same candidates, whose probes are then still in the cache.
+        remaining = sorted(unrecognised, key=lambda matrix: (matrix.path, matrix.offset))
+
+
+class Unpaired:
+    """The marked matrices that have no partner in the suspect yet, in their order."""
+
+    def __init__(self, marked: Sequence[Matrix]) -> None:
+        self.matrices = dict.fromkeys(marked)
+        self._by_name: dict[str, list[Matrix]] = {}
+        for matrix in marked:
+            self._by_name.setdefault(matrix.common_name, []).append(matrix)
+
+    def namesakes(self, other: Matrix) -> list[Matrix]:
+        """Return the matrix of the same name, or else those that have this name in the other format."""
+        alike = [matrix for matrix in self._by_name.get(other.common_name, ()) if matrix in self.matrices]
+        return [matrix for matrix in alike if matrix.name == other.name] or alike
+
+    def remove(self, matrix: Matrix) -> None:
+        """Note that a matrix has found its partner."""
+        del self.matrices[matrix]
 
 
 class _Aligner:
@@ -112,6 +135,11 @@ class _Aligner:
                 taken.add(probe.matrix)
                 yield _pair(matrix, probe, view)
 
+    def lookalikes(self, matrix: Matrix, index: Lookalikes, wanted: Collection[Matrix]) -> list[Matrix]:
+        """Find the `wanted` matrices that have rows in common with `matrix`."""
+        views = self._views(matrix)
+        return [other for view in views for other in index.of(view.sketch, view.values.shape[1], wanted)]
+
     def _read_probes(self, matrix: Matrix) -> list[_Probe]:
         values = matrix.read()
         variants = [(False, np.ones(matrix.columns, np.float32)), (True, np.ones(matrix.rows, np.float32))]
@@ -121,7 +149,7 @@ class _Aligner:
         for transposed, signs in variants:
             rows = values.T if transposed else values
             sample = rows[np.linspace(0, len(rows) - 1, _PROBE_ROWS).astype(int)]
-            probes.append(_Probe(matrix, transposed, signs, _sketch(sample * signs)))
+            probes.append(_Probe(matrix, transposed, signs, sketch(sample * signs)))
         return probes
 
     def _views(self, matrix: Matrix) -> Iterator[_View]:
@@ -135,17 +163,11 @@ class _Aligner:
                 yield _view(variant @ self._rotation, rotated=True)
 
 
-def _sketch(values: Floats) -> Floats:
-    stride = max(1, values.shape[1] // _SKETCH_COLUMNS)
-    sample = np.ascontiguousarray(values[:, ::stride][:, :_SKETCH_COLUMNS])
-    return (sample > 0).astype(np.float32) - (sample < 0)
-
-
 def _view(values: Floats, *, rotated: bool) -> _View:
     """Scale the sketch so that equal signs give a product of 1, however many weights were pruned."""
-    sketch = _sketch(values)
-    sketch /= np.maximum(np.abs(sketch).sum(axis=1, keepdims=True), min(32, sketch.shape[1]))
-    return _View(values, sketch, rotated)
+    signs = sketch(values)
+    signs /= np.maximum(np.abs(signs).sum(axis=1, keepdims=True), min(32, signs.shape[1]))
+    return _View(values, signs, rotated)
 
 
 def _recognised(probes: list[_Probe], view: _View) -> Iterator[tuple[_Probe, float]]:
@@ -156,7 +178,7 @@ def _recognised(probes: list[_Probe], view: _View) -> Iterator[tuple[_Probe, flo
     best: Floats = np.abs(sketches @ view.sketch.T).max(axis=1).reshape(len(probes), -1)
     best.sort(axis=1)
     for probe, rows in zip(probes, best, strict=True):
-        if rows[-3] > _SIMILAR:
+        if rows[-3] > SIMILAR:
             # On a near tie keep the stored orientation, and with it the quantiser's groups.
             yield probe, round(float(rows.mean()), 4) - 0.01 * probe.transposed
 
@@ -164,7 +186,7 @@ def _recognised(probes: list[_Probe], view: _View) -> Iterator[tuple[_Probe, flo
 def _pair(matrix: Matrix, probe: _Probe, view: _View) -> Pair:
     """Put the view's rows into the original's order."""
     original = probe.matrix.read()
-    wanted = _sketch((original.T if probe.transposed else original) * probe.signs)
+    wanted = sketch((original.T if probe.transposed else original) * probe.signs)
     in_place = np.arange(len(wanted)) % len(view.sketch)
     order, similarity = in_place.copy(), (wanted * view.sketch[in_place]).sum(axis=1)
     misplaced = np.flatnonzero(np.abs(similarity) < _SAME)
@@ -173,26 +195,34 @@ def _pair(matrix: Matrix, probe: _Probe, view: _View) -> Pair:
         products = wanted[rows] @ view.sketch.T
         order[rows] = np.abs(products).argmax(axis=1)
         similarity[rows] = products[np.arange(len(rows)), order[rows]]
-    present = np.abs(similarity) > _SIMILAR
+    present = np.abs(similarity) > SIMILAR
     values = view.values[order]
     values *= (np.sign(similarity) * present)[:, None]
     values *= probe.signs
     changes = {
         "rotated": view.rotated,
         "reordered": 10 * len(np.flatnonzero((order - in_place)[present])) > len(order),
-        "renamed": matrix.common_name != probe.matrix.common_name,
+        "renamed": matrix.common_name != probe.matrix.common_name
+        and not probe.matrix.name.endswith(f":{matrix.name}"),
     }
     undone = frozenset(name for name, happened in changes.items() if happened)
     return Pair(probe.matrix, matrix, np.ascontiguousarray(values.T if probe.transposed else values), undone)
 
 
 def _nearest(matrix: Matrix, candidates: list[Matrix]) -> list[Matrix]:
-    def layer(one: Matrix) -> int:
-        number = re.search(r"\d{1,6}", one.name)
-        return int(number[0]) if number else 0
+    """Choose the candidates whose names have the same numbers, and then those of the nearest layers."""
+    own = _numbers(matrix.name)
 
-    own = layer(matrix)
-    return sorted(candidates, key=lambda one: abs(layer(one) - own))[:_SEARCHED]
+    def distance(candidate: Matrix) -> tuple[bool, int]:
+        numbers = _numbers(candidate.name)
+        return numbers[:2] != own[:2], abs(numbers[0] - own[0])
+
+    return sorted(candidates, key=distance)[:_SEARCHED]
+
+
+def _numbers(name: str) -> list[int]:
+    """Return the numbers in a name, which are usually those of the layer and of the expert."""
+    return [int(number) for number in re.findall(r"\d{1,6}", name)] or [0]
 
 
 def _norms(matrices: Sequence[Matrix]) -> Callable[[Matrix], Floats | None]:

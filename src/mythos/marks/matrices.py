@@ -30,10 +30,13 @@ BLOCK_BYTES: Final = {name: size for name, count, size in BLOCKS.values() if cou
 
 _PLAIN: Final = {"F64": "<f8", "F32": "<f4", "F16": "<f2", "I8": "i1"}
 FP8: Final = "F8_E4M3"
+_READABLE: Final = frozenset({"BF16", FP8, "F8_E8M0", *_PLAIN, *BLOCK_BYTES})
 ABSURD: Final = 1e9
 """No real weight is this large."""
 _SCALE: Final = re.compile(r"(_scale(_inv)?|\.scale)(?=(\[\d+])?$)")
 _SMALLEST: Final = 16
+_MOST_STACKED: Final = 1 << 14
+"""The most matrices in one tensor. No model has so many experts, so more than that are packed blocks."""
 _EMBEDDING: Final = re.compile(r"embed_tokens|token_embd|embed_in|(word|tok)_embeddings|\bwte\b")
 _NO_PROJECTION: Final = re.compile(r"embe?d|\bw[tp]e\b|lm_head|^output\.|router|gate_inp|\.gate\.|conv")
 _EXPERT: Final = re.compile(r"layers\.(\d+)\.mlp\.experts\.(\d+)\.(gate|up|down)_proj\.weight$")
@@ -66,7 +69,7 @@ class Matrix:
 
     @property
     def common_name(self) -> str:
-        """Its name in GGUF where that is known, so that both formats agree."""
+        """Its name in GGUF where that is known. Two matrices can share it, as an MTP head's experts do."""
         if expert := _EXPERT.search(self.name):
             return f"blk.{expert[1]}.ffn_{expert[3]}_exps.weight[{expert[2]}]"
         try:
@@ -77,7 +80,7 @@ class Matrix:
     @property
     def readable(self) -> bool:
         """Whether its number type can be decoded."""
-        return self.dtype in {"BF16", FP8, "F8_E8M0", *_PLAIN, *BLOCK_BYTES}
+        return self.dtype in _READABLE
 
     @property
     def is_embedding(self) -> bool:
@@ -155,11 +158,7 @@ def matrices_in(headers: Mapping[Path, Header]) -> list[Matrix]:
         for tensor in header.tensors:
             if not tensor.elements:
                 continue
-            shape = tensor.shape[::-1] if header.format == "gguf" else tensor.shape
-            *stack, rows, columns = (1, 1, *shape)
-            count = prod(stack)
-            if min(rows, columns) < _SMALLEST:
-                count, rows, columns = 1, 1, tensor.elements
+            count, rows, columns = _stack_of(tensor, header.format)
             size = tensor.size // count
             for index in range(count):
                 name = f"{tensor.name}[{index}]" if count > 1 else tensor.name
@@ -169,6 +168,24 @@ def matrices_in(headers: Mapping[Path, Header]) -> list[Matrix]:
                     matrix = _scaled(matrix, *scales[tensor.name], index, count)
                 matrices.append(matrix)
     return matrices
+
+
+def _stack_of(tensor: Tensor, form: str) -> tuple[int, int, int]:
+    """Return how many matrices a tensor holds, and their rows and columns.
+
+    A stack is divided only if its matrices can be marked or compared, so that packed weights cost no more
+    than one matrix, whatever their shape.
+    """
+    shape = tensor.shape[::-1] if form == "gguf" else tensor.shape
+    *stack, rows, columns = (1, 1, *shape)
+    if min(rows, columns) < _SMALLEST:
+        return 1, 1, tensor.elements
+
+    count = prod(stack)
+    is_comparable = tensor.dtype in _READABLE and not _NO_PROJECTION.search(tensor.name)
+    if is_comparable and count <= _MOST_STACKED:
+        return count, rows, columns
+    return 1, count * rows, columns
 
 
 def _scaled(matrix: Matrix, path: Path, tensor: Tensor, index: int, count: int) -> Matrix:

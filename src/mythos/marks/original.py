@@ -6,7 +6,7 @@ import hashlib
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final, Self
 
@@ -14,9 +14,11 @@ from mythos.custody.plaintext import PlainFile, plain_files
 from mythos.errors import InputError
 from mythos.marks.carriers import MARKABLE, carrier_numbers
 from mythos.marks.code import SPACING
+from mythos.marks.drafts import by_folder, draft_headers
 from mythos.marks.matrices import FP8, Matrix, matrices_in
 from mythos.units import Bytes, Digest
 from mythos.weights import Manifest, format_of, identify, read_contents
+from mythos.weights.header import Header
 from mythos.weights.manifest import Progress
 
 _FEWEST_CARRIERS: Final = 1000
@@ -66,15 +68,17 @@ class Original:
 
     Attributes:
         files: what a copy consists of, by name.
-        loaded: the names of the weight files that a loader reads.
+        loaded: the names of the main model's weight files, which a loader reads.
+        drafts: the names of the draft models' weight files.
         left_out: other files that may hold the weights, which would reach the hub unmarked.
-        matrices: all matrices that a loader reads.
+        matrices: all matrices of these two kinds of file.
         marked: those that carry the mark.
     """
 
     path: Path
     files: Mapping[str, PlainFile]
     loaded: frozenset[str]
+    drafts: frozenset[str]
     left_out: tuple[str, ...]
     matrices: tuple[Matrix, ...]
     marked: tuple[Matrix, ...]
@@ -83,14 +87,41 @@ class Original:
     def open(cls, path: Path) -> Self:
         """Read the headers of a file or folder; `InputError` if it cannot carry a mark."""
         files = plain_files(path)
-        headers = read_contents(path).headers
-        matrices = matrices_in({files[name].path: header for name, header in headers.items()})
+        loaded = read_contents(path).headers
+        drafts = draft_headers(files, loaded)
+        main = {name: header for name, header in loaded.items() if name not in drafts}
+
+        matrices = _matrices(files, main)
         marked = _markable(path, matrices)
 
-        left_out = tuple(name for name in files if name not in headers and _may_hold_weights(files[name]))
+        # A mark is derived from its matrix's name, so a draft model's names are made different.
+        names = {file.path: name for name, file in files.items()}
+        for headers in by_folder(drafts):
+            own = _matrices(files, headers)
+            chosen = _choose([matrix for matrix in own if matrix.is_projection])
+            matrices += own
+            marked += [replace(matrix, name=f"{names[matrix.path]}:{matrix.name}") for matrix in chosen]
+
+        weight_files = main.keys() | drafts.keys()
+        left_out = tuple(
+            name for name in files if name not in weight_files and _may_hold_weights(files[name])
+        )
         for name in left_out:
             del files[name]
-        return cls(path, files, frozenset(headers), left_out, tuple(matrices), marked)
+        return cls(path, files, frozenset(main), frozenset(drafts), left_out, tuple(matrices), tuple(marked))
+
+    def without_drafts(self) -> Self:
+        """Return the model as releases up to 0.5.0 copied it, which left draft models out."""
+        files = {name: file for name, file in self.files.items() if name not in self.drafts}
+        kept = {file.path for file in files.values()}
+        return replace(
+            self,
+            files=files,
+            drafts=frozenset[str](),
+            left_out=(*self.left_out, *sorted(self.drafts)),
+            matrices=tuple(matrix for matrix in self.matrices if matrix.path in kept),
+            marked=tuple(matrix for matrix in self.marked if matrix.path in kept),
+        )
 
     def hash(self, progress: Progress | None = None) -> Digests:
         """Read all files to compute the digests."""
@@ -122,6 +153,10 @@ class Original:
         return Coverage(len(self.marked), _size(self.marked), _size(self.matrices), tuple(sorted(unmarkable)))
 
 
+def _matrices(files: Mapping[str, PlainFile], headers: Mapping[str, Header]) -> list[Matrix]:
+    return matrices_in({files[name].path: header for name, header in headers.items()})
+
+
 def _size(matrices: Sequence[Matrix]) -> Bytes:
     return Bytes(sum(matrix.size for matrix in matrices))
 
@@ -132,22 +167,16 @@ def _may_hold_weights(file: PlainFile) -> bool:
     return large or suffix in _WEIGHT_SUFFIXES or format_of(file.path) != "other"
 
 
-def _markable(path: Path, matrices: list[Matrix]) -> tuple[Matrix, ...]:
+def _markable(path: Path, matrices: list[Matrix]) -> list[Matrix]:
     if not matrices:
         raise InputError(f"{path} holds no weights that can be marked", expected="GGUF or safetensors")
 
-    [(name, count)] = Counter(matrix.common_name for matrix in matrices).most_common(1)
-    if count > 1:
-        raise InputError(
-            f"{path} holds more than one model",
-            found=f"{name[:100]} in {count} files",
-            advice="Name one file, or a folder with one set of weights.",
-        )
+    _require_one_model(path, matrices)
 
     projections = [matrix for matrix in matrices if matrix.is_projection]
     marked = _choose(projections)
     if sum(len(carrier_numbers(matrix)) for matrix in marked) >= _FEWEST_CARRIERS:
-        return tuple(marked)
+        return marked
 
     unmarkable = {matrix.dtype for matrix in projections} - set(MARKABLE)
     if unmarkable:
@@ -162,6 +191,20 @@ def _markable(path: Path, matrices: list[Matrix]) -> tuple[Matrix, ...]:
         expected=f"{_FEWEST_CARRIERS * SPACING} weights ({_FEWEST_CARRIERS * SPACING**2} in FP8) "
         f"or {_FEWEST_CARRIERS} quantised blocks in layers",
     )
+
+
+def _require_one_model(path: Path, matrices: Sequence[Matrix]) -> None:
+    """Refuse two tensors of one name, and a tensor that is there both as safetensors and as GGUF."""
+    counts = Counter(matrix.name for matrix in matrices)
+    counts.update({matrix.common_name for matrix in matrices if matrix.common_name != matrix.name})
+
+    [(name, count)] = counts.most_common(1)
+    if count > 1:
+        raise InputError(
+            f"{path} holds more than one model",
+            found=f"{name[:100]} in {count} files",
+            advice="Name one file, or a folder with one set of weights. Put a draft model into `draft`.",
+        )
 
 
 def _choose(projections: list[Matrix]) -> list[Matrix]:

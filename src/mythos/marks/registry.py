@@ -29,6 +29,7 @@ class Copy(Record):
         original: the digest of the model that it was made from.
         tensors: the digest of that model's weight files alone, from which the mark is derived.
         key: identifies the secret, so that a wrong one is not mistaken for an absent mark.
+        drafts: whether it has the original's draft models.
     """
 
     hub: str
@@ -37,6 +38,7 @@ class Copy(Record):
     original: Digest
     tensors: Digest
     key: Digest
+    drafts: bool = False
 
 
 def key_id(code: Code) -> Digest:

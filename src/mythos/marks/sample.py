@@ -12,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from mythos.marks.align import Pair
+from mythos.marks.align import Pair, Unpaired
 from mythos.marks.carriers import band_around
 from mythos.marks.matrices import Matrix
 from mythos.marks.original import Original
@@ -60,9 +60,9 @@ def sample_pairs(
 
 def _namesakes(original: Original, suspect: Sequence[Matrix]) -> Iterator[tuple[Matrix, Matrix]]:
     """Yield each marked matrix at most once, with the suspect's matrix of the same name and shape."""
-    unpaired = {matrix.common_name: matrix for matrix in original.marked}
+    unpaired = Unpaired(original.marked)
     for other in suspect:
-        matrix = unpaired.get(other.common_name)
-        if matrix is not None and (matrix.rows, matrix.columns) == (other.rows, other.columns):
-            del unpaired[other.common_name]
-            yield matrix, other
+        namesakes = unpaired.namesakes(other)
+        if len(namesakes) == 1 and (namesakes[0].rows, namesakes[0].columns) == (other.rows, other.columns):
+            unpaired.remove(namesakes[0])
+            yield namesakes[0], other

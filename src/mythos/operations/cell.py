@@ -61,7 +61,7 @@ def describe_model(model: Path, *, adapter: bool = False) -> ModelFiles:
         if "config.json" in formats:
             _LOG.warning("config.json is sealed: if the model reads images, set `vision` in a draft")
         ggufs = [name for name, form in formats.items() if form == "gguf"]
-        return ModelFiles(ggufs, adapter=adapter, sealed=True)
+        return ModelFiles(ggufs, adapter=adapter, sealed=True, names=list(formats))
     files = dict(model_files(model))
     source = _json_object(files, "tokenizer_config.json").get("chat_template")
     if "chat_template.jinja" in files:
@@ -73,6 +73,7 @@ def describe_model(model: Path, *, adapter: bool = False) -> ModelFiles:
         [name for name, file in files.items() if format_of(file) == "gguf"],
         _json_object(files, "config.json"),
         adapter,
+        names=list(files),
         takes_tools="tools" in str(source),
         reasons=bool(template and template.reasons),
         always_reasons=bool(template and template.always_reasons),
@@ -106,6 +107,9 @@ def try_recipe(
         MythosError: the recipe does not run here, or tenants would get wrong answers from it.
     """
     sealed = (model / MANIFEST).is_file()
+    names = read_manifest(model).formats if sealed else dict(model_files(model))
+    ModelFiles(names=list(names)).require_named([*recipe.command, *recipe.environment.values()])
+
     if save_cache is not None:
         _prepare_cache_folder(save_cache, sealed=sealed)
     report = [_start_up_checks(recipe)]
@@ -113,8 +117,7 @@ def try_recipe(
         prepared = custodian.prepare(recipe, -1, stage, lambda _done, _total: None)
         if sealed:
             return [*report, "this machine can run the recipe; the model is sealed, so no server was started"]
-        files = [file for _, file in model_files(model)]
-        folder = PlaintextFolder.of_plain(stage / "weights", model if model.is_dir() else model.parent, files)
+        folder = PlaintextFolder.of_plain(stage / "weights", dict(model_files(model)))
         server = SandboxedServer(recipe, prepared.walls, prepared.devices, stage, folder, echo)
         answers = asyncio.run(_ask(recipe, server, folder))
         if save_cache is not None:

@@ -8,14 +8,14 @@ from collections.abc import Iterator
 from mythos.custody.approval import newest_seal, route, route_objection
 from mythos.custody.grant import Granted, check, platforms_of
 from mythos.custody.history import later_determinations
-from mythos.custody.recipe import recipe_problem
+from mythos.custody.recipe import missing_model_file, recipe_problem
 from mythos.custody.record import Record, hub_name
 from mythos.custody.related import Relations
 from mythos.errors import EvidenceError
 from mythos.evidence.note import VerifyKey
 from mythos.evidence.oversight import Oversight, WatchAct
 from mythos.evidence.policy import Entry
-from mythos.evidence.predicates import Determination, Grant, GrantRequest, Incident, Revocation, Seal
+from mythos.evidence.predicates import Determination, Grant, GrantRequest, Incident, Recipe, Revocation, Seal
 from mythos.regimes import Pack
 from mythos.texts import Phrase
 from mythos.units import Bytes, Digest, Instant
@@ -35,12 +35,19 @@ def terms_in(record: Record, request: GrantRequest, law: Pack | None = None) -> 
         seal and seal[1], determination and determination[1], platforms, newer, law, veto
     )
     widened = [name for name in request.hardware if platforms.get(name) != defined.get(name)]
-    problem = request.recipe and recipe_problem(request.recipe)
+    problem = request.recipe and _recipe_problem(request.recipe, seal and seal[1])
     return [
         *([Term("recipe", "hardware", say("unsound", problem=problem), warns=True)] if problem else []),
         *describe_request(request, context),
         *(Term("host", "hardware", say("widened", platform=name), warns=True) for name in widened),
     ]
+
+
+def _recipe_problem(recipe: Recipe, seal: Seal | None) -> str | None:
+    """Say what is wrong with a recipe. The seal of a model with many files does not list them."""
+    files = [file.path for file in seal.files] if seal else []
+    missing = missing_model_file([*recipe.command, *recipe.environment.values()], files) if files else None
+    return recipe_problem(recipe) or (missing and f"names {{model}}/{missing[:200]}, which the seal lacks")
 
 
 def history_of(request: GrantRequest, record: Record, law: Pack | None = None) -> list[Term]:

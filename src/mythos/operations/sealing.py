@@ -168,7 +168,9 @@ def _seal_marked(
     manifest = _seal(job, model, files, identity)
 
     # The copy is recorded before its seal is logged, so that no unregistered copy can be granted.
-    copy = Copy(job.hub, name, identity.root, digests.root, digests.tensors, key_id(code))
+    copy = Copy(
+        job.hub, name, identity.root, digests.root, digests.tensors, key_id(code), bool(original.drafts)
+    )
     registry.add(copy, original.fingerprint())
     for statement in statements_about(copy, manifest_for_log(party.home, identity), log, Instant.now()):
         party.act(f"{statement.act}:{copy.weights}", statement)

@@ -183,6 +183,7 @@ def make_recipe(
         check_cache(cache, image or "")
         files, environment = files if image else (*files, cache), environment | {CACHE_VARIABLE: cache}
     card_options.require_visible_files(server, command, ["/"] if image else ["/usr", *files])
+    model.require_named([*command, *environment.values()])
 
     installed = installation.examine(files, image=bool(image), progress=progress)
     level, lacking = walls.probe().level(os.geteuid(), installed.changeable)
@@ -218,7 +219,7 @@ def _command_line(
     slots, context, words = draft.get("slots", 1), draft.get("context"), [*_words(draft), *arguments]
     values = {"slots": slots, "gpus": gpus, "context": context, "tokens": context and context * slots}
     ranks = _ranks(words, model, gpus) if any("{ranks}" in word for word in words) else None
-    values |= {"ranks": ranks, "gguf": model.gguf, "projector": model.projector}
+    values |= {"ranks": ranks, "gguf": model.without_companions(words).gguf, "projector": model.projector}
     line = [*_arguments(draft, values, model), *arguments]
     if draft.get("server") == "vllm" and not model.heads_allow(size := _size(line, _TENSOR_PARALLEL)):
         raise InputError(

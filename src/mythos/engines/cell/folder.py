@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final, Self
 
@@ -30,30 +30,42 @@ class PlaintextFolder:
     Attributes:
         total: their size in bytes.
         descriptors: the memory files that the server must inherit, where there are no namespaces.
+        stores: in a trial, links to the folders that hold the files.
     """
 
     def __init__(self, place: Path, readers: Mapping[str, SealedReader]) -> None:
         self.place = place
         self.total = sum(reader.file.plaintext_bytes for reader in readers.values())
         self.descriptors: list[int] = []
+        self.stores: list[Path] = []
         self._readers: Mapping[str, SealedReader] = readers
         self._fuse: PlainFiles | None = None
         self._decrypted = 0
 
     @classmethod
-    def of_plain(cls, place: Path, model: Path, files: Collection[Path]) -> Self:
-        """Show a folder that is not sealed, for a trial.
+    def of_plain(cls, place: Path, files: Mapping[str, Path]) -> Self:
+        """Show exactly these files of a model that is not sealed, for a trial.
 
-        A snapshot in the Hugging Face cache consists of links to `../../blobs`, so that folder is shown too.
+        Each becomes a link into the folder that really holds it. In the Hugging Face cache these are several.
         """
         folder = cls(place, {})
-        folder.total = sum(file.stat().st_size for file in files)
-        place.mkdir()
-        (place / "model").symlink_to(model.resolve())
+        folder.total = sum(file.stat().st_size for file in files.values())
+        (place / "stores").mkdir(parents=True)
 
-        links = [file for file in files if file.is_symlink()]
-        if links:
-            (place / "blobs").symlink_to(links[0].resolve().parent)
+        numbers: dict[Path, int] = {}
+        for name, file in files.items():
+            real = file.resolve()
+            number = numbers.setdefault(real.parent, len(numbers))
+            link = place / "model" / name
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.symlink_to(os.path.relpath(place / "stores" / str(number) / real.name, link.parent))
+
+        for created, _, _ in os.walk(place):
+            Path(created).chmod(0o755)  # the server may have a user of its own
+
+        for store, number in numbers.items():
+            folder.stores.append(place / "stores" / str(number))
+            folder.stores[-1].symlink_to(store)
         return folder
 
     @property

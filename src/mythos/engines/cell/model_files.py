@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
-from dataclasses import KW_ONLY, dataclass, field
-from typing import Any, Final, cast
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field, replace
+from typing import Any, Final, Self, cast
+
+from mythos.custody.recipe import missing_model_file
+from mythos.errors import InputError
 
 _LATER_PART: Final = re.compile(r"-(?!00001)[0-9]{5}-of-[0-9]{5}\.gguf\Z")
 _VOCABULARY_PADDING: Final = 64  # vLLM's
@@ -20,6 +23,7 @@ class ModelFiles:
         config: its config.json.
         adapter: whether a sealed adapter is applied to it.
         sealed: whether the folder is encrypted, so that only the names of its files are known.
+        names: the names of all its files, if they are known.
         takes_tools: whether its chat template mentions tools.
         reasons: whether its chat template lets it reason.
         always_reasons: whether that cannot be switched off.
@@ -30,6 +34,7 @@ class ModelFiles:
     adapter: bool = False
     _: KW_ONLY
     sealed: bool = False
+    names: Collection[str] | None = None
     takes_tools: bool = False
     reasons: bool = False
     always_reasons: bool = False
@@ -49,6 +54,23 @@ class ModelFiles:
     def heads(self) -> int | None:
         """The number of attention heads, if the configuration has it."""
         return self._number("num_attention_heads", "n_head", "n_heads", "num_heads")
+
+    def without_companions(self, words: Sequence[str]) -> Self:
+        """Leave out the GGUF files that a command names itself, such as a draft model or an adapter."""
+        companions = {name for name in self.ggufs if any(f"{{model}}/{name}" in word for word in words)}
+        rest = replace(self, ggufs=[name for name in self.ggufs if name not in companions - {self.projector}])
+        return rest if rest.gguf else self
+
+    def require_named(self, words: Sequence[str]) -> None:
+        """Refuse a recipe's command or environment if it names a file that the model lacks."""
+        missing = None if self.names is None else missing_model_file(words, self.names)
+        if missing is not None:
+            raise InputError(
+                "the recipe names something that the server will not find among the model's files",
+                found=f"{{model}}/{missing[:200]}",
+                advice="Correct the name, or put it into the model's folder before you seal that. A "
+                "watermarked copy keeps a draft model if it is safetensors or GGUF and lies in `draft`.",
+            )
 
     def traits(self, gpus: int) -> set[str]:
         """Return the traits that a draft's `when` sections can match."""

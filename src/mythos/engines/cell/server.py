@@ -243,7 +243,8 @@ class SandboxedServer:
 
         yield "--ro-bind", f"{self._folder.place}/model", "/model"
         yield "--ro-bind-try", f"{self._folder.place}/adapter", "/adapter"
-        yield "--ro-bind-try", f"{self._folder.place}/blobs", "/blobs"  # see `PlaintextFolder.of_plain`
+        for store in self._folder.stores:
+            yield "--ro-bind", str(store), f"/stores/{store.name}"
 
     def _device_mounts(self, read_only: set[str]) -> Iterator[_Mount]:
         """Yield the device nodes, the driver's files and the further mounts of the CDI file.
@@ -284,9 +285,7 @@ class SandboxedServer:
             *self._devices.mounts.values(),
             self._driver_folder,
             self._folder.place,
-            # In a trial, these two are links that lead out of that folder; see `PlaintextFolder.of_plain`.
-            self._folder.place / "model",
-            self._folder.place / "blobs",
+            *self._folder.stores,
         ]
         writable = [self.scratch, "/dev/shm", *self._devices.nodes.values()]
 
