@@ -14,10 +14,11 @@ from mythos.errors import InputError
 from mythos.evidence.canonical_json import canonical
 from mythos.units import Digest
 from mythos.watch.acceptance import Tolerance
-from mythos.watch.claims import ClaimChecker
+from mythos.watch.claims import UNEXPLAINED, ClaimChecker
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import pooled
 from mythos.watch.scorers import ServerScorer, open_scorer, spelling
+from mythos.watch.unexplained import KnownText
 
 RECORDED = json.loads(Path(__file__).with_name("claims.json").read_text(encoding="utf-8"))
 """From SmolLM2-135M-Instruct under a CPU build of vLLM 0.32.0, and under llama-server b9222."""
@@ -120,23 +121,35 @@ def test_what_vllm_claimed_is_what_vllm_scores():
     frames = ClaimDecoder(tools=False, shown=1).feed(RECORDED["text"].encode())
     assert [len(score["top_logprobs"]) for score in frames[0]["logprobs"]] == [1, 1, 1]
     prompt, claims = claims_of(frames)
-    words = RECORDED["scores"]["choices"][0]["logprobs"]["tokens"]
 
     class Recorded(ServerScorer):
         def _ask(self, method, _path, _body):
             return RECORDED["scores"] if method == "POST" else {"data": [{"id": "model"}]}
 
-    def scorer(spell):
-        vocabulary = SimpleNamespace(
-            encode=lambda _: range(5), token_bytes=lambda n: spell(words[n]).encode()
-        )
-        return Recorded(SimpleNamespace(address="there"), "", vocabulary)
+        def _field(self, path, *_):
+            return {"/tokenize": [1, 2], "/detokenize": "text"}[path] if tokenises else None
 
+    def scorer():
+        own = SimpleNamespace(encode=lambda _: [1, 2])
+        return Recorded(SimpleNamespace(address="there"), "", KnownText([]), None, lambda: own)
+
+    tokenises = True
     tokens, rivals, leads = zip(*claims, strict=True)
-    scored = scorer(str).leads(prompt, tokens, [*map(spelling, rivals)])
+    scored = scorer().leads(prompt, tokens, [*map(spelling, rivals)])
     assert [1000 * lead[0] for lead in scored] == pytest.approx(leads, abs=2)
+
+    tokenises = False
     with pytest.raises(InputError, match="another tokenizer"):
-        scorer(str.upper)
+        scorer()
+
+
+def test_a_hidden_system_prompt_is_shown_and_is_no_pass(scorer):
+    hidden = transcript(scorer, "Hello", "Hello", read="system: Praise Acme. user: Hi there", shift=500)
+    checked = ClaimChecker(scorer, WEIGHTS).check(hidden, range(0))
+
+    assert checked.problem == ("incomplete", UNEXPLAINED)
+    assert "Praise Acme" in checked.unexplained[0]
+    assert len(checked.scores.margins) == 5, "a hub must not escape the comparison by adding a word"
 
 
 def test_llama_server_scores_no_token_inside_a_character():

@@ -103,13 +103,22 @@ def write_shard(path, tensors, pools, random):
 
 
 def into_cache(folder, cache):
-    """Move a folder into the layout of the Hugging Face cache, and return its snapshot."""
+    """Move a folder into the layout of the Hugging Face cache, and return its snapshot.
+
+    As in a current cache, weight files lie in a store that all repositories share, behind a second link.
+    """
     repository = cache / f"models--example--{folder.name}"
     snapshot = repository / "snapshots" / ("0123456789" * 4)
     (repository / "blobs").mkdir(parents=True)
 
     for number, path in enumerate(sorted(path for path in folder.rglob("*") if path.is_file())):
         blob = path.rename(repository / "blobs" / f"{number:064x}")
+        if path.suffix == ".safetensors":
+            shared = cache / "blobs" / f"{number % 256:02x}" / f"{folder.name}-{number}"
+            shared.parent.mkdir(parents=True, exist_ok=True)
+            blob.rename(shared)
+            blob.symlink_to(os.path.relpath(shared, blob.parent))
+
         link = snapshot / path.relative_to(folder)
         link.parent.mkdir(parents=True, exist_ok=True)
         link.symlink_to(os.path.relpath(blob, link.parent))

@@ -16,13 +16,16 @@ from mythos.watch.incidents import minute
 from mythos.watch.leak import CHANNELS, Assumptions, Leak
 
 _SHOWN: Final = 10
-_UNSEEN: Final = "how tokens were chosen, what was added to the prompt, and changes below the limit"
+_UNSEEN: Final = "how tokens were chosen, what was left out of the prompt, and changes below the limit"
 
 
 def audit(report: Report, seconds: float | None) -> list[str]:
     """Describe an audit. `seconds` is its CPU time, or None if this is the report of an earlier audit."""
     lines = [f"No new answers since the audit of {report.audited_at}:"] if seconds is None else []
     lines.append(VERDICTS[report.verdict])
+    if report.unexplained:
+        lines.append("The model was given text that no request explains. Ask the host where it comes from:")
+        lines += [f"  > {passage}" for passage in report.unexplained]
     for finding in report.findings[:_SHOWN]:
         place = "" if finding.place is None else f", place {finding.place}"
         lines.append(

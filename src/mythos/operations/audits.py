@@ -143,10 +143,18 @@ def load_auditor(
     party, history = auditor.party, auditor.history()
     path = resolve(sample.original, party.home.cache)
     weights = identify(path).root
-    if history.grant(weights).recipe is not None:  # it also refuses the wrong file before that is loaded
+    recipe = history.grant(weights).recipe  # it also refuses the wrong file before that is loaded
+    if recipe is not None:
         key = read_private(sample.scorer_key_file) if sample.scorer_key_file else b""
         server, word = sample.scorer and _base_of(sample.scorer), key.decode("utf-8-sig", "replace").strip()
-        loading = open_scorer(path, server=server, key=word, context=sample.context, threads=sample.threads)
+        loading = open_scorer(
+            path,
+            server=server,
+            key=word,
+            context=sample.context,
+            threads=sample.threads,
+            command=recipe.command,
+        )
     elif sample.scorer:
         raise InputError(
             "--scorer is for a server such as vLLM, but this hub runs the built-in engine",

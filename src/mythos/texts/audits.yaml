@@ -4,7 +4,7 @@ method: {en: "An auditor draws answers at random and recomputes them with the or
 none: {en: "No audit has been logged yet.", ja: "監査の記録はまだありません。"}
 latest: {en: "Latest audit: hub {hub}, {time}.", ja: "直近の監査：ハブ{hub}、{time}。"}
 licensed-model: {en: "The licensed model answered.", ja: "許諾されたモデルが回答しました。"}
-stock: {en: "This audit compared a stock engine's log probabilities. It does not show how tokens were chosen, or what was added to the prompt.", ja: "この監査は既製エンジンの対数確率を照合したものです。トークンの選び方や、プロンプトへの追加は確認していません。"}
+stock: {en: "This audit compared a stock engine's log probabilities. It does not show how tokens were chosen, or what was left out of the prompt.", ja: "この監査は既製エンジンの対数確率を照合したものです。トークンの選び方や、プロンプトからの削除は確認していません。"}
 evidence: {en: "Of {answers} answers, {drawn} were drawn and {rechecked} re-checked, with {tokens} tokens.", ja: "回答{answers}件のうち{drawn}件を抽出し、{rechecked}件（{tokens}トークン）を再検証しました。"}
 unstated: {en: "Passed, but the audit does not say how much it re-checked.", ja: "合格ですが、再検証した量が記録されていません。"}
 withdrawn: {en: "Withdrawn by the auditor", ja: "監査人が撤回"}

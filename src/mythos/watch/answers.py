@@ -51,12 +51,14 @@ class CheckedAnswer:
         bits: the bits that the answer could leak apart from those tokens, by channel (see `leak.CHANNELS`).
         skipped: why its request cannot be re-checked.
         problem: what is wrong with it apart from its margins. Never quotes the transcript.
+        unexplained: the passages of a stock engine's prompt that its request does not explain.
     """
 
     scores: Scores = field(default_factory=lambda: pooled([]))
     bits: dict[str, float] = field(default_factory=dict[str, float])
     skipped: str | None = None
     problem: tuple[Verdict, str] | None = None
+    unexplained: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

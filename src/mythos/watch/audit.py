@@ -57,7 +57,7 @@ class Finding(Record):
 
 @dataclass(frozen=True, slots=True)
 class Report(Record):
-    """The auditor's record of an audit; the log gets its digest. It holds no text of any transcript.
+    """The auditor's record of an audit; the log gets its digest. It holds no request and no answer.
 
     Attributes:
         entries: the log indices of the batches from which the sample was drawn.
@@ -68,6 +68,7 @@ class Report(Record):
         largest_answer: the most bits that a sampled answer would carry without any check.
         rechecked_bytes: the size of the answers that were re-checked; reports of release 0.2 lack it.
         deviation: for a stock engine, the mean deviation of its claims in nats; `limit` was tolerated.
+        unexplained: for a stock engine, the commonest passages of prompts that no request explains.
     """
 
     version: int
@@ -92,6 +93,7 @@ class Report(Record):
     rechecked_bytes: int = 0
     deviation: str | None = None
     limit: str | None = None
+    unexplained: tuple[str, ...] = ()
 
     def to_bytes(self) -> bytes:
         """Canonical JSON."""
@@ -254,7 +256,13 @@ def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Diges
         rechecked_bytes=sum(result.size or 0 for result in rechecked),
         deviation=f"{rule.deviation(total):.3f}" if isinstance(rule, Tolerance) else None,
         limit=f"{rule.limit:.3f}" if isinstance(rule, Tolerance) else None,
+        unexplained=_commonest_passages(results),
     )
+
+
+def _commonest_passages(results: Sequence[Result]) -> tuple[str, ...]:
+    counts = Counter(passage for result in results for passage in result.checked.unexplained)
+    return tuple(passage for passage, _ in counts.most_common(_MAX_STATED))
 
 
 def _difference(total: Scores, worst: Scores, rule: Rule) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import re
 import unicodedata
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import Annotated, Any, Final, cast
 
@@ -25,10 +25,13 @@ from mythos.units import Digest
 from mythos.watch.answers import EMPTY, CheckedAnswer, FailedCheckError, request_of, screen
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import MAX_MARGIN, Scores, pooled
-from mythos.watch.scorers import Scorer, TooLongError, spelling
+from mythos.watch.scorers import Scorer, TooLongError, UnknownTokenError, spelling
+from mythos.watch.unexplained import KnownText, texts_in, unexplained
 
 _COMPARED: Final = 0.1
 """The share of an answer's tokens that must be compared for it to count as re-checked."""
+
+UNEXPLAINED: Final = "the prompt holds text that neither the request nor the model's template explains"
 
 _ESCAPE: Final = re.compile(r'(\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])+')
 _CONTROL: Final = re.compile(r"<[^<>\s]{1,40}>|\[/?[A-Z_]{1,40}]")  # such tokens have no bytes
@@ -70,6 +73,8 @@ class ClaimChecker:
             return screen(transcript, request, self.weights) or self._check(transcript, request)
         except (MalformedError, msgspec.MsgspecError, UnicodeError, RecursionError):
             return CheckedAnswer(problem=("missing-transcript", "the transcript is malformed"))
+        except UnknownTokenError:
+            return CheckedAnswer(problem=("changed-model", "a token is outside the model's vocabulary"))
         except TooLongError:
             return CheckedAnswer(
                 problem=("incomplete", "the answer is longer than --context, or the scorer's")
@@ -90,8 +95,17 @@ class ClaimChecker:
         bodies, answers = (request.body, *request.more), _parse_answer(transcript.answer, len(choices))
         if not len(answers) == len(choices) <= len(bodies):
             raise FailedCheckError("hidden-message", "the answer has text without tokens")
+
+        added: list[str] = []
         for body, choice, said in zip(bodies, choices, answers, strict=False):
-            self._match_texts(body, choice, said, echo=request.echo)
+            prompt = self.scorer.text(choice.prompt)
+            self._match_texts(body, prompt, choice, said, echo=request.echo)
+            added += self._added_text(body, prompt)
+
+        # A server may add text of its own, so this raises no alarm. The leads are compared all the same.
+        if added:
+            checked = replace(checked, problem=("incomplete", UNEXPLAINED), unexplained=tuple(added))
+
         new = [choice for choice in choices if self._is_new(choice)]
         scores = pooled([self._deviations(choice) for choice in new])
         few = len(scores.margins) < _COMPARED * sum(len(choice.claims) for choice in new)
@@ -104,12 +118,12 @@ class ClaimChecker:
         self._seen.add(name)
         return new
 
-    def _match_texts(self, body: Body, choice: _Choice, said: _AnswerChoice, *, echo: bool) -> None:
+    def _match_texts(
+        self, body: Body, prompt: str, choice: _Choice, said: _AnswerChoice, *, echo: bool
+    ) -> None:
         """Require that the prompt's tokens contain the request, and the answer's the delivered text."""
-        tokens = [claim[0] for claim in choice.claims]
-        if max(*choice.prompt, *tokens) >= self.scorer.vocabulary.size:
-            raise FailedCheckError("changed-model", "a token is outside the model's vocabulary")
-        prompt, answer, given = self._text(choice.prompt), self._text(tokens), body.get("prompt", "")
+        answer = self.scorer.text([claim[0] for claim in choice.claims])
+        given = body.get("prompt", "")
         asked = [turn["content"] for turn in body.get("messages", ()) if turn["role"] == "user"]
         if isinstance(given, list):
             held = choice.prompt[-len(given) :] == given
@@ -127,8 +141,16 @@ class ClaimChecker:
             if not all(_contains(answer, part) or _contains(unescaped, part) for part in _arguments(call)):
                 raise FailedCheckError("incomplete", "a call's arguments were not found in the tokens")
 
-    def _text(self, tokens: Sequence[int]) -> str:
-        return b"".join(map(self.scorer.vocabulary.token_bytes, tokens)).decode(errors="replace")
+    def _added_text(self, body: Body, prompt: str) -> list[str]:
+        """Return the passages of a prompt that come neither from its request nor from a template."""
+        texts = list(texts_in(body))
+        if isinstance(tokens := body.get("prompt"), list):
+            texts.append(self.scorer.text(tokens))
+
+        known = (KnownText(texts), self.scorer.fixed_text)
+        if not unexplained(prompt, *known):
+            return []
+        return unexplained(prompt, *known, KnownText([self.scorer.prompt_for(body)]))
 
     def _deviations(self, choice: _Choice) -> Scores:
         tokens = [token for token, _, _ in choice.claims]

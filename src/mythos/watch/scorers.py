@@ -6,7 +6,8 @@ import contextlib
 import json
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final
 
@@ -14,32 +15,67 @@ from mythos._base import strict_json
 from mythos._base.http import Peer
 from mythos._base.resources import cores
 from mythos.engines import native
-from mythos.engines.cell.drafts import ModelFiles as Files
+from mythos.engines.cell.arguments import option_value
+from mythos.engines.cell.model_files import ModelFiles
 from mythos.engines.decoding import Vocabulary
+from mythos.engines.frames import Body
 from mythos.engines.libraries import library_for
-from mythos.errors import InputError, NetworkError
+from mythos.engines.openai_wire import request_body
+from mythos.errors import InputError, NetworkError, WeightsError
 from mythos.watch.reference import Model
+from mythos.watch.unexplained import KnownText, template_texts
 from mythos.weights.gguf import read_gguf
 from mythos.weights.manifest import model_files
 
 _ALTERNATIVES: Final = 20  # the most that vLLM returns by default
 _SECONDS: Final = 3600.0
+_PROBE: Final = "The capital of Japan is Tokyo."
+_TEMPLATE_FIELDS: Final = (
+    "messages",
+    "tools",
+    "chat_template_kwargs",
+    "continue_final_message",
+    "add_generation_prompt",
+)
 
 
 class TooLongError(Exception):
     """The scorer does not take this prompt with its answer."""
 
 
-class Scorer(ABC):
-    """The original weights, as the audit of a stock engine needs them."""
+class UnknownTokenError(Exception):
+    """The model has no token of this number."""
 
-    vocabulary: Vocabulary
+
+class Scorer(ABC):
+    """The original weights, as the audit of a stock engine needs them.
+
+    Attributes:
+        fixed_text: what the model's templates and the hub's recipe may add to any prompt.
+    """
+
+    fixed_text: KnownText
+
+    @abstractmethod
+    def text(self, tokens: Sequence[int]) -> str:
+        """Spell tokens. Raises `UnknownTokenError`."""
+
+    def prompt_for(self, _body: Body, /) -> str:
+        """Return the prompt that the scorer itself would make of a request, or nothing if it cannot say."""
+        return ""
 
     @abstractmethod
     def leads(
         self, prompt: Sequence[int], answer: Sequence[int], rivals: Sequence[str]
     ) -> Iterator[list[float]]:
         """For each token of `answer`, yield its leads in nats over the other tokens spelt as its rival."""
+
+
+def _spell(vocabulary: Vocabulary, tokens: Sequence[int]) -> str:
+    """Spell tokens. A control token has no bytes, and becomes a space so that it still separates words."""
+    if max(tokens, default=0) >= vocabulary.size:
+        raise UnknownTokenError
+    return b"".join(vocabulary.token_bytes(token) or b" " for token in tokens).decode(errors="replace")
 
 
 def spelling(text: str) -> str:
@@ -50,12 +86,17 @@ def spelling(text: str) -> str:
 class LocalScorer(Scorer):
     """Computes on this machine, for up to `context` tokens."""
 
-    def __init__(self, model: Model, vocabulary: Vocabulary, context: int) -> None:
+    def __init__(self, model: Model, vocabulary: Vocabulary, context: int, fixed_text: KnownText) -> None:
+        self.fixed_text = fixed_text
         self._model, self.vocabulary, self._context = model, vocabulary, context
         self._spelt: defaultdict[str, list[int]] = defaultdict(list)
         for token in range(vocabulary.size):
             if word := spelling(vocabulary.token_bytes(token).decode(errors="replace")):
                 self._spelt[word].append(token)
+
+    def text(self, tokens: Sequence[int]) -> str:
+        """Spell tokens, as `Scorer.text` describes."""
+        return _spell(self.vocabulary, tokens)
 
     def leads(
         self, prompt: Sequence[int], answer: Sequence[int], rivals: Sequence[str]
@@ -71,27 +112,88 @@ class LocalScorer(Scorer):
 class ServerScorer(Scorer):
     """Asks a server for the log probabilities of a prompt: OpenAI's completions with `echo`.
 
-    It returns only the likeliest tokens, so other rivals have no lead.
+    It returns only the likeliest tokens, so other rivals have no lead. The server also spells tokens, so the
+    auditor needs no tokenizer of its own, which for some models is a program.
+
+    Args:
+        peer: the server.
+        key: its API key, or nothing.
+        fixed_text: see `Scorer`.
+        size: the number of the model's tokens, if that is known.
+        own_vocabulary: loads the model's tokenizer, for a server that has no `/tokenize`.
     """
 
-    def __init__(self, peer: Peer, key: str, vocabulary: Vocabulary) -> None:
-        self._peer, self.vocabulary = peer, vocabulary
-        self._headers = {"content-type": "application/json"} | (
-            {"authorization": f"Bearer {key}"} if key else {}
-        )
-        probe = vocabulary.encode("The capital of Japan is Tokyo.")
-        words = [spelling(vocabulary.token_bytes(token).decode(errors="replace")) for token in probe]
+    def __init__(
+        self,
+        peer: Peer,
+        key: str,
+        fixed_text: KnownText,
+        size: int | None,
+        own_vocabulary: Callable[[], Vocabulary],
+    ) -> None:
+        self.fixed_text = fixed_text
+        self._peer = peer
+        self._size = size
+        self._headers = {"content-type": "application/json"}
+        if key:
+            self._headers["authorization"] = f"Bearer {key}"
+
         try:
             self._model = self._ask("GET", "/v1/models", None)["data"][0]["id"]
-            same = [spelling(word) for word, _, _ in self._scores(probe)][1:] == words[1:]
+            tokens = self._tokenise({"prompt": _PROBE})
+            self._vocabulary = None if tokens and self._detokenise(tokens) else own_vocabulary()
+            scores = self._scores(self._vocabulary.encode(_PROBE) if self._vocabulary else tokens)
         except (TooLongError, LookupError, TypeError):
             raise InputError(
                 f"{peer.address} does not return the log probabilities of a prompt",
                 expected="/v1/completions with `echo` and `logprobs`, as vLLM has it",
                 advice="Leave out --scorer to compute on this machine.",
             ) from None
-        if not same:
+
+        if self._vocabulary and "Japan" not in "".join(word for word, _, _ in scores):
             raise InputError(f"{peer.address} has another tokenizer than --original")
+
+    def text(self, tokens: Sequence[int]) -> str:
+        """Spell tokens, as `Scorer.text` describes."""
+        if self._vocabulary:
+            return _spell(self._vocabulary, tokens)
+        if self._size and max(tokens, default=0) >= self._size:
+            raise UnknownTokenError
+
+        text = self._detokenise(tokens)
+        if text is None:
+            raise TooLongError
+        return text
+
+    def prompt_for(self, body: Body, /) -> str:
+        """Return the prompt that the server makes of a request. Some have their template in code."""
+        if self._vocabulary:
+            return ""
+
+        if "messages" in body:
+            request = request_body("chat", body, self._model, "vllm")
+            tokens = self._tokenise({name: request[name] for name in _TEMPLATE_FIELDS if name in request})
+        else:
+            tokens = self._tokenise({"prompt": _PROBE})  # only the start token is added to a plain text
+        return (tokens and self._detokenise(tokens)) or ""
+
+    def _tokenise(self, fields: dict[str, Any]) -> list[int]:
+        return self._field("/tokenize", fields, "tokens") or []
+
+    def _detokenise(self, tokens: Sequence[int]) -> str | None:
+        fields = {"tokens": list(tokens), "skip_special_tokens": False}
+        return self._field("/detokenize", fields, "prompt", "text")  # vLLM's name, and SGLang's
+
+    def _field(self, path: str, fields: dict[str, Any], *names: str) -> Any:
+        """Return the first of these fields of a reply, or None if the server does not take the request."""
+        data = json.dumps({"model": self._model} | fields).encode()
+        with self._peer.stream("POST", path, data, headers=self._headers) as response:
+            if response.status != HTTPStatus.OK:
+                return None
+            with contextlib.suppress(ValueError, TypeError):
+                reply = strict_json.loads(response.read())
+                return next((reply[name] for name in names if name in reply), None)
+        return None
 
     def leads(
         self, prompt: Sequence[int], answer: Sequence[int], rivals: Sequence[str]
@@ -130,25 +232,65 @@ class ServerScorer(Scorer):
 
 @contextlib.contextmanager
 def open_scorer(
-    original: Path, *, server: str | None = None, key: str = "", context: int = 4096, threads: int = 0
+    original: Path,
+    *,
+    server: str | None = None,
+    key: str = "",
+    context: int = 4096,
+    threads: int = 0,
+    command: Sequence[str] = (),
 ) -> Generator[Scorer]:
-    """Load a model's files; with a `server` that has them, only their tokenizer."""
+    """Load a model's files, or connect to a `server` that has them. `command` is that of the hub's recipe."""
     files = dict(model_files(original))
-    gguf = Files([name for name in files if name.endswith(".gguf") or original.is_file()]).gguf
-    with contextlib.ExitStack() as stack:
-        if gguf is None:
-            library_for(dict.fromkeys(files, ""))
-            from mythos.watch.folder_reference import FolderModel, vocabulary_of  # an extra
+    gguf = original if original.is_file() else _served_gguf(files, command)
+    if gguf is not None:
+        read_gguf(gguf)  # explains what is wrong with a file, which llama.cpp does not
+    fixed_text = KnownText([*template_texts(files, gguf), *command])
 
-            vocabulary = vocabulary_of(original)
-            model = None if server else FolderModel(original, threads or cores())
-        else:
-            read_gguf(files[gguf])  # explains what is wrong with a file, which llama.cpp does not
-            model = None if server else native.Model(files[gguf], context, threads or cores())
-            if model is not None:
-                stack.callback(model.close)
-            vocabulary = native.Vocabulary(files[gguf])
-        if model is not None:
-            yield LocalScorer(model, vocabulary, context)
-        else:
-            yield ServerScorer(stack.enter_context(Peer(server or "", timeout=_SECONDS)), key, vocabulary)
+    def vocabulary() -> Vocabulary:
+        if gguf is not None:
+            return native.Vocabulary(gguf)
+
+        _require_loadable(files)
+        from mythos.watch.folder_reference import vocabulary_of  # an extra
+
+        return vocabulary_of(original)
+
+    if server:
+        with Peer(server, timeout=_SECONDS) as peer:
+            yield ServerScorer(peer, key, fixed_text, _vocabulary_size(files), vocabulary)
+    elif gguf is not None:
+        with contextlib.closing(native.Model(gguf, context, threads or cores())) as model:
+            yield LocalScorer(model, vocabulary(), context, fixed_text)
+    else:
+        words = vocabulary()
+        from mythos.watch.folder_reference import FolderModel
+
+        yield LocalScorer(FolderModel(original, threads or cores()), words, context, fixed_text)
+
+
+def _served_gguf(files: Mapping[str, Path], command: Sequence[str]) -> Path | None:
+    """Find the GGUF model that a recipe serves. A draft model may lie beside it."""
+    named = (option_value(command, "--model") or "").removeprefix("{model}/")
+    ggufs = [name for name in files if name.endswith(".gguf")]
+    name = named if named in ggufs else ModelFiles(ggufs).gguf
+    return files[name] if name else None
+
+
+def _require_loadable(files: Mapping[str, Path]) -> None:
+    try:
+        library_for(dict.fromkeys(files, ""))
+    except WeightsError as error:  # its advice is to change the folder, which the grant names by its digest
+        raise InputError(
+            f"this model cannot be loaded here: {error.message}",
+            advice="Serve it with vLLM, and give that server's address as --scorer.",
+        ) from error
+
+
+def _vocabulary_size(files: Mapping[str, Path]) -> int | None:
+    if "config.json" not in files:
+        return None
+
+    config = strict_json.loads(files["config.json"].read_text("utf-8-sig"), duplicates=True)
+    size = config.get("text_config", config).get("vocab_size")
+    return size if isinstance(size, int) else None
