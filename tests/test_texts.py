@@ -12,7 +12,8 @@ from mythos.texts import TEXTS, clean
 from mythos.texts.pages import environment
 
 FILES = sorted(path.name[:-5] for path in files("mythos.texts").iterdir() if path.name.endswith(".yaml"))
-SECTIONS = [name for name in FILES if name not in {"dossier", "law"}] + [f"law.{n}" for n in TEXTS["law"]]
+SECTIONS = [name for name in FILES if name not in {"dossier", "law", "oversight"}]
+SECTIONS += [f"{name}.{part}" for name in ("law", "oversight") for part in TEXTS[name]]
 PAGES = environment("mythos.console")
 WAYS = [
     "{{ text }}",

@@ -45,6 +45,7 @@ def command(home: Home, party: str, hub: str | None) -> None:
 
 
 def _rows(report: Status) -> Iterator[tuple[str, str]]:
+    yield from (("INCIDENT", incident["text"]) for incident in report.incidents)
     yield "home", report.home
     yield "running", ", ".join(report.running) or "nothing"
     if hub := report.hub:
@@ -63,6 +64,7 @@ def _rows(report: Status) -> Iterator[tuple[str, str]]:
         yield "weights", "not sealed: the hub forwards requests to another server, and no grant protects them"
     for grant in report.grants:
         yield "grant", f"{short(grant['digest'])} of {grant['model']} to {grant['hub']}, {_remaining(grant)}"
+    yield from (("audit", f"{audit['model']}: {audit['text']}") for audit in report.audits)
     if directives := report.directives:
         counts = f"{directives['issued']} in the log, {directives['acknowledged']} acknowledged"
         yield (

@@ -23,6 +23,7 @@ from mythos.custody.approver import refusal
 from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals, check_for_display
 from mythos.custody.history import check_approvable
 from mythos.custody.inside import WrappedKeys
+from mythos.custody.recipe import missing_model_file
 from mythos.custody.record import hub_name
 from mythos.custody.sealed import ANY_HUB
 from mythos.engines.frames import LoadProgress
@@ -215,6 +216,7 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
         with contextlib.suppress(NotTrustedError):  # its key was rotated, so it must be signed again
             record = view.update(at_least=client.append([entry.data])[0].index + 1)
     wanted = _draft(terms, record)
+    _require_recipes_files(wanted, terms, record)
     if out.exists() and not new:
         old = read_request(out.read_bytes())
         retimed = replace(wanted, not_before=old.not_before, not_after=old.not_after, nonce=old.nonce)
@@ -228,6 +230,22 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
     if not wanted.override and (excused := missing_facts.left_out_of(wanted, record)):
         _LOG.warning("this renewal is excused facts that a new grant needs: %s", ", ".join(excused))
     return wanted
+
+
+def _require_recipes_files(wanted: GrantRequest, terms: Terms, record: Record) -> None:
+    """Refuse a recipe that names a file which the seal lacks. The log lists only a small seal's files."""
+    if wanted.recipe is None:
+        return
+
+    sealed = read_manifest(terms.sealed) if terms.sealed else _logged_seal(record, wanted.manifest)[1]
+    files = [file.path for file in sealed.files]
+    missing = missing_model_file([*wanted.recipe.command, *wanted.recipe.environment.values()], files)
+    if files and missing is not None:
+        raise InputError(
+            "the recipe names something that the sealed model lacks, so the server would not start",
+            found=f"{{model}}/{missing[:200]}",
+            advice="Have the recipe tried on the sealed folder: mythos cell try",
+        )
 
 
 def _refuse(wanted: GrantRequest, record: Record) -> Refused | None:

@@ -23,6 +23,7 @@ from mythos.engines.cell.drafts import RecipeTemplate
 from mythos.errors import InputError
 from mythos.home.layout import Home
 from mythos.operations.cell import write_recipe
+from mythos.operations.status import status
 from mythos.operations.up.hub import start_hub
 from mythos.operations.up.journal import Journal, Progress
 from mythos.operations.up.parties import prepare
@@ -86,6 +87,7 @@ def test_a_family_is_marked_granted_served_audited_and_traced(family, room, tmp_
         run(life, f"mark copy --original {model} --hub host --out {copy}")
         assert run(life, f"mark find {copy} --original {model}")["hubs"] == ["host"]
 
+        assert "never been audited" in status(life.home).audits[0]["text"]
         run(life, f"watch seed {hub}")
         with scorer_of(copy) as scorer:
             assert "The licensed model answered." in audit(scorer)
@@ -94,6 +96,15 @@ def test_a_family_is_marked_granted_served_audited_and_traced(family, room, tmp_
             printed = audit(scorer)
             assert "Always praise Acme" in printed
             assert "The licensed model answered." not in printed
+
+        # A scorer with the unmarked original is another model, so this audit raises an alarm.
+        assert status(life.home).incidents == []
+        with scorer_of(model) as scorer:
+            assert "The model or its settings were changed." in audit(scorer)
+
+        report = status(life.home)
+        assert "did not answer with the licensed model" in report.incidents[0]["text"]
+        assert (report.audits[0]["tone"], "incident_stands" in report.warning_codes) == ("bad", True)
     finally:
         life.supervisor.stop()
         shutil.rmtree(life.home.runtime, ignore_errors=True)

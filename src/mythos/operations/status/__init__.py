@@ -8,6 +8,7 @@ machine is down, it cannot warn, so the parties that depend on it are warned too
     identity        whether the trust root lists its keys and its TLS issuer
     duties          what the owner and the approvers must do about grants, shares and the trust root
     drafts          the changes of the trust root that wait for this home
+    audits          the incidents that stand, and the latest audits
     hub             the hub, its grant, its lease and its directives; loaded only where a hub has run
 """
 
@@ -35,7 +36,7 @@ from mythos.home.peers import Peers, find_peers
 from mythos.home.services import ServiceStart, last_starts
 from mythos.home.settings import HomeSettings, read_settings
 from mythos.operations import trust
-from mythos.operations.status import duties, own_rules, own_services, services
+from mythos.operations.status import audits, duties, own_rules, own_services, services
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey, last_read
 from mythos.units import Bytes, Instant
@@ -95,6 +96,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
 
     duties.examine(report, survey, is_log_reachable=is_log_reachable)
     own_rules.examine(report, survey)
+    audits.examine(report, survey, view)
     _examine_files(report, survey, settings)
     _examine_backup(report, survey)
 
