@@ -1,6 +1,7 @@
 """An approver with only a browser: requests arrive, and are approved, declined and revoked in plain words."""
 
 import html
+import json
 import re
 from dataclasses import replace
 
@@ -11,6 +12,7 @@ from tests.console.browser import CHROMIUM, Browser
 from tests.waiting import wait_until
 from tests.weights.test_formats import GOOD
 
+from mythos.approvals import officials
 from mythos.approvals.app import Console
 from mythos.custody import request_digest
 from mythos.custody.messages import sign_message
@@ -164,6 +166,61 @@ def test_the_console_refuses_requests_from_another_origin_or_without_its_session
 
 
 @pytest.mark.attack("log operator", "alters a request in the inbox, or adds one of a hub's", "bad_signature")
+def signed_in(estate, name="佐藤"):
+    """A visitor whom the organisation's proxy has signed in."""
+    visitor = Visitor(party(estate))
+    visitor.console = Console(party(estate), is_behind_sign_in=True)
+    base = f"http://127.0.0.1/{visitor.console.secret}/"
+    visitor.client = TestClient(visitor.console.app(), base)
+    visitor.client.headers.update([(b"remote-user", name.encode())])
+    return visitor
+
+
+def test_behind_a_sign_in_the_ministrys_record_names_the_official_and_the_log_does_not(estate):
+    page, ministry = ask(estate, "--days 41"), signed_in(estate)
+    assert "Signed in as 佐藤" in words(ministry.client.get("http://console.example/").text)
+
+    assert "Your organisation has approved" in words(ministry.press(page, "approve")().text)
+
+    record = estate.home("ministry").party("approver-b") / officials.RECORD
+    lines = [json.loads(line) for line in record.read_text(encoding="utf-8").splitlines()]
+    assert [(line["official"], line["action"], line["about"][7:], line["outcome"]) for line in lines] == [
+        ("佐藤", "approve", page[8:], outcome) for outcome in ("begun", "done")
+    ]
+    with party(estate) as reader:
+        payloads = [Envelope.parse(entry).payload for entry in reader.client().entries(0, 10_000)]
+    assert not [payload for payload in payloads if "佐藤".encode() in payload]
+    ministry.press(page, "revoke", reason="this test is over")()
+
+
+@pytest.mark.parametrize("names", [[], [b""], [b"a", b"b"], [b"a" * 257], ["a\u202e".encode()]])
+def test_behind_a_sign_in_a_request_without_one_plain_name_is_refused(estate, names):
+    console = Console(party(estate), is_behind_sign_in=True)
+    client = TestClient(console.app(), follow_redirects=False)
+
+    for path in ("/", f"/{console.secret}/"):
+        reply = client.get(path, headers=[(b"remote-user", name) for name in names])
+        assert (reply.status_code, "named no official" in reply.text) == (403, True)
+
+
+def test_behind_a_sign_in_another_site_cannot_post_and_nothing_is_signed_off_the_record(estate, monkeypatch):
+    page, ministry = ask(estate, "--days 42"), signed_in(estate)
+    action = f"approve/{page[8:]}"
+    assert ministry.client.post(action, headers={"sec-fetch-site": "cross-site"}).status_code == 403
+    assert ministry.client.post(f"http://127.0.0.1/guess/{action}", headers=OWN).status_code == 403
+
+    monkeypatch.setattr(officials, "RECORD", "missing/officials.jsonl")
+    assert "nothing was done" in words(ministry.press(page, "approve")().text)
+    assert "Your organisation has approved" not in ministry.read(page)
+
+
+@pytest.mark.parametrize("mode", [0o755, 0o751, 0o770])
+def test_the_console_refuses_a_socket_that_another_user_could_reach_or_replace(tmp_path, mode):
+    tmp_path.chmod(mode)
+    with pytest.raises(InputError, match="could pose as the proxy"):
+        officials.listen_for_proxy(tmp_path / "socket")
+
+
 def test_a_request_that_was_altered_or_is_not_the_owners_is_ignored(estate, caplog):
     page, folder = ask(estate), estate.home("developer").party("owner") / "inbox"
     with party(estate) as reader, party(estate, "hub", "host") as hub:

@@ -3,6 +3,9 @@
 Every path begins with a secret that is made at the start. A cookie would be unsafe: browsers send cookies to
 every port of the same host. Requests under another host name (DNS rebinding) and forms posted from other
 origins are refused.
+
+Behind an organisation's sign-in (see `officials`), the proxy decides who comes in and under which host name.
+A visitor is then led to the secret path, which still keeps other sites from posting a form.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
 
-from mythos.approvals import terms
+from mythos.approvals import officials, terms
 from mythos.approvals.changes import changes
 from mythos.console.answers import FORMS, KINDS, posted
 from mythos.console.visitor import SIGNS, language_of
@@ -55,6 +58,7 @@ _REFUSALS: Final = {
     "other_origin": "This request did not come from the console's own page, so nothing was done.",
     "no_session": "Open the link that `mythos approve` showed when it started. Each start makes a new one.",
 }
+_NOT_SIGNED_IN: Final = "The proxy in front of this console named no official in the header Remote-User."
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,11 +91,13 @@ class Console:
 
     Attributes:
         releases: release services by key name, which are sent revocations directly, even if the log is down.
+        is_behind_sign_in: whether every request comes from a proxy that names a signed-in official.
     """
 
     party: Party
     releases: Mapping[str, str] = field(default_factory=dict[str, str])
     secret: str = field(default_factory=lambda: secrets.token_urlsafe(24), repr=False)
+    is_behind_sign_in: bool = False
     _busy: threading.Lock = field(default_factory=threading.Lock, repr=False)
 
     def app(self) -> Starlette:
@@ -107,28 +113,44 @@ class Console:
             routes=[
                 self._route("", self._overview),
                 *(self._route(f"{kind}/{{digest}}", page) for kind, page in pages.items()),
-                *(self._route(f"{name}/{{digest}}", act, "POST") for name, act in acts.items()),
+                *(self._route(f"{name}/{{digest}}", act, action=name) for name, act in acts.items()),
                 *(Route(f"/{name}", _static(name)) for name in _STATIC),
-                Route("/{other:path}", _refusal("no_session")),
+                Route("/{other:path}", self._without_secret, methods=["GET", "POST"]),
             ]
         )
 
-    def _route(self, path: str, handle: Callable[..., _Page | str], method: str = "GET") -> Route:
+    def _route(self, path: str, handle: Callable[..., _Page | str], *, action: str = "") -> Route:
+        """Make the route of a page, or of an `action`, to which a form is posted."""
+
         async def endpoint(request: Request) -> Response:
-            if request.url.hostname not in {"127.0.0.1", "localhost"} or (
-                method == "POST" and not same_origin(request)
-            ):
+            is_own_host = self.is_behind_sign_in or request.url.hostname in {"127.0.0.1", "localhost"}
+            if not is_own_host or (action and not same_origin(request)):
                 return _refusal("other_origin")
             if not secrets.compare_digest(request.path_params["secret"].encode(), self.secret.encode()):
-                return _refusal("no_session")
-            form = dict(parse_qsl((await posted(request)).decode(errors="replace")))
-            return await run_in_threadpool(self._answer, handle, request, form)
+                return await self._without_secret(request)
+            if self.is_behind_sign_in and officials.official_of(request) is None:
+                return _refusal("no_session", _NOT_SIGNED_IN)
 
-        return Route(f"/{{secret}}/{path}", endpoint, methods=[method])
+            form = dict(parse_qsl((await posted(request)).decode(errors="replace")))
+            return await run_in_threadpool(self._answer, handle, request, form, action)
+
+        return Route(f"/{{secret}}/{path}", endpoint, methods=["POST" if action else "GET"])
+
+    async def _without_secret(self, request: Request) -> Response:
+        """Lead a signed-in official to the first page, also from a link that an earlier start made."""
+        if not self.is_behind_sign_in:
+            return _refusal("no_session")
+        if officials.official_of(request) is None:
+            return _refusal("no_session", _NOT_SIGNED_IN)
+        if request.method == "POST":
+            return _refusal("other_origin")
+
+        return RedirectResponse(f"/{self.secret}/", 303, FORMS)
 
     def _answer(
-        self, handle: Callable[..., _Page | str], request: Request, form: Mapping[str, str]
+        self, handle: Callable[..., _Page | str], request: Request, form: Mapping[str, str], action: str
     ) -> Response:
+        official = officials.official_of(request) if self.is_behind_sign_in else None
         language, base, status = language_of(request), f"/{self.secret}/", 200
         values: dict[str, Any] = {"me": "", "silent": None}
 
@@ -144,14 +166,19 @@ class Console:
                     if "digest" in request.path_params
                     else []
                 )
-                answer = handle(visit, *digests)
+                with officials.on_record(party, official, action, digests):
+                    answer = handle(visit, *digests)
             except MythosError as error:
                 answer, status = ("failed", {"error": error}), 409
         if isinstance(answer, str):
             return RedirectResponse(f"{base}{answer}?language={language}", 303, FORMS)
         page = _TEMPLATES.get_template(f"approver/{answer[0]}.html")
         body = page.render(
-            values | answer[1], language=language, say=SectionTexts("approver", language), base=base
+            values | answer[1],
+            official=official,
+            language=language,
+            say=SectionTexts("approver", language),
+            base=base,
         )
         return Response(body, status, FORMS, KINDS[".html"])
 
@@ -286,5 +313,5 @@ def _static(name: str) -> Response:
     return Response(body, headers=FORMS, media_type=KINDS[name[name.rindex(".") :]])
 
 
-def _refusal(code: str) -> Response:
-    return PlainTextResponse(f"{_REFUSALS[code]} [{code}]\n", 403, FORMS)
+def _refusal(code: str, reason: str = "") -> Response:
+    return PlainTextResponse(f"{reason or _REFUSALS[code]} [{code}]\n", 403, FORMS)

@@ -1,5 +1,6 @@
 title: {en: "Approvals", ja: "承認"}
 acting: {en: "You sign for {organisation}", ja: "{organisation} として署名します"}
+official: {en: "Signed in as {name}", ja: "{name} としてサインイン中"}
 back: {en: "Back to the list", ja: "一覧に戻る"}
 lost: {en: "The console has stopped. Start it again with mythos approve.", ja: "コンソールが停止しました。mythos approve で再起動してください。"}
 silent: {en: "The log does not answer.", ja: "ログが応答しません。"}
