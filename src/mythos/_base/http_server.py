@@ -21,6 +21,8 @@ import uvicorn
 from starlette.types import ASGIApp, Receive, Scope, Send
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
 
+from mythos._base.tls import FolderContext
+
 CONNECTIONS: Final = 4096
 _MAX_OPEN_FILES: Final = 2 * CONNECTIONS
 """The limit on file descriptors: one for each connection, and as many again for everything else."""
@@ -36,6 +38,7 @@ _MAX_PIPELINED_REQUESTS: Final = 32
 _IDLE_SECONDS: Final = 75
 """An idle connection stays open for longer than clients and load balancers reuse one."""
 
+_TICKS_BETWEEN_ADMISSIONS: Final = 30  # uvicorn ticks ten times a second
 _SHUTDOWN_SECONDS: Final = 5
 _LOG: Final = logging.getLogger("mythos.http")
 
@@ -208,6 +211,24 @@ class HttpServer(uvicorn.Server):
         super().__init__(config)
         self.stopping = asyncio.Event()
         _raise_open_file_limit()
+
+    async def on_tick(self, counter: int) -> bool:
+        """Every few seconds, end the connections that were admitted by certificates that have changed since.
+
+        Otherwise a client whose issuer has left the trust root could keep its connection for ever.
+        """
+        tls = self.config.ssl
+        if isinstance(tls, FolderContext) and counter % _TICKS_BETWEEN_ADMISSIONS == 0:
+            current = tls.current()
+            for connection in list(self.server_state.connections):
+                if connection.transport.is_closing():
+                    continue
+
+                secured = connection.transport.get_extra_info("ssl_object")
+                if secured and secured.context is not current:
+                    connection.shutdown()  # after its present answer; an admitted client connects again
+
+        return await super().on_tick(counter)
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Take no more connections, and give the open ones a few seconds to end."""

@@ -349,7 +349,7 @@ class _WithLoopback:
     others: Container[str]
 
     def __contains__(self, name: object) -> bool:
-        return name in _LOOPBACK or name in self.others
+        return isinstance(name, str) and (name in _LOOPBACK or name in self.others)
 
 
 async def _first_open(keeper: Keeper, receipts: Receipts, *, replica: bool) -> Serving | None:

@@ -34,11 +34,18 @@ def refuses_this_client(address: str, error: MythosError) -> bool:
     """Tell whether a request failed because the service does not admit this data directory's certificate.
 
     In TLS 1.3 a client ends its handshake before the server judges it, and is then cut off. A relay or a
-    proxy with nothing behind it cuts a client off too, but during the handshake.
+    proxy with nothing behind it cuts a client off too, but during the handshake. The request is repeated,
+    since the service may have started in between.
     """
-    if not isinstance(error.__cause__, ssl.SSLError | ConnectionResetError | BrokenPipeError):
-        return False
+    return _is_cut_off(error) and _completes_handshake(address) and _is_cut_off(ask(address, "/healthz"))
 
+
+def _is_cut_off(outcome: Reply | MythosError) -> bool:
+    cause = outcome.__cause__ if isinstance(outcome, MythosError) else None
+    return isinstance(cause, ssl.SSLError | ConnectionResetError | BrokenPipeError)
+
+
+def _completes_handshake(address: str) -> bool:
     link, _ = connection(address, ANSWER_SECONDS, proxy_for(where(address)), PARTIES)
     with contextlib.closing(link), contextlib.suppress(OSError, MythosError):
         link.connect()

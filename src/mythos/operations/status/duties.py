@@ -142,9 +142,8 @@ def warn_of_missing_share(report: Status, approver: str, granted: Granted, surve
 
 def warn_of_lost_share(report: Status, approver: str, granted: Granted, survey: Survey) -> None:
     """Say that an approver lacks the key to its share, which only another grant replaces."""
-    listed = survey.record.keys if survey.record else {}
     is_still_listed = any(
-        s.approver in listed for s in granted.shares if s.approver.startswith(f"{approver}+")
+        s.approver in survey.keys for s in granted.shares if s.approver.startswith(f"{approver}+")
     )
 
     if granted not in survey.issued:

@@ -131,8 +131,7 @@ def new_card(survey: Survey, service: Service) -> str:
 
 
 def _card_command(survey: Survey, service: Service) -> str:
-    keys = survey.record.keys if survey.record else {}
-    key = next((key for key_id, key in keys.items() if key_id.partition("+")[0] == service.name), None)
+    key = next((key for key_id, key in survey.keys.items() if key_id.partition("+")[0] == service.name), None)
 
     organisation = shlex.quote(key.organisation) if key else "NAME"
     command = f"mythos keys card --as {service.name} --organisation {organisation}"

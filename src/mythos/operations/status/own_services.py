@@ -44,7 +44,7 @@ def _problems(survey: Survey) -> dict[str, str]:
 
 def examine_addresses(report: Status, survey: Survey, log_status: dict[str, Any] | MythosError) -> None:
     """Warn of each running service that is not reached at the address that the trust root lists for it."""
-    witnesses = {} if isinstance(log_status, MythosError) else log_status["witnesses"]
+    witnesses: dict[str, Any] = {} if isinstance(log_status, MythosError) else log_status["witnesses"]
 
     for service in survey.peers.own:
         name = _local_name(service)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -13,6 +14,7 @@ from mythos.custody.in_force import grants_in_force, renewal_seconds_left
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.evidence.clock import span
+from mythos.evidence.predicates.trust import TrustedKey
 from mythos.home.layout import Home
 from mythos.home.party import follower
 from mythos.home.peers import Peers
@@ -45,6 +47,11 @@ class Survey:
     def grants(self) -> list[Granted]:
         """The log's grants that are in force."""
         return grants_in_force(self.record, self.now) if self.record else []
+
+    @property
+    def keys(self) -> Mapping[str, TrustedKey]:
+        """The keys that the trust root lists, by their IDs."""
+        return self.record.keys if self.record else {}
 
     @property
     def keeps_log(self) -> bool:
