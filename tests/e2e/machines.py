@@ -108,6 +108,11 @@ class Machine:
         self.shell("root").type("systemctl start multi-user.target")
 
     @property
+    def network(self):
+        """A process in the machine's network namespace, for `nsenter`."""
+        return self._host.pid
+
+    @property
     def _init(self):
         children = Path(f"/proc/{self._boot.pid}/task/{self._boot.pid}/children").read_text().split()
         return int(children[0]) if children else None

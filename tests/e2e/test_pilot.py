@@ -1,5 +1,6 @@
-"""The page "Pilot in a day", typed exactly as it is printed, on three hosts with real names and TLS.
+"""The commands of "Pilot in a day" on three hosts with real names and TLS, but without systemd.
 
+The released pages run here as they were printed. Today's page needs systemd, and `test_production` types it.
 The ministry installs the small wheel by hash and runs from it. The other hosts run this checkout, all have this
 machine's programs, and `scp` is a plain copy (see `hosts`).
 """
@@ -13,13 +14,13 @@ from pathlib import Path
 import pytest
 from tests.e2e.hosts import network
 from tests.manual import ROOT, blocks
-from tests.searching import contents
 
 PAGE = ROOT / "docs" / "start" / "pilot.md"
-RELEASED = Path(__file__).with_name("pilot_0_4_0.txt")
+RELEASED_0_4_0 = Path(__file__).with_name("pilot_0_4_0.txt")
+RELEASED_0_5_0 = Path(__file__).with_name("pilot_0_5_0.txt")
 MACHINES = ("developer", "ministry", "hub")
 
-INSTALLS_PROGRAMS = re.compile("apt install|micromamba")
+INSTALLS_PROGRAMS = re.compile("apt install|micromamba|^passwd")
 INSTALLS_MYTHOS = re.compile("-m venv|pip install|ln -s /opt/mythos")
 
 
@@ -65,8 +66,13 @@ def check_small_wheel(ministry):
 
 def install(hosts, dist):
     shutil.copytree(dist, hosts["ministry"].home / "dist")
-    follow(hosts, "Before you start")
+    follow(hosts, "Before you start", page=RELEASED_0_5_0)
     check_small_wheel(hosts["ministry"])
+
+
+def start_services(hosts):
+    """Start in the shells what the pilot's step 3 starts in units."""
+    follow(hosts, "3.", page=RELEASED_0_5_0)
 
 
 @pytest.fixture
@@ -96,9 +102,8 @@ def check_answer(printed):
     assert re.search(r"^verified: \S+, 'my-model' .*JP", printed, re.MULTILINE)
 
 
-def explain_refused_connections(hosts):
+def explain_refused_connections(hub):
     """Each mistake gives the words by which the page explains it. The pilot then goes on unharmed."""
-    hub = hosts["hub"]
 
     def refused(options, words):
         status, printed = hub.attempt(f"mythos log status {options}")
@@ -113,64 +118,49 @@ def explain_refused_connections(hosts):
     hub.type("mv tls .mythos/")
 
 
-def test_the_pilot_takes_about_thirty_commands_and_no_address():
-    typed = [command for step in range(2, 8) for _, command in commands(PAGE, f"{step}.")]
-    assert len(typed) <= 31
+def test_three_supervised_parties_take_at_most_45_commands_and_no_address():
+    """The count runs from a built release to a verified answer. A command for each machine counts three times."""
+    text = PAGE.read_text(encoding="utf-8").partition("\n## 7.")[0]
+    required = re.sub(r"(?s)\n## 1\..*?(?=\n## )", "", text)
+    typed = re.findall(r"^    ([a-z]+)[$#] (.*)", required, re.MULTILINE)
+    assert sum(3 if prompt == "each" else 1 for prompt, _ in typed) <= 45
 
-    addressed = [command for command in typed if command.startswith("mythos") and ".example" in command]
+    addressed = [command for _, command in typed if command.startswith("mythos") and ".example" in command]
     assert [command.split()[1:3] for command in addressed] == [["keys", "card"]] * 3
 
 
 @on_hosts
-def test_the_pilot_runs_as_printed(hosts, dist, smollm2):
-    developer = hosts["developer"]
+def test_the_commands_of_release_0_5_0_still_work(hosts, dist, smollm2):
     install(hosts, dist)
-    prepare_model(developer.home / "pilot", smollm2, PAGE)
-    assert "the recipe works" in follow(hosts, "1.")
+    prepare_model(hosts["developer"].home / "pilot", smollm2, RELEASED_0_5_0)
 
-    words = re.findall(r"compare by telephone: ((?:[a-z]+\s+){16})", follow(hosts, "2."))
-    assert len(words) == 3
-    assert len({" ".join(sixteen.split()) for sixteen in words}) == 1
-
-    follow(hosts, "3.")
-    explain_refused_connections(hosts)
-    follow(hosts, "4.")
-    assert follow(hosts, "5.").count("No bar in the law examined") >= 2
-    check_answer(follow(hosts, "6."))
-
-    start = smollm2.read_bytes()[:4096]
-    assert not [path for path, data in contents(hosts["hub"].home) if start in data]
-    developer.type("mythos verify proofs/*.json")
-    for machine in MACHINES:
-        assert json.loads(hosts[machine].type("mythos status --json"))["warnings"] == []
-
-    assert "verified: dossier" in follow(hosts, "7.")
-    assert "the pilot is over" in (hosts["ministry"].home / "pilot/dossier/dossier.html").read_text()
-    [(_, question)] = [step for step in commands(PAGE, "6.") if step[1].startswith("curl")]
-    assert "revoked" in developer.type(re.sub(r"--fail .* --retry-all-errors", "", question))
-
-    follow(hosts, "5.", "Serve again")
-    assert "choices" in developer.type(question)
-    follow(hosts, "Stop")
+    assert "the recipe works" in follow(hosts, "1.", page=RELEASED_0_5_0)
+    follow(hosts, "2.", "3.", "4.", "5.", page=RELEASED_0_5_0)
+    check_answer(follow(hosts, "6.", page=RELEASED_0_5_0))
+    assert "verified: dossier" in follow(hosts, "7.", page=RELEASED_0_5_0)
+    follow(hosts, "5.", "Serve again", "Stop", page=RELEASED_0_5_0)
 
 
 @on_hosts
 def test_the_commands_of_release_0_4_0_still_work(hosts, smollm2):
-    follow(hosts, "Before you start", page=RELEASED)
-    prepare_model(hosts["developer"].home / "pilot", smollm2, RELEASED)
+    follow(hosts, "Before you start", page=RELEASED_0_4_0)
+    prepare_model(hosts["developer"].home / "pilot", smollm2, RELEASED_0_4_0)
 
-    assert "1 witnessed" in follow(hosts, "1.", "2.", "3.", "4.", page=RELEASED)
-    follow(hosts, "5.", "6.", "7.", page=RELEASED)
-    check_answer(follow(hosts, "8.", page=RELEASED))
-    assert '"revoked"' in follow(hosts, "9.", page=RELEASED)
-    assert "verified: dossier" in follow(hosts, "10.", page=RELEASED)
-    follow(hosts, "6.", "Serve again", "Stop", page=RELEASED)
+    assert "1 witnessed" in follow(hosts, "1.", "2.", "3.", "4.", page=RELEASED_0_4_0)
+    follow(hosts, "5.", "6.", "7.", page=RELEASED_0_4_0)
+    check_answer(follow(hosts, "8.", page=RELEASED_0_4_0))
+    assert '"revoked"' in follow(hosts, "9.", page=RELEASED_0_4_0)
+    assert "verified: dossier" in follow(hosts, "10.", page=RELEASED_0_4_0)
+    follow(hosts, "6.", "Serve again", "Stop", page=RELEASED_0_4_0)
 
 
 @on_hosts
 def test_parties_and_keys_are_changed_as_printed(hosts, dist):
     install(hosts, dist)
-    follow(hosts, "2.", "3.")
+    for host in hosts.values():
+        host.type("cd")
+    follow(hosts, "2.")
+    start_services(hosts)
     page = ROOT / "docs" / "approver" / "change-the-parties.md"
     follow(hosts, "Add a party", "Move a party", "Replace a key", page=page)
 

@@ -1,8 +1,9 @@
-"""The page "From pilot to production", typed as it is printed, on machines that boot the real systemd.
+"""The pilot and "From pilot to production", typed as they are printed, on machines that boot the real systemd.
 
-The pilot comes first, as an ordinary user. The ministry runs from the small wheel (see `test_pilot`).
+The ministry runs from the small wheel (see `test_pilot`).
 """
 
+import contextlib
 import faulthandler
 import itertools
 import json
@@ -15,9 +16,19 @@ from pathlib import Path
 
 import pytest
 from tests.e2e.machines import machines
-from tests.e2e.test_pilot import MACHINES, check_small_wheel, follow, machines_for, prepare_model
+from tests.e2e.test_pilot import (
+    MACHINES,
+    RELEASED_0_5_0,
+    check_answer,
+    check_small_wheel,
+    explain_refused_connections,
+    follow,
+    machines_for,
+    prepare_model,
+)
 from tests.e2e.test_pilot import PAGE as PILOT
 from tests.manual import ROOT, blocks
+from tests.searching import contents
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.long]
 
@@ -25,9 +36,9 @@ PAGE = ROOT / "docs" / "operator" / "from-pilot-to-production.md"
 PATIENCE = 600
 
 
-def steps(heading):
+def steps(heading, page=PAGE):
     """Return the machine, the prompt's sign and the text of each command, up to the next heading."""
-    section = re.split(rf"\n#+ {re.escape(heading)}", PAGE.read_text(encoding="utf-8"))[1].partition("\n#")[0]
+    section = re.split(rf"\n#+ {re.escape(heading)}", page.read_text(encoding="utf-8"))[1].partition("\n#")[0]
     typed = re.findall(r"^    ([a-z]+)([$#]) ((?:.*\\\n)*.*)$", section, re.MULTILINE)
     assert typed, heading
     return typed
@@ -50,17 +61,24 @@ class Deployment:
         self.machines = booted
 
     def type(self, machine, command, user="mythos"):
+        if machine != "ministry":  # only the ministry installs a wheel
+            command = command.replace("/opt/mythos/bin/mythos ", "mythos ")
+
         printed = self.machines[machine].shell(user).type(command)
         print(f"{machine} ({user})$ {command}\n{printed}")
         return printed
 
-    def follow(self, heading, part=slice(None)):
+    def follow(self, heading, part=slice(None), page=PAGE):
         """Type the commands below a heading, and return what each printed."""
         return [
             self.type(machine, command, "root" if sign == "#" else "mythos")
-            for prompt, sign, command in steps(heading)[part]
+            for prompt, sign, command in steps(heading, page)[part]
             for machine in machines_for(prompt, command)
         ]
+
+    def pilot(self, *headings):
+        """Type these steps of the pilot, and return all that they printed."""
+        return "\n".join(printed for heading in headings for printed in self.follow(heading, page=PILOT))
 
     def folder(self, machine):
         return self.machines[machine].disk / "var" / "lib" / "mythos"
@@ -79,6 +97,23 @@ class Deployment:
 
         for machine in MACHINES:
             eventually(partial(has_no_warning, machine))
+
+    def follow_advice(self):
+        """Type the commands with which warnings end, until nobody is warned."""
+
+        def nobody_is_warned():
+            warned = ((machine, text) for machine in MACHINES for text in self.status(machine)["warnings"])
+            for machine, text in warned:
+                advice = re.search(r": (mythos [^`]*)$", text)
+                if advice and (machine, advice[1]) not in typed:
+                    typed.add((machine, advice[1]))
+                    self.type(machine, advice[1])
+                    raise AssertionError(text)
+            for machine in MACHINES:
+                assert self.status(machine)["warnings"] == []
+
+        typed = set()
+        eventually(nobody_is_warned)
 
     def ask(self, key="api.key", machine="hub", tokens=5):
         """Type the commands of step 2, and return the question's HTTP status."""
@@ -110,19 +145,16 @@ class Deployment:
         self.serves_newest_grant()
 
 
-@pytest.fixture
-def deployment(dist, smollm2):
+@contextlib.contextmanager
+def booted_with(dist, *more_machines):
+    """Yield the pilot's machines and some more, on which nothing is installed yet."""
     faulthandler.dump_traceback_later(3600, exit=True)  # the usual limit is too short on a busy machine
 
     with (
         tempfile.TemporaryDirectory(prefix="mythos-production-") as folder,
-        machines(Path(folder), *MACHINES, "osaka") as booted,
+        machines(Path(folder), *MACHINES, *more_machines) as booted,
     ):
-        shells = {name: booted[name].shell("admin") for name in MACHINES}
         shutil.copytree(dist, booted["ministry"].disk / "home" / "admin" / "dist")
-        follow(shells, "Before you start")
-        prepare_model(booted["developer"].disk / "home" / "admin" / "pilot", smollm2, PILOT)
-        follow(shells, "2.", "3.", "4.", "5.", "6.", "Stop")
         try:
             yield Deployment(booted)
         finally:
@@ -130,13 +162,66 @@ def deployment(dist, smollm2):
                 print(machine.journal())
 
 
-def move_into_units(deployment):
-    deployment.follow("1.")
+def serve_as_in_the_pilot(deployment, model):
+    installed = deployment.pilot("Install")
+    assert installed.count("made the user mythos") == installed.count("no service was started") == 3
     check_small_wheel(deployment.machines["ministry"].shell("mythos"))
-    unit = deployment.type("ministry", "systemctl cat mythos@release", "root")
-    assert "ExecStart=/opt/mythos/bin/mythos" in unit
 
-    *_, (_, _, list_recovery_keys) = steps("1.")
+    prepare_model(deployment.folder("developer"), model, PILOT)
+    deployment.type("developer", "chown -R mythos: /var/lib/mythos", "root")
+
+    words = re.findall(r"compare by telephone: ((?:[a-z]+\s+){16})", deployment.pilot("2."))
+    assert len(words) == 3
+    assert len({" ".join(sixteen.split()) for sixteen in words}) == 1
+
+    assert "mythos@witness is started" in deployment.pilot("3.")
+    deployment.wait_until_well()
+    deployment.pilot("4.")
+    assert deployment.pilot("5.").count("No bar in the law examined") >= 2
+    check_answer(deployment.pilot("6."))
+
+
+def test_the_pilot_runs_as_printed(dist, smollm2):
+    with booted_with(dist) as deployment:
+        serve_as_in_the_pilot(deployment, smollm2)
+        assert "the recipe works" in deployment.pilot("1.")
+        explain_refused_connections(deployment.machines["hub"].shell("mythos"))
+
+        start = smollm2.read_bytes()[:4096]
+        assert not [path for path, data in contents(deployment.folder("hub")) if start in data]
+        deployment.type("developer", "mythos verify proofs/*.json")
+        deployment.wait_until_well()
+
+        repeated = deployment.type("ministry", "mythos units --set-up", "root")
+        assert "kept /etc/mythos/release.conf" in repeated
+        assert "made" not in repeated
+
+        assert "verified: dossier" in deployment.pilot("7.")
+        assert "the pilot is over" in (deployment.folder("ministry") / "dossier/dossier.html").read_text()
+        [question] = [command for _, _, command in steps("6.", PILOT) if command.startswith("curl")]
+        assert "revoked" in deployment.type(
+            "developer", re.sub(r"--fail .* --retry-all-errors", "", question)
+        )
+
+        deployment.pilot("5.", "Serve again")
+        assert "choices" in deployment.type("developer", question)
+        deployment.pilot("Stop")
+
+
+def test_a_pilot_of_release_0_5_0_still_moves_into_units(dist, smollm2):
+    with booted_with(dist) as deployment:
+        shells = {name: deployment.machines[name].shell("admin") for name in MACHINES}
+        follow(shells, "Before you start", page=RELEASED_0_5_0)
+        prepare_model(deployment.machines["developer"].disk / "home/admin/pilot", smollm2, RELEASED_0_5_0)
+        follow(shells, "2.", "3.", "4.", "5.", "6.", "Stop", page=RELEASED_0_5_0)
+
+        deployment.follow("Move into services", page=RELEASED_0_5_0)
+        assert deployment.ask() == 200
+        assert "wrote /etc/mythos" not in deployment.type("hub", "mythos units --set-up", "root")
+
+
+def put_recovery_keys_away(deployment):
+    [(_, _, list_recovery_keys)] = steps("1.")
     for machine in MACHINES:
         assert deployment.type(machine, f"{list_recovery_keys} -print -delete")
 
@@ -232,19 +317,21 @@ def restore_every_disk(deployment):
     assert [row["state"] for row in deployment.grants() if row["hub"] == "osaka"] == ["revoked"]
 
 
-def test_the_following_weeks_run_as_printed(deployment):
-    move_into_units(deployment)
-    assert '"choices"' in deployment.follow("2.")[-1]
-    boot_in_every_order(deployment)
-    notice_an_outage(deployment)
+def test_the_following_weeks_run_as_printed(dist, smollm2):
+    with booted_with(dist, "osaka") as deployment:
+        serve_as_in_the_pilot(deployment, smollm2)
+        put_recovery_keys_away(deployment)
+        assert '"choices"' in deployment.follow("2.")[-1]
+        boot_in_every_order(deployment)
+        notice_an_outage(deployment)
 
-    deployment.follow("4.")
-    deployment.serves_newest_grant()
-    serve_a_new_version(deployment)
+        deployment.follow("4.")
+        deployment.serves_newest_grant()
+        serve_a_new_version(deployment)
 
-    deployment.follow("6.")
-    assert deployment.ask(machine="osaka") == 200
+        deployment.follow("6.")
+        assert deployment.ask(machine="osaka") == 200
 
-    obey_a_directive(deployment)
-    audit(deployment)
-    restore_every_disk(deployment)
+        obey_a_directive(deployment)
+        audit(deployment)
+        restore_every_disk(deployment)

@@ -20,7 +20,15 @@ from pathlib import Path
 
 import pytest
 from tests.e2e.hosts import network
-from tests.e2e.test_pilot import MACHINES, check_answer, commands, follow, machines_for, prepare_model
+from tests.e2e.test_pilot import (
+    MACHINES,
+    check_answer,
+    commands,
+    follow,
+    machines_for,
+    prepare_model,
+    start_services,
+)
 from tests.e2e.test_pilot import PAGE as PILOT
 from tests.guest.emulator import MEASURING, QEMU
 from tests.guest.processor import PORT
@@ -116,7 +124,7 @@ class Rehearsal:
         self.folder = folder
         self.hosts = hosts
         self.hub = hosts["hub"]
-        self.hub_files = self.hub.home / "pilot"
+        self.hub_files = self.hub.home
 
     def prepare(self, model):
         scripts = {
@@ -131,7 +139,6 @@ class Rehearsal:
         for host in self.hosts.values():
             host.type(f"mount --bind {self.folder / 'opt'} /opt")
             host.type(f"export PATH=/opt/llama/bin:$PATH XDG_CACHE_HOME={CACHE}")
-            host.type("mkdir ~/pilot && cd ~/pilot")
 
         (self.folder / "resolv.conf").write_text("nameserver 127.0.0.1\n")
         self.hub.type(f"mount --bind {self.folder / 'resolv.conf'} /etc/resolv.conf")
@@ -139,8 +146,10 @@ class Rehearsal:
         self.hub.type(f"python {HERE / 'processor.py'} {self.folder} 2> /dev/null &")
 
         shutil.copy(self.folder / "general/usr/share/ovmf/OVMF.fd", self.hub_files / MEASURING)
-        prepare_model(self.hosts["developer"].home / "pilot", model, PILOT)
-        follow(self.hosts, "2.", "3.", "4.")
+        prepare_model(self.hosts["developer"].home, model, PILOT)
+        follow(self.hosts, "2.")
+        start_services(self.hosts)
+        follow(self.hosts, "4.")
 
     def follow(self, *headings):
         """Type the page's commands below these headings, and return what they printed."""
@@ -148,7 +157,7 @@ class Rehearsal:
         for heading in headings:
             for prompt, command in commands(PAGE, heading):
                 command = command.replace(INTELS_SERVER, f"http://127.0.0.1:{PORT}")
-                if command.startswith("mythos cell recipe"):
+                if "mythos cell recipe" in command:
                     command += SMALL_BUFFERS
 
                 for name in machines_for(prompt, command):
@@ -201,16 +210,14 @@ def build_twice(rehearsal):
     developer.type("export TZ=Etc/GMT+12")  # their calendars never show the same day
 
     [values] = [block for block in blocks(PAGE) if block.text.startswith("grant:")]
-    (developer.home / "pilot/values.yaml").write_text(f"{values.text}\n", encoding="utf-8")
+    (developer.home / "values.yaml").write_text(f"{values.text}\n", encoding="utf-8")
     printed = rehearsal.follow("1.", "2.")
 
     registers = re.findall(r"^(mrtd|rtmr[12]) +([0-9a-f]{96})$", printed, re.MULTILINE)
     assert len(registers) == 6
     assert registers[:3] == registers[3:]
     for name in ("guest.raw", "guest.fd"):
-        assert filecmp.cmp(
-            *(host.home / "pilot/guest" / name for host in (developer, ministry)), shallow=False
-        )
+        assert filecmp.cmp(*(host.home / "guest" / name for host in (developer, ministry)), shallow=False)
     return dict(registers)
 
 

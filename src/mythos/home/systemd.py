@@ -17,8 +17,8 @@ from mythos.errors import MachineError
 
 _UNITS: Final = Path(__file__).with_name("units")
 _PACKAGE: Final = Path(__file__).parents[1]
-_PROGRAM: Final = "/usr/local/bin/mythos"
-_USER: Final = "mythos"
+PROGRAM: Final = "/usr/local/bin/mythos"
+USER: Final = "mythos"
 _HOMES: Final = ("/home", "/root", "/run/user")
 """What ProtectHome hides from a service (systemd.exec(5))."""
 _UNSAFE_CHARACTERS: Final = re.compile(r"""["'\\$:\x00-\x1f\x7f]""")
@@ -49,7 +49,7 @@ def write_units(folder: Path) -> tuple[list[Path], list[Path]]:
     mounts = "".join(f"BindReadOnlyPaths={_quoted(path)}\n" for path in mounted)
     written: list[Path] = []
     for unit in sorted(_UNITS.iterdir()):
-        text = unit.read_text(encoding="utf-8").replace(_PROGRAM, program)
+        text = unit.read_text(encoding="utf-8").replace(PROGRAM, program)
         if mounted and unit.suffix == ".service":
             text = text.replace("ProtectHome=yes\n", "")
             text = text.replace("NoNewPrivileges=yes\n", f"NoNewPrivileges=yes\nProtectHome=tmpfs\n{mounts}")
@@ -74,7 +74,7 @@ def _require_readable(path: Path, mounted: list[Path]) -> None:
     for part in (path, *path.parents):
         with contextlib.suppress(FileNotFoundError):
             if not _is_readable(part.stat()):
-                raise MachineError(f"the user {_USER} cannot read {part}", advice=_INSTALL_ADVICE)
+                raise MachineError(f"the user {USER} cannot read {part}", advice=_INSTALL_ADVICE)
         if part in mounted:
             return
 
@@ -82,8 +82,8 @@ def _require_readable(path: Path, mounted: list[Path]) -> None:
 def _is_readable(status: os.stat_result) -> bool:
     needed = stat.S_IXOTH if stat.S_ISDIR(status.st_mode) else stat.S_IROTH
     with contextlib.suppress(KeyError):  # the user may be created later
-        user = pwd.getpwnam(_USER)
-        groups = os.getgrouplist(_USER, user.pw_gid)
+        user = pwd.getpwnam(USER)
+        groups = os.getgrouplist(USER, user.pw_gid)
         needed <<= 6 if status.st_uid == user.pw_uid else 3 if status.st_gid in groups else 0
     return bool(status.st_mode & needed)
 
