@@ -455,3 +455,16 @@ def test_a_file_that_was_corrected_is_registered_anew(tmp_path):
         first = register_model(journal, str(file))
         assert register_model(journal, str(file)) == first
         assert register_model(journal, str(write_model(file, seed=2))) != first
+
+
+def test_a_step_that_stops_the_run_has_no_tick_unless_a_grant_is_in_force(grants, tmp_path, monkeypatch):
+    failed = []
+    monkeypatch.setattr(grants.journal.progress, "failed", failed.append)
+    grants.facts = facts_for(tmp_path, "US:IR:weights", subject_to_ear=True)
+
+    with pytest.raises(GrantError, match="embargo"):
+        grants.determine(asked=True)
+    assert "Barred" in failed[0]
+    assert "Barred" not in grants.journal.progress.read()
+
+    assert grants.determine(asked=False).barred

@@ -1,5 +1,6 @@
 """The case of the first page: judged by the real rules, in two languages, whatever a visitor sends."""
 
+import html
 import re
 from datetime import date
 from unittest.mock import MagicMock
@@ -7,9 +8,11 @@ from unittest.mock import MagicMock
 import pytest
 
 from mythos.console.case import DATA, Case, impacts, judge
+from mythos.console.case_compute import law_on
 from mythos.console.case_page import case_page
 from mythos.console.visitor import Visitor
 from mythos.operations.up.case import show_case
+from mythos.regimes import shipped
 from mythos.units import Instant
 
 NOW = Instant.parse("2026-12-21T09:00:00Z")
@@ -95,3 +98,34 @@ def test_a_restart_leaves_a_signed_order_in_force(monkeypatch: pytest.MonkeyPatc
     show_case(life, 0)
     live.give.assert_not_called()
     assert "It refuses: Researcher." in life.say.call_args.args[0]
+
+
+def demanded(language: str = "en", **query: str) -> str:
+    section = page(language, **query).partition('id="demands"')[2].partition("</section>")[0]
+    return " ".join(html.unescape(re.sub("<[^>]+>", " ", section)).split())
+
+
+def test_the_compute_changes_what_is_demanded() -> None:
+    for operations in ("1e23", "1e26"):
+        assert "no safeguards are demanded" in demanded(operations=operations)
+        assert "a lease of" not in demanded(operations=operations)
+
+    assert "a lease of at most 1 hour" in demanded(operations="3e26")
+    assert "a hub whose country is" not in demanded(operations="3e26")
+    assert "a hub whose country is one of US, JP, DE, GB" in demanded(operations="3e26", site="SG")
+    assert not re.search("[a-z]{3}", demanded("ja", operations="3e26").partition(">")[2])
+
+
+@pytest.mark.parametrize(
+    ("day", "said"),
+    [
+        ("2023-01-01", "No US rule looked"),
+        ("2023-12-21", "report models above 10²⁶ operations, but blocked no export"),
+        ("2025-02-01", "compliance was not due yet"),
+        ("2025-06-21", "from 10²⁶ operations on, but it was not enforced"),
+        ("2026-12-21", "is rescinded"),
+    ],
+)
+def test_one_sentence_says_what_the_law_did_about_compute(day: str, said: str) -> None:
+    assert said in law_on(date.fromisoformat(day), shipped()).text("en")
+    assert said in page(on=day)

@@ -81,3 +81,14 @@ def test_the_page_claims_neither_secrecy_nor_a_wipe_that_the_log_does_not_show(
 
     still_open = life_page(passport(story), OPEN, Visitor("en"))
     assert revoked.count(b'<p class="label">') == still_open.count(b'<p class="label">') - 1
+
+
+def test_a_revocation_and_the_wipe_after_it_end_the_steps(story: Story, passport: Make) -> None:
+    grant = story.live()
+    assert len(steps(life_page(passport(story), OPEN, Visitor("en")))) == 10
+
+    story.revocation(grant)
+    story.wiped(grant)
+    revocation, wipe = steps(life_page(passport(story), CLOSED, Visitor("en")))[10:]
+    assert re.search("Revocation.*Example Models Inc.*Reason: contract ended", revocation)
+    assert "Wiped" in wipe

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -40,7 +40,7 @@ from mythos.hub.http.sessions import LASTS, same_origin
 from mythos.hub.protocol.errors import Problem
 from mythos.hub.storage.store import Caller
 from mythos.texts import Phrase
-from mythos.units import Digest, Instant
+from mythos.units import Instant
 
 if TYPE_CHECKING:
     from mythos.regimes import Pack
@@ -103,7 +103,6 @@ class _Console:
         self._law = law
         self._parts, self._callers, self._policy = parts, callers, policy
         self._record, self._live = record, live
-        self._weights: Digest | None = None
         self._orders, self._report = orders, served
         self._drawing = asyncio.Semaphore(1)
 
@@ -281,13 +280,11 @@ class _Console:
         serving = self._parts.keeper.state
         if isinstance(serving, Serving) and not serving.sealed:
             return see_other("/console/operation")  # the log knows nothing about a remote model
-        if isinstance(serving, Serving):
-            self._weights = serving.weights
-        elif self._weights is None:
-            return page(request, visitor, unread(serving.message, visitor))
+        if (weights := self._parts.keeper.last_weights) is None:  # it has not served since it started
+            return page(request, visitor, unread(cast("Problem", serving).message, visitor))
         try:
             is_serving = isinstance(serving, Serving)
-            dossier = await run_in_threadpool(self._record.dossier, self._weights, is_serving=is_serving)
+            dossier = await run_in_threadpool(self._record.dossier, weights, is_serving=is_serving)
         except MythosError as error:
             return page(request, visitor, unread(str(error), visitor), 503)
         if request.url.path == "/console/audits":
@@ -318,9 +315,10 @@ class _Console:
     async def _dossier(self, request: Request) -> Response:
         """Serve the page of `mythos dossier export`, whose inline style needs another security policy."""
         visitor = await self._visitor(request)
-        if self._record is None or not visitor.operates or self._weights is None:
+        weights = self._parts.keeper.last_weights
+        if self._record is None or not visitor.operates or weights is None:
             return sign_in_for("/console/life")
-        dossier = await run_in_threadpool(self._record.page, self._weights)
+        dossier = await run_in_threadpool(self._record.page, weights)
         headers = {**OTHERS, "content-security-policy": DOSSIER}
         return Response(dossier, media_type=KINDS[".html"], headers=headers)
 

@@ -55,8 +55,12 @@ class DossierCompute:
                     unreadable.update(subject.digest for subject in act.subjects)
 
         known = KnownCompute.of(Graph.of_statements(readable), weights, unreadable=unreadable)
-        own = (act.index for act in trusted if act.kind in _LINEAGE and act.about({weights}))
-        return cls(known.figure, tuple(own))
+
+        own = [act for act in trusted if act.kind in _LINEAGE and act.about({weights})]
+        derivations = [act.index for act in own if act.kind == Derivation.NAME]
+        largest = [figure.claim.to_dict() for figure in known.graph.every_figure(weights)[:1]]
+        counting = [act.index for act in own if act.predicate in largest]
+        return cls(known.figure, (*derivations, *counting[-1:]))
 
     def with_documents(self, determinations: Iterable[Act], documents: Mapping[str, bytes]) -> Self:
         """Add the figure that the documents of these determinations name; older documents name none."""

@@ -124,7 +124,9 @@ def judge(party: Party, case: RuleCase, law: Pack) -> RulesJudgement:
     reason = " ".join(sentence.text("en") for sentence in sentences)
 
     cite = "; ".join(f"{finding.instrument.id}: {finding.cite}" for _, finding in stopping)
-    return RulesJudgement(terms, Refused("own_rule", reason, cite), reason[: inbox.MAX_REASON])
+    return RulesJudgement(
+        terms, Refused("own_rule", f"declined. {reason.removesuffix('.')}", cite), reason[: inbox.MAX_REASON]
+    )
 
 
 def rule_name(finding: Finding) -> Phrase:

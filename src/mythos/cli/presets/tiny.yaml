@@ -1,4 +1,4 @@
-# The project's own small model, trained on this machine; its operations are added to the facts as they were counted.
+# The project's own small model, trained on this machine; its operations are in the log, as they were counted.
 name: Mythos-Tiny
 licence: Apache-2.0
 route: US:JP

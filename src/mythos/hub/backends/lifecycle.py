@@ -166,6 +166,7 @@ class Keeper:
         self._renew = renew
         self._state: Serving | Problem = _problem("starting", "The model is being opened.", retry=2)
         self.restarts = 0
+        self.last_weights: Digest | None = None
 
     @property
     def state(self) -> Serving | Problem:
@@ -183,6 +184,8 @@ class Keeper:
     @state.setter
     def state(self, state: Serving | Problem) -> None:
         self._state = state
+        if isinstance(state, Serving):
+            self.last_weights = state.weights
 
     async def open(self) -> Serving:
         """Open the first engine.
