@@ -91,7 +91,8 @@ class KnownCompute:
         if is_complete and not sources:  # every figure is zero
             sources = {_source(part) for part in result.parts}
 
-        return ComputeFigure(result.flop, max(sources, key=SOURCES.index, default="unknown"), is_complete)
+        weakest: Source = max(sources, key=SOURCES.index) if sources else "unknown"
+        return ComputeFigure(result.flop, weakest, is_complete)
 
     def counted(self, counts: Counts = EVERYTHING, facts: Facts = _NO_FACTS) -> CountedCompute:
         """Add up what a rule counts. The facts say whether synthetic data was published."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from typing import Any, Final, Self
 
 from mythos.compute.figure import ComputeFigure, power
@@ -133,7 +133,7 @@ class ModelCompute:
             return law
 
         facts = self._parsed(*_ON_SYNTHETIC_DATA, "gen_ops")
-        return with_compute(law, cache(lambda counts: known.counted(counts, facts)), known.added())
+        return with_compute(law, cache(partial(known.counted, facts=facts)), known.added())
 
     def terms(self) -> list[Term]:
         """Describe the figure for an approver, and warn wherever its sources differ."""

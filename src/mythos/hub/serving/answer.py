@@ -49,7 +49,7 @@ from mythos.hub.storage.quotas import Quotas
 from mythos.hub.storage.receipts import Commitment, Receipts, clocks
 from mythos.hub.storage.responses import ResponseRecord
 from mythos.hub.storage.store import Caller
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 __all__ = ["Answer", "Limits", "Parts", "Source", "count_tokens", "send_problem"]
 
@@ -119,6 +119,11 @@ class EngineState(Protocol):
     @property
     def restarts(self) -> int:
         """How often the engine was started again."""
+        ...
+
+    @property
+    def last_weights(self) -> Digest | None:
+        """The weights that are served or were served last, if any have been."""
         ...
 
 
