@@ -1,5 +1,6 @@
 """A model above an approver's threshold is approved only on that approver's conditions."""
 
+import json
 import random
 import re
 import shutil
@@ -13,7 +14,7 @@ import pytest
 from mythos.compute.declare import untrained
 from mythos.console.case import DATA
 from mythos.custody import read_request
-from mythos.errors import GrantError, InputError
+from mythos.errors import GrantError, InputError, MythosError
 from mythos.evidence.lineage import marked_for
 from mythos.evidence.predicates import Approval, Derivation
 from mythos.evidence.predicates.weights import Parent
@@ -23,6 +24,7 @@ from mythos.home.rules import rules_folder
 from mythos.operations import grants, inbox, model_compute, regimes, thresholds
 from mythos.operations.own_rules import RuleCase
 from mythos.operations.request_terms import term_facts
+from mythos.regimes import lint, shipped
 from mythos.regimes.determine import read_route
 from mythos.units import Digest, Flop
 
@@ -138,6 +140,37 @@ def test_a_stated_figure_cannot_be_taken_back_even_if_the_inbox_forgets(estate):
     file = ask(estate, {"ops": "3e24"})
     assert "An earlier request stated 3 × 10²⁶" in shown(estate, file)["compute"]
     assert not is_approved(estate, file)
+
+
+def test_larger_weights_of_the_same_name_are_pointed_out(estate):
+    claim = replace(untrained(estate.now, estate.now), model_flop=Flop.parse("3e26"))
+    estate.log(claim, "owner", Subject("model", Digest.of(b"the same weights, with one byte changed")))
+    assert (
+        "3 × 10²⁶ for other weights of this model's name"
+        in shown(estate, ask(estate, {"ops": "1e20"}))["compute"]
+    )
+
+
+def test_a_rule_is_tested_with_typed_terms(estate):
+    case = {"id": "lease", "date": "2026-12-28", "facts": {"ops": "3e26", "request.lease_seconds": 3601}}
+    case["expect"] = [{"instrument": "EXAMPLE-FRONTIER", "outcome": "applies"}]
+    case["variants"] = [
+        {"set": changed, "expect": [{"instrument": "EXAMPLE-FRONTIER", "outcome": outcome}]}
+        for changed, outcome in (
+            ({"request.lease_seconds": 3600}, "excluded"),
+            ({"ops": "1e26"}, "below_threshold"),
+        )
+    ]
+    folder = rules_folder(estate.party("approver-b").home, "approver-b")
+    (folder / "cases").mkdir()
+    (folder / "cases" / "lease.yaml").write_text(json.dumps({"cases": [case]}))
+
+    assert lint(folder, shipped()) == []
+    assert is_approved(estate, ask(estate, {"ops": "1e20"}))
+
+    estate.install_hold("approver-b", rule=SHORT_LEASE)
+    with pytest.raises(MythosError, match="before there is a request"):
+        law_of(estate.party("approver-b").home)
 
 
 def test_facts_that_were_only_tried_out_bind_nobody(estate):

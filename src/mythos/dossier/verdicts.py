@@ -6,11 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Final
 
-from mythos.compute.lineage import method_rank
 from mythos.dossier.acts import Act
 from mythos.dossier.concerns import audits, concerns
 from mythos.dossier.parties import names_in
-from mythos.dossier.passport import Passport, determinations, level
+from mythos.dossier.passport import Passport, determinations
 from mythos.dossier.reach import Reach, State, is_closed
 from mythos.dossier.values import show
 from mythos.evidence.predicates import TrustRoot
@@ -295,22 +294,9 @@ def _revoked(passport: Passport) -> Verdict:
 
 
 def _compute(passport: Passport) -> Verdict:
-    acts = passport.of("training-compute")
-    if not acts and (marking := passport.marking):
-        answer = _answer("compute-copy", original=", ".join(map(str, passport.parents)))
-        return Verdict("compute", "open", answer, (marking.index,))
-    if not acts:
-        return Verdict("compute", "open", _answer("compute-none"))
-    best = max(reversed(acts), key=lambda act: method_rank(act.predicate["method"]))
-    body = best.predicate
-    answer = _answer(
-        "compute-known" if body["complete"] else "compute-part",
-        flop=show(body["modelFlop"], "FLOP").partition(" (")[0],
-        level=phrase("dossier.levels", level(best, "modelFlop")),
-        method=body["method"],
-        convention=body["convention"],
-    )
-    return Verdict("compute", "plain" if body["complete"] else "open", answer, (best.index,))
+    compute = passport.compute
+    tone: Tone = "plain" if compute.figure.complete else "open"
+    return Verdict("compute", tone, compute.sentence(passport.of("determination")), compute.acts)
 
 
 def _missing(passport: Passport) -> Verdict:

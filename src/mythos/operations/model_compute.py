@@ -21,6 +21,7 @@ from mythos.compute.lineage import EVERYTHING, Graph, is_readable
 from mythos.compute.stated import StatedCompute
 from mythos.custody.approval import is_before
 from mythos.custody.record import Record
+from mythos.custody.related import Relations
 from mythos.errors import LogError, QuorumError
 from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Derivation, Determination, GrantRequest, TrainingCompute
@@ -50,6 +51,7 @@ class ModelCompute:
         earlier: the figures in the facts of all requests for these models.
         facts: those of the request at hand.
         has_facts: false if the owner has not sent them to this party.
+        namesakes: the weights that the log knows under the same model's name.
     """
 
     weights: Digest
@@ -58,6 +60,7 @@ class ModelCompute:
     earlier: tuple[StatedCompute, ...] = ()
     facts: Mapping[str, Any] = field(default_factory=dict[str, Any])
     has_facts: bool = True
+    namesakes: frozenset[Digest] = frozenset()
 
     @classmethod
     def of_request(
@@ -77,7 +80,11 @@ class ModelCompute:
         facts = stated_figures.facts_of(party, record, logged[1].facts, keep=keep) if logged else None
 
         compute = cls.read(party, record, request.weights, facts or {}, before=before)
-        return replace(compute, has_facts=facts is not None)
+
+        related = Relations.of(request, record).model
+        named = compute.logged.names.items()
+        namesakes = frozenset(weights for weights, name in named if related & {weights, name})
+        return replace(compute, has_facts=facts is not None, namesakes=namesakes)
 
     @classmethod
     def read(
@@ -164,6 +171,11 @@ class ModelCompute:
         if self.earlier and self.figure.flop > without_earlier.flop:
             stated_before = max(statement.least for statement in self.earlier)
             yield phrase("compute", "stated-earlier", n=power(stated_before))
+
+        # Changing one byte gives weights a new digest and no lineage, so the name is all that is left.
+        others = (KnownCompute.of(self.logged, weights).figure.flop for weights in self.namesakes)
+        if (largest_namesake := max(others, default=0)) > self.figure.flop:
+            yield phrase("compute", "namesake", n=power(largest_namesake))
 
         if self.unreadable:
             yield phrase("compute", "unreadable")

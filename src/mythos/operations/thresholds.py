@@ -10,7 +10,14 @@ from datetime import date
 
 from mythos.custody.record import Record
 from mythos.errors import MythosError
-from mythos.evidence.predicates import Approval, Grant, GrantRequest
+from mythos.evidence.predicates import (
+    Approval,
+    Derivation,
+    Determination,
+    Grant,
+    GrantRequest,
+    TrainingCompute,
+)
 from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.home.rules import rules_of
@@ -26,7 +33,7 @@ from mythos.units import Digest, Instant
 def crossed(party: Party, request: GrantRequest, record: Record) -> Phrase | None:
     """Say which thresholds a granted model has crossed since its approval: the law's, or this approver's."""
     approved_at = _first_approval(request, record)
-    if approved_at is None:
+    if approved_at is None or not _has_later_figures(record, approved_at):
         return None
 
     now = RuleCase.read(party, request, record)
@@ -56,6 +63,12 @@ def _first_approval(request: GrantRequest, record: Record) -> int | None:
     grant = record.act(Digest(entry.leaf), Grant) if entry else None
     approvals = [record.act(cited.leaf, Approval) for cited in grant[1].approvals] if grant else []
     return min((approval[0].index for approval in approvals if approval), default=None)
+
+
+def _has_later_figures(record: Record, index: int) -> bool:
+    """Whether anything that can change a model's compute was logged after an index."""
+    kinds = {Derivation.NAME, TrainingCompute.NAME, Determination.NAME}
+    return any(entry.act in kinds and entry.index > index for entry in (record.acts or {}).values())
 
 
 def _readable_rules(party: Party, law: Pack) -> OwnRules | None:

@@ -10,6 +10,7 @@ inherited: {en: "Of these, {n} trained the models from which it was made.", ja: 
 differs: {en: "The log says {logged}, but the facts of this request say {stated}. The larger figure is judged.", ja: "ログでは {logged} 回ですが、この申請の事実では {stated} 回です。大きい方で判定します。"}
 stated-earlier: {en: "An earlier request stated {n} for this model, or for one from which it was made. The largest figure is judged.", ja: "以前の申請には、このモデルまたは元のモデルについて {n} 回と記載されていました。最大の値で判定します。"}
 corrected: {en: "The log has several figures for {model}: {figures}. The largest is judged.", ja: "ログには {model} の数値が複数あります: {figures}。最大の値で判定します。"}
+namesake: {en: "The log gives {n} for other weights of this model's name. That is not judged, because these weights do not descend from them in the log.", ja: "ログには、同じモデル名の別の重みについて {n} 回と記録されています。ログ上この重みはその派生ではないため、判定には含めていません。"}
 unreadable: {en: "A statement about the lineage or the compute of these weights cannot be read.", ja: "この重みの系譜または計算量に関する記録に、読み取れないものがあります。"}
 crossed: {en: "A later entry takes this model over the threshold of {rules}. Its compute is now: {figure}", ja: "その後の記録により、このモデルは {rules} の閾値を超えました。現在の計算量: {figure}"}
 crossed-unmet: {en: "{warning} Your rules would not approve this grant now.", ja: "{warning}この許諾は、現在のあなたの規則では承認されません。"}

@@ -168,10 +168,6 @@ verdicts:
   revoked-unheard: {en: "The log holds no revocation up to {at}, the last witnessed time. One made while the log was away would be missing; not confirmed by {who}.", ja: "最後に確認された{at}まで、ログに取消しの記録はない。ログの停止中になされた取消しは含まれない場合がある({who}の確認なし)。"}
   revoked-unknown: {en: "Not known: the log head is not witnessed, or holds an act that may be a revocation and cannot be read.", ja: "不明:ログが未確認か、取消しの可能性がある読めない行為を含む。"}
   compute: {en: "How much compute trained them?", ja: "学習計算量はどれほどか"}
-  compute-none: {en: "Nobody has stated it.", ja: "述べる行為はない。"}
-  compute-copy: {en: "That of the original, {original}: this is a watermarked copy.", ja: "透かし入りの複製であり、原本{original}と同じ。"}
-  compute-known: {en: "{flop} ({level}; method {method}, convention {convention}).", ja: "{flop}({level}、{method}、{convention})。"}
-  compute-part: {en: "At least {flop} ({level}; method {method}, convention {convention}): the record is incomplete.", ja: "少なくとも{flop}({level}、{method}、{convention})。記録は不完全。"}
   missing: {en: "What is missing?", ja: "何が足りないか"}
   missing-some: {en: "The log lacks {n} of the things that a reader would look for. “What is not proven” lists them.", ja: "読み手が求める{n}点が欠けている。「証明されていないこと」を参照。"}
   missing-none: {en: "Nothing on this version's list.", ja: "本版の一覧に欠けるものはない。"}
