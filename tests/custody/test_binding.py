@@ -20,7 +20,7 @@ from mythos.evidence.statement import Envelope, Subject
 from mythos.home import certificates
 from mythos.hub.backends import approver_answers, approvers
 from mythos.hub.backends.release_client import ReleasedPart
-from mythos.operations import grants, hosts, trust, trust_changes
+from mythos.operations import dossiers, grants, hosts, trust, trust_changes
 from mythos.units import Digest, Instant
 
 from .parties import APPROVERS, LEASE, START, stage
@@ -215,6 +215,36 @@ def test_a_renewal_with_false_times_does_not_reach_the_engine(estate, ahead, len
 
     answers["approver-b"] = renewal("approver-b", estate.now, LEASE)
     assert timely(answers) == ["approver-a", "approver-b"]
+
+
+def test_a_service_that_is_away_keeps_no_other_from_its_share(estate):
+    file = estate.request()
+    for name in APPROVERS:
+        estate.approve(name, file)
+    del estate.services["approver-a"]
+
+    with pytest.raises(MythosError, match="The share for approver-a was not accepted"):
+        estate.issue(file)
+    [(entry, _)] = estate.party("owner").follower().update().all(Grant)
+    assert estate.open(Digest(entry.leaf))[1] is not None
+
+
+@pytest.mark.parametrize("part", ["checkpoint", "index"])
+def test_one_garbled_index_keeps_no_dossier_from_being_proven_complete(estate, part, monkeypatch):
+    estate.grant(APPROVERS)
+    honest_judge = approver_module.Approver.judge
+
+    def judge(service):
+        document = json.loads(honest_judge(service))
+        if service.key.name == "approver-a":
+            text = document[part]
+            document[part] = text[:-20] + ("B" if text[-20] == "A" else "A") + text[-19:]
+        return json.dumps(document).encode()
+
+    monkeypatch.setattr(approver_module.Approver, "judge", judge)
+    releases = {name: name for name in APPROVERS}
+    dossier = dossiers.collect(estate.party("owner"), weights=str(estate.weights), releases=releases)
+    assert dossier.passport.judges == ("Auditor", "Ministry")
 
 
 def signed_draft(estate, name, **changes):

@@ -40,7 +40,8 @@ class Peer:
     def request(self, method: str, path: str, body: bytes) -> Reply:
         assert (method, path) == ("POST", "/v1/share")
         try:
-            return Reply(200, "application/json", str(self.approver.deposit(body)).encode())
+            document = {"digest": str(self.approver.deposit(body))}
+            return Reply(200, "application/json", json.dumps(document).encode())
         except GrantError as error:
             return Reply(403, "application/json", json.dumps(refusal(error)).encode())
 

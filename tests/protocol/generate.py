@@ -539,6 +539,15 @@ def revocations():
     )
     yield s
 
+    s = Scenario("late-approval", "Section 7.3: a later entry gives an earlier one no new power.")
+    request = s.request()
+    both = [s.approve(request, name) for name in ("approver-a", SERVICE)]
+    s.add(s.revocation(request_digest(request), "approver-d"))
+    grant = s.issue(request, both)
+    s.approve(request, "approver-d")
+    s.holds("a withdrawal whose signer approved only after the grant", grant)
+    yield s
+
     s = Scenario("pending-revocations", "Sections 6.4 and 12: a revocation counts before it is witnessed.")
     logged, direct = s.grant(), s.grant()
     opened = [s.opened_elsewhere(grant) for grant in (logged, direct)]
@@ -870,6 +879,15 @@ def trust_roots():
     s.next_root(with_notice(s, announced, 86_400))
     s.now = NOW.plus(86_340)
     s.renew("the organisation was removed after the notice period", grant, opened, "left")
+    yield s
+
+    s = Scenario("predecessors", "Section 5.3: a root comes into force only after the one that it names.")
+    grant = s.grant()
+    opened = s.opened_elsewhere(grant)
+    s.next_root(rotated, "root", "approver-a", "host", in_force=False, previous=ZERO)
+    s.renew("a root that names another predecessor", grant, opened)
+    s.next_root(rotated, "root", "approver-a", "host", previous=ROOT.statement().subjects[0].digest)
+    s.renew("a root that names the one in force", grant, opened, "other_hub")
     yield s
 
     holders = {name: Holder(one.verify_key, ROOT.keys[one.id].organisation) for name, one in KEYS.items()}

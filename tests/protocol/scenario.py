@@ -172,11 +172,15 @@ class Scenario:
         named = target.leaf if isinstance(target, Issued) else target
         return envelope(Revocation(named, f"reason {self._nonce()[-3:]}", self.now, **changes), signer)
 
-    def next_root(self, root, *signers, in_force=True):
+    def next_root(self, root, *signers, in_force=True, previous=None):
         root = replace(root, version=self.root.version + 1)
         keys = [KEYS.get(signer, signer) for signer in signers or ("root", "approver-a", "approver-b")]
         self.root = root if in_force else self.root
-        return self.add(Envelope.sign(root.statement(), *keys).to_bytes())
+
+        statement = root.statement()
+        if previous:
+            statement = replace(statement, subjects=(*statement.subjects, Subject("previous", previous)))
+        return self.add(Envelope.sign(statement, *keys).to_bytes())
 
     # --- the steps
 

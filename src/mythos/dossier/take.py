@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from mythos._base import strict_json
@@ -45,10 +45,6 @@ class _SignedIndex:
     head: Note
     index: Note
 
-    @property
-    def size(self) -> int:
-        return Checkpoint.parse(self.head.text).size
-
 
 def take(
     log: LogClient,
@@ -73,7 +69,7 @@ def take(
         QuorumError: fewer than two organisations signed the same index.
         EvidenceError: the log does not verify.
     """
-    head, index, signed = _agreed(monitor, addresses)
+    head, index, signed = _agreed(monitor, policy, addresses)
     acts = dict(monitor.read(str(head)).acts)
     judges(signed, _trust(policy, acts))
     return _select(log, acts, head, weights, documents, (index, signed))
@@ -112,28 +108,40 @@ def take_unproven(
     return _select(log, dict(monitor.read(str(head)).acts), head, weights, documents, None)
 
 
-def _agreed(monitor: Monitor, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
+def _agreed(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
     """Return the approvers' newest checkpoint, its index, and the signatures that match that index."""
-    for last in (*[False] * _ROUNDS, True):
-        responses = [item for item in map(_fetch_index, addresses) if item is not None]
+    for is_last_round in (*[False] * _ROUNDS, True):
+        fetched = [response for response in map(_fetch_index, addresses) if response is not None]
+        responses = _verified(fetched, monitor, policy)
         if not responses:
             break
-        monitor.read(str(max(responses, key=lambda item: item.size).head))
+
         head, index = monitor.listed()
         text = index.head(Checkpoint.parse(head.text)).text
-        matching = [item.index for item in responses if item.index.text == text]
-        if len(matching) == len(responses) or (last and matching):
-            return (
-                head,
-                index,
-                matching[0].with_signatures([line for item in matching for line in item.signatures]),
-            )
+        matching = [response.index for response in responses if response.index.text == text]
+        if len(matching) == len(responses) or (is_last_round and matching):
+            signatures = [line for signed in matching for line in signed.signatures]
+            return head, index, matching[0].with_signatures(signatures)
+
     raise LogError(
         "no approver confirmed that the dossier is complete",
         expected="release services that answer",
         found=", ".join(addresses) or "none",
         advice="Start them: mythos release serve.",
     )
+
+
+def _verified(responses: Sequence[_SignedIndex], monitor: Monitor, policy: Policy) -> list[_SignedIndex]:
+    """Read the log up to each response's checkpoint. Leave out any response that does not verify."""
+    verified: list[_SignedIndex] = []
+
+    for response in responses:
+        with contextlib.suppress(EvidenceError):
+            trust = _trust(policy, dict(monitor.read(str(response.head)).acts))
+            if signatures := response.index.verified(trust.keys.values()):
+                verified.append(replace(response, index=Note(response.index.text, tuple(signatures))))
+
+    return verified
 
 
 def _fetch_index(address: str) -> _SignedIndex | None:

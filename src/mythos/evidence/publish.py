@@ -178,7 +178,11 @@ class Publisher:
     def _add(self, checkpoint: Note, lines: Sequence[Signature]) -> None:
         """Merge verified cosignatures into those collected for this checkpoint."""
         size = _size(checkpoint)
-        note = self._gathered.get(size, checkpoint).with_signatures(lines)
+        gathered = self._gathered.get(size, checkpoint)
+
+        # A witness can send back another's earlier line, which must not make the checkpoint look older.
+        times = {line.id: line.time for line in gathered.signatures}
+        note = gathered.with_signatures([line for line in lines if line.time >= times.get(line.id, 0)])
         self._gathered[size] = note
         if checkpoint.text == self._published.text:
             self._published = note

@@ -542,12 +542,22 @@ def issue(
         raise refusal(granted)
     if {share.digest for share in granted.shares} != {Digest.of(wrapped) for *_, wrapped in split.shares}:
         raise refusal(Refused("request_spent", reason, str(granted.leaf)))
+
+    # One service's failure must not keep the others from getting their shares.
+    failures: list[MythosError] = []
     for approver, message in owner.deposits(split, granted.leaf, key).items():
         name = approver.partition("+")[0]
         if shares is not None:
             write_atomic(private_folder(shares) / f"{name}.share", message, mode=0o600)
-        else:
+            continue
+
+        try:
             _deposit(name, release_address(party, name, releases or {}), message)
+        except MythosError as error:
+            failures.append(error)
+
+    if failures:
+        raise failures[0]
     return IssuedGrant(granted, logged.index)
 
 
@@ -607,7 +617,7 @@ def post(address: str, path: str, message: bytes, timeout: float = 30.0) -> None
         reply = peer.request("POST", path, message)
 
     # A proxy's own page may have the status 200 too. A release service answers with nothing, or with JSON.
-    if reply.status == 200 and (not reply.body or reply.body.startswith(b'{"digest":')):
+    if reply.status == 200 and (not reply.body or reply.body.lstrip().startswith(b"{")):
         return
     try:
         problem = strict_json.loads(reply.body)

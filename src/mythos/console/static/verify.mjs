@@ -534,6 +534,10 @@ async function rotate(before, entry, policy) {
   need(entry.statement.predicateType === predicateType("trust-root", after.hasFormat2 ? 2 : 1));
   check(root.version === (before?.root.version ?? 0) + 1, "is out of order");
 
+  const predecessor = before && hex(await sha256(canonical(before.root)));
+  const namesAnother = ({ name, digest }) => name === "previous" && digest.sha256 !== predecessor;
+  check(!entry.statement.subject.slice(1).some(namesAnother), "names another predecessor");
+
   const trustedKeys = [...after.keys, ...(before?.keys ?? [])];
   const signers = await entrySigners(entry, trustedKeys);
   if (before) {

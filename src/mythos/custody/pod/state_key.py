@@ -23,7 +23,7 @@ from mythos.custody.hardware import platforms
 from mythos.custody.keys import KEY, HpkePrivateKey, HpkePublicKey
 from mythos.custody.messages import sign_message, without_evidence
 from mythos.custody.record import Record
-from mythos.errors import AttestationError, CustodyError, MalformedError, NotTrustedError
+from mythos.errors import AttestationError, CustodyError, MalformedError, MythosError, NotTrustedError
 from mythos.evidence.approved_platforms import pod_of
 from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import SigningKey, decode64, encode64
@@ -105,11 +105,16 @@ def pair_keys(
     """Decrypt approvers' answers, and return a key for every two secrets of different organisations.
 
     Raises:
-        NotTrustedError: an answer is not an approver's. The host would know the secrets in it.
+        NotTrustedError: an answer is not an approver's, and the others give no key. The host would know the
+            secrets in it.
     """
     secrets: set[_Secret] = set()
+    errors: list[MythosError] = []
     for signed_answer in answers:
-        secrets.update(_open_answer(signed_answer, request, key, record))
+        try:
+            secrets.update(_open_answer(signed_answer, request, key, record))
+        except MythosError as error:
+            errors.append(error)
 
     keys_by_name: dict[str, bytes] = {}
     for first, second in itertools.combinations(sorted(secrets), 2):
@@ -118,6 +123,8 @@ def pair_keys(
             name = hashlib.sha256(pair_key).hexdigest()[:_KEY_NAME_CHARACTERS]
             keys_by_name[name] = pair_key
 
+    if errors and not keys_by_name:
+        raise errors[0]
     return keys_by_name
 
 
