@@ -37,6 +37,7 @@ EXTRAS: Final = {
         "selectolax",
         "sqlglot",
         "tantivy",
+        "tinycss2",
         "vl_convert",
         "xlrd",
     ),
