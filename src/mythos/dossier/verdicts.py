@@ -295,6 +295,10 @@ def _revoked(passport: Passport) -> Verdict:
 
 def _compute(passport: Passport) -> Verdict:
     compute = passport.compute
+    if passport.marking and compute.figure.source == "unknown":
+        original = ", ".join(map(str, passport.parents))
+        return Verdict("compute", "open", phrase("compute", "dossier-copy", original=original), compute.acts)
+
     tone: Tone = "plain" if compute.figure.complete else "open"
     return Verdict("compute", tone, compute.sentence(passport.of("determination")), compute.acts)
 

@@ -15,7 +15,8 @@ unreadable: {en: "A statement about the lineage or the compute of these weights 
 crossed: {en: "A later entry takes this model over the threshold of {rules}. Its compute is now: {figure}", ja: "その後の記録により、このモデルは {rules} の閾値を超えました。現在の計算量: {figure}"}
 crossed-unmet: {en: "{warning} Your rules would not approve this grant now.", ja: "{warning}この許諾は、現在のあなたの規則では承認されません。"}
 facts-unseen: {en: "The owner's facts are not known here, and may state a larger figure.", ja: "所有者が申告した事実はここでは確認できません。より大きな値が記載されている可能性があります。"}
-dossier-none: {en: "Nobody has stated it.", ja: "述べる行為はない。"}
+dossier-none: {en: "Nobody has stated it.", ja: "誰も申告していません。"}
+dossier-copy: {en: "That of the original, {original}, of which this is a watermarked copy. This dossier has no figure for it.", ja: "透かし入りの複製であり、原本 {original} と同じです。この記録に原本の数値はありません。"}
 dossier-stated: {en: "The log has no figure. One was stated to the approvers, in facts that this dossier does not hold.", ja: "ログに数値はありません。承認者には申告されていますが、その事実はこの記録に含まれていません。"}
 dossier-perhaps: {en: "The log has no figure. The facts that were stated to the approvers may have one, but this dossier does not hold them.", ja: "ログに数値はありません。承認者に申告された事実には記載がある可能性がありますが、この記録には含まれていません。"}
 dossier-logged: {en: "{figure} A larger figure may have been stated to the approvers, in facts that this dossier does not hold.", ja: "{figure}承認者に申告された事実はこの記録に含まれず、より大きな値が記載されている可能性があります。"}
