@@ -21,10 +21,12 @@ from mythos.evidence.note import SigningKey
 from mythos.evidence.statement import Envelope
 from mythos.home.party import Party
 from mythos.operations import inbox, trust
+from mythos.operations.status import status
 from mythos.services import inbox as inbox_service
 from mythos.units import Digest
 
 from .homes import LOG, homes, sample
+from .test_thresholds import SHORT_LEASE
 
 RELEASES = (
     "--release approver-a=http://officer.example:7002 --release approver-b=http://ministry.example:7003"
@@ -349,3 +351,44 @@ def test_one_command_and_a_browser_are_enough(estate, tmp_path):
         browser.visit(url)
         browser.evaluate("document.querySelector('a[href*=\"root/\"]').click()")
         sees("The key approver-a of Developer is replaced", "root")
+
+
+@pytest.mark.slow
+def test_the_console_declines_by_rule_and_warns_of_a_later_figure():
+    with homes() as estate:
+        (estate.sent / "model.gguf").write_bytes(GOOD)
+        (estate.sent / "facts.yaml").write_bytes(sample()["facts.yaml"])
+        estate.found()
+        estate.type("developer", f"seal model.gguf --out sealed --name my-model {LOG}")
+
+        rules = estate.home("ministry").party("approver-b") / "rules"
+        rules.mkdir()
+        (rules / "rule.yaml").write_text(SHORT_LEASE)
+        ministry = Visitor(party(estate))
+
+        below = ask(estate)
+        assert "The model is below the threshold of your rule" in ministry.read(below)
+        grant(estate, below)
+
+        source = "--source 'Model card|https://example.org/card|2026-12-01'"
+        estate.type("developer", f"compute declare --weights my-model --name my-model --params 1e12 --tokens 5e13 {source} {LOG}")  # fmt: skip
+        above = ask(estate, "--override 'Counsel: licensed'")
+        for page in ("", below):
+            assert "takes this model over the threshold of Safeguards for the" in ministry.read(page)
+        assert "threshold_crossed" in warning_codes(estate, "ministry")
+
+        assert "Training compute3 × 10²⁶ operations, declared in the log" in ministry.read(above)
+        assert "リースが 1 時間以下(--lease 3600)" in ministry.read(f"{above}?language=ja")
+        assert 'id="approve"' not in ministry.client.get(above).text
+
+        assert "Your organisation has declined" in words(ministry.press(above, "decline-by-rule")().text)
+        assert "(--lease 3600)" in estate.type("developer", f"grant show {above[8:20]} {LOG}")["declined"]
+        assert "request_declined" in warning_codes(estate, "developer")
+
+        # The model's name now means the request that follows the declined one.
+        ask(estate, "--lease 3600 --override 'Counsel: licensed'")
+        estate.type("ministry", f"grant approve my-model --as approver-b --yes {LOG}")
+
+
+def warning_codes(estate, machine):
+    return status(estate.home(machine)).warning_codes

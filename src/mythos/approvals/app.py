@@ -14,7 +14,7 @@ import contextlib
 import json
 import secrets
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from importlib.resources import files
 from typing import Any, Final
@@ -39,7 +39,8 @@ from mythos.home import names
 from mythos.home.party import Party
 from mythos.home.stored_view import stored_record
 from mythos.hub.http.sessions import same_origin
-from mythos.operations import grants, inbox, revocation, trust, trust_review
+from mythos.operations import grants, inbox, revocation, thresholds, trust, trust_review
+from mythos.operations.model_compute import ModelCompute
 from mythos.operations.request_review import history_of, terms_in
 from mythos.texts import Language
 from mythos.texts.pages import SectionTexts, environment
@@ -191,7 +192,13 @@ class Console:
         listed = grants.listed_in(visit.record)[::-1]
         live = [grant for grant in listed if isinstance(grant.verdict, Granted)]
         ended = [grant for grant in listed if not isinstance(grant.verdict, Granted)]
-        return "overview", {"inbox": waiting, "unread": unread, "live": live, "ended": ended}
+        return "overview", {
+            "inbox": waiting,
+            "unread": unread,
+            "live": live,
+            "ended": ended,
+            "crossed": _crossed(visit, live),
+        }
 
     def _request(self, visit: _RequestContext, digest: Digest) -> _Page | str:
         waiting = visit.inbox()
@@ -209,6 +216,7 @@ class Console:
             "digest": digest,
             "answers": waiting.answers_to_request(reviewed.request),
             "refused": reviewed.refused,
+            "decline": reviewed.decline,
             "may": may,
             "seen": _review_digest(reviewed),
         }
@@ -229,9 +237,13 @@ class Console:
         return f"request/{digest.hex}"
 
     def _decline(self, visit: _RequestContext, digest: Digest) -> str:
-        kind = "root" if digest in visit.inbox().roots else "request"
-        inbox.decline(visit.party, visit.record, digest, visit.form.get("reason", ""))
-        return f"{kind}/{digest.hex}"
+        waiting = visit.inbox()
+        reason = visit.form.get("reason", "")
+        if not reason.strip() and digest in waiting.requests:
+            reason = self._review(visit, digest, waiting).decline
+
+        inbox.decline(visit.party, visit.record, digest, reason)
+        return f"{'root' if digest in waiting.roots else 'request'}/{digest.hex}"
 
     def _grant(self, visit: _RequestContext, digest: Digest) -> _Page | str:
         grant = next((grant for grant in grants.listed_in(visit.record) if grant.leaf == digest), None)
@@ -239,9 +251,14 @@ class Console:
             return ""
         signer = visit.party.key_in(visit.record).id
         shown = [*terms_in(visit.record, grant.request), *history_of(grant.request, visit.record)]
+        if not visit.silent:  # the facts may be only in the inbox, and a revocation must not wait for that
+            with contextlib.suppress(MythosError):
+                shown += ModelCompute.of_request(visit.party, visit.record, grant.request).terms()
+
         return "grant", _described(visit, grant.request, shown) | {
             "digest": digest,
             "grant": grant,
+            "crossed": _crossed(visit, [grant]),
             "live": isinstance(grant.verdict, Granted),
             "may": visit.record.may_revoke([signer], digest),
         }
@@ -287,6 +304,19 @@ def _view_of(party: Party, *, at_once: bool) -> tuple[Record, MythosError | None
 
     record, failure = revocation.read_log_or_cache(party.follower(party.client(5)))
     return (stored_record(party) if failure else record), failure
+
+
+def _crossed(visit: _RequestContext, listed: Iterable[grants.GrantSummary]) -> dict[Digest, str]:
+    """Return the warnings about grants whose models have crossed a threshold since their approval."""
+    warnings: dict[Digest, str] = {}
+    for grant in listed:
+        if visit.silent or not isinstance(grant.verdict, Granted):
+            continue
+
+        with contextlib.suppress(MythosError):  # a grant must stay revocable, whatever else is damaged
+            if warning := thresholds.crossed(visit.party, grant.request, visit.record):
+                warnings[grant.leaf] = warning.text(visit.language)
+    return warnings
 
 
 def _described(visit: _RequestContext, request: GrantRequest, shown: list[Term]) -> dict[str, Any]:

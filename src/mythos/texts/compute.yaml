@@ -12,6 +12,7 @@ stated-earlier: {en: "An earlier request stated {n} for this model, or for one f
 corrected: {en: "The log has several figures for {model}: {figures}. The largest is judged.", ja: "ログには {model} の数値が複数あります: {figures}。最大の値で判定します。"}
 namesake: {en: "The log gives {n} for other weights of this model's name. That is not judged, because these weights do not descend from them in the log.", ja: "ログには、同じモデル名の別の重みについて {n} 回と記録されています。ログ上この重みはその派生ではないため、判定には含めていません。"}
 unreadable: {en: "A statement about the lineage or the compute of these weights cannot be read.", ja: "この重みの系譜または計算量に関する記録に、読み取れないものがあります。"}
+crossed-title: {en: "This grant needs another look.", ja: "この許諾は再確認が必要です。"}
 crossed: {en: "A later entry takes this model over the threshold of {rules}. Its compute is now: {figure}", ja: "その後の記録により、このモデルは {rules} の閾値を超えました。現在の計算量: {figure}"}
 crossed-unmet: {en: "{warning} Your rules would not approve this grant now.", ja: "{warning}この許諾は、現在のあなたの規則では承認されません。"}
 facts-unseen: {en: "The owner's facts are not known here, and may state a larger figure.", ja: "所有者が申告した事実はここでは確認できません。より大きな値が記載されている可能性があります。"}

@@ -95,7 +95,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
         _examine_unwitnessed_root(report, survey, log_status)
 
     duties.examine(report, survey, is_log_reachable=is_log_reachable)
-    own_rules.examine(report, survey)
+    own_rules.examine(report, survey, is_log_reachable=is_log_reachable)
     audits.examine(report, survey, view)
     _examine_files(report, survey, settings)
     _examine_backup(report, survey)

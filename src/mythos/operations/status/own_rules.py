@@ -16,8 +16,8 @@ from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 
 
-def examine(report: Status, survey: Survey) -> None:
-    """Add the warnings of each approver in this home."""
+def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
+    """Add the warnings of each approver in this home. Those about grants may need the log's inbox."""
     record = survey.record
     if record is None or record.trust is None:
         return
@@ -27,7 +27,8 @@ def examine(report: Status, survey: Survey) -> None:
     for name in approvers:
         with Party(survey.home, name, survey.log) as approver:
             _examine_rules(report, approver)
-            _examine_grants(report, approver, survey, record)
+            if is_log_reachable:
+                _examine_grants(report, approver, survey, record)
 
 
 def _examine_rules(report: Status, approver: Party) -> None:
