@@ -1,5 +1,7 @@
 """A tenant checks before it speaks: a real front with its key in memory, on a simulated processor."""
 
+import asyncio
+import time
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -16,7 +18,7 @@ from mythos._base import http_async
 from mythos.client import attested
 from mythos.client.attested import AttestedConnection
 from mythos.client.connection import Requirements
-from mythos.errors import MythosError
+from mythos.errors import MachineError, MythosError
 from mythos.home.settings import HomeSettings
 from mythos.hub.http import attestation
 from mythos.hub.http.attestation import AttestationEndpoint, new_context
@@ -103,9 +105,61 @@ def test_no_prompt_is_sent_to_a_hub_whose_attestation_fails(front, proxied) -> N
     assert front.hub.server.got == []
 
 
+@pytest.mark.slow
+def test_fifty_proxies_that_attest_at_once_share_a_few_reports(front) -> None:
+    prove = front.guest.prove
+    nonces_in_reports = []
+
+    def prove_as_slowly_as_tdx(about, nonces, **more):
+        nonces_in_reports.append(len(nonces))
+        time.sleep(1)
+        return prove(about, nonces, **more)
+
+    async def attest():
+        await (await front.line().peer()).close()
+
+    async def attest_together():
+        await asyncio.gather(*(attest() for _ in range(50)))
+
+    front.guest.prove = prove_as_slowly_as_tdx
+    asyncio.run(attest_together())
+
+    assert len(front.keys) == sum(nonces_in_reports) == 50
+    assert len(nonces_in_reports) <= 5
+
+
+def test_a_hub_that_cannot_attest_now_is_not_said_to_lack_a_setting(front) -> None:
+    def fail(*_, **__):
+        raise MachineError("the quote service is down", code="no_hardware")
+
+    front.guest.prove = fail
+    with pytest.raises(MythosError, match=r"cannot attest now \(no_hardware\).*again") as caught:
+        asyncio.run(front.line().peer())
+    assert "attested_tls" not in str(caught.value)
+
+
 @pytest.mark.parametrize(
     "other", [{"upstream": "http://127.0.0.1:1"}, {"ray": "auto"}, {"tls_cert": "a", "tls_key": "b"}]
 )
 def test_no_key_is_attested_that_others_have_or_behind_which_prompts_leave(other) -> None:
     with pytest.raises(MythosError, match=r"attested_tls in mythos\.toml cannot be used with"):
         check_backend(HomeSettings(attested_tls=True, **other), ())
+
+
+def test_a_grant_for_several_countries_needs_all_of_them_to_be_demanded(front) -> None:
+    def refusal(*countries):
+        with pytest.raises(MythosError) as caught:
+            asyncio.run(front.line(countries=countries).peer())
+        return caught.value.code
+
+    check = attested.check
+
+    def check_without_a_country(*arguments):
+        granted = check(*arguments)
+        return replace(
+            granted, request=replace(granted.request, hub=replace(granted.request.hub, country=None))
+        )
+
+    front.monkeypatch.setattr(attested, "check", check_without_a_country)
+    front.monkeypatch.setattr(attested, "hub_places", lambda _: ("JP", "SG"))
+    assert refusal("JP") == refusal("JP", "DE") == "other_country"

@@ -29,6 +29,7 @@ from mythos.custody.hardware.evidence import front_about, judge
 from mythos.errors import AttestationError, GrantError, InputError, NetworkError
 from mythos.evidence.predicates import Platform
 from mythos.hub.http.attestation import PATH
+from mythos.texts import clean
 from mythos.units import Digest, Instant
 
 AGAIN: Final = 600.0
@@ -138,10 +139,14 @@ async def _evidence(peer: AsyncPeer, nonce: str) -> tuple[Digest, bytes]:
         raise AttestationError(
             "the hub gives no evidence", found=error.found, advice=advice, code="evidence_missing"
         ) from error
-    match json_object(body):
-        case {"grant": str(grant), "evidence": str(evidence)} if status == 200:
+
+    match status, json_object(body):
+        case 200, {"grant": str(grant), "evidence": str(evidence)}:
             return Digest.parse(grant), evidence.encode(errors="replace")
+        case 429 | 503, {"error": {"message": str(reason)}}:
+            found = clean(reason[:200])
+            advice = "The hub is busy, or does not serve now. Try again later."
         case _:
-            raise AttestationError(
-                "the hub gives no evidence", found=f"HTTP {status}", advice=advice, code="evidence_missing"
-            )
+            found = f"HTTP {status}"
+
+    raise AttestationError("the hub gives no evidence", found=found, advice=advice, code="evidence_missing")

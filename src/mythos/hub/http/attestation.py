@@ -30,8 +30,8 @@ from mythos.hub.serving.answer import Parts
 from mythos.units import Digest, Instant
 
 PATH: Final = "/v1/attestation"
-_MAX_WAITING: Final = 8
-"""How many requests may wait. The route needs no key, and lease renewals need the same security processor."""
+_MAX_WAITING: Final = 512
+"""How many requests may wait for one report. The route needs no key, and each makes it longer."""
 
 
 def new_context() -> tuple[ssl.SSLContext, bytes]:
@@ -53,39 +53,64 @@ def new_context() -> tuple[ssl.SSLContext, bytes]:
 
 
 class AttestationEndpoint:
-    """Makes evidence over a certificate from `new_context` and the grant that is served."""
+    """Makes evidence over a certificate from `new_context` and the grant that is served.
+
+    A processor takes about a second for a report, and lease renewals need it too. So it makes one report at a
+    time, and the next one carries the nonces of everybody who has asked meanwhile.
+    """
 
     def __init__(self, certificate: bytes, machine: Prover, follower: Follower) -> None:
-        self._certificate, self._machine, self._follower = certificate, machine, follower
-        self._turn, self._waiting = asyncio.Lock(), 0
+        self._certificate = certificate
+        self._machine = machine
+        self._follower = follower
+
+        self._processor = asyncio.Lock()
+        self._waiting_nonces: list[str] = []
+        self._next_evidence: asyncio.Task[dict[str, str]] | None = None
 
     def routes(self, parts: Parts) -> list[Route]:
         """Return the route. It takes no API key, which a tenant must not send before this check."""
 
         async def answer(request: Request) -> Response:
-            nonce, state = request.query_params.get("nonce", ""), parts.keeper.state
+            nonce = request.query_params.get("nonce", "")
             if not re.fullmatch("[0-9a-f]{32,128}", nonce):
                 raise ApiError(Problem(400, "Give 16 to 64 bytes in hex.", "invalid_value", param="nonce"))
+
+            state = parts.keeper.state
             if isinstance(state, Problem):
                 raise ApiError(state)
-            if self._waiting > _MAX_WAITING:
-                raise ApiError(Problem(429, "Too many wait for evidence.", "rate_limit_exceeded", retry=2))
-            grant = Digest.parse(state.lease["grant"])
-            self._waiting += 1
-            try:
-                async with self._turn:
-                    evidence = await asyncio.to_thread(self._prove, grant, nonce)
-            except MythosError as error:  # its text names paths of this machine
-                message = f"This hub cannot attest now ({error.code})."
-                raise ApiError(Problem(503, message, "attestation_unavailable", retry=30)) from error
-            finally:
-                self._waiting -= 1
-            document = {"grant": str(grant), "evidence": evidence.decode()}
+
+            document = await self._evidence_with(nonce, Digest.parse(state.lease["grant"]))
             return JSONResponse(document, headers={"cache-control": "no-store"})
 
         return [Route(PATH, answer)]
 
-    def _prove(self, grant: Digest, nonce: str) -> bytes:
+    async def _evidence_with(self, nonce: str, grant: Digest) -> dict[str, str]:
+        """Add a nonce to the next report, and wait for it."""
+        if len(self._waiting_nonces) >= _MAX_WAITING:
+            raise ApiError(Problem(429, "Too many wait for evidence.", "rate_limit_exceeded", retry=2))
+
+        self._waiting_nonces.append(nonce)
+        if self._next_evidence is None:
+            self._next_evidence = asyncio.create_task(self._make_evidence(grant))
+
+        return await asyncio.shield(self._next_evidence)  # one who hangs up must not cancel it for the others
+
+    async def _make_evidence(self, grant: Digest) -> dict[str, str]:
+        async with self._processor:
+            nonces = self._waiting_nonces
+            self._waiting_nonces = []
+            self._next_evidence = None
+
+            try:
+                evidence = await asyncio.to_thread(self._prove, grant, nonces)
+            except MythosError as error:  # its text names paths of this machine
+                message = f"This hub cannot attest now ({error.code})."
+                raise ApiError(Problem(503, message, "attestation_unavailable", retry=30)) from error
+
+        return {"grant": str(grant), "evidence": evidence.decode()}
+
+    def _prove(self, grant: Digest, nonces: list[str]) -> bytes:
         record, now = self._follower.latest(), Instant.now()
         granted, known = check(grant, record, now), (record.root.platforms if record.root else None) or {}
         names = granted.request.hardware if isinstance(granted, Granted) else ()
@@ -94,4 +119,4 @@ class AttestationEndpoint:
                 Problem(501, "This hub has no grant for attested hardware.", "attestation_unavailable")
             )
         gpus = any(known[name].gpus for name in names if name in known)
-        return self._machine.prove(front_about(grant, self._certificate), [nonce], gpus=gpus, now=now)
+        return self._machine.prove(front_about(grant, self._certificate), nonces, gpus=gpus, now=now)
