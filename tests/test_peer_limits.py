@@ -1,5 +1,6 @@
 """A request to another party ends in time and within a size, whatever that party sends."""
 
+import asyncio
 import contextlib
 import itertools
 import socket
@@ -7,10 +8,12 @@ import threading
 import time
 
 import pytest
+from starlette.requests import Request
 
-from mythos._base import http
+from mythos._base import http, http_body
 from mythos._base.http import Peer, time_limit
-from mythos.errors import NetworkError
+from mythos.errors import LogError, NetworkError, QuotaError
+from mythos.evidence.client import LogClient
 
 OK = b"HTTP/1.1 200 OK\r\n"
 CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n"
@@ -60,6 +63,22 @@ def test_an_endless_answer_ends_at_the_largest_size(start, monkeypatch):
     monkeypatch.setattr(http, "MAX_ANSWER", 1 << 20)
     with server(start, bytes(1 << 16)) as address, Peer(address, direct=True) as peer:
         assert "timed out" not in failure_of(peer)
+
+
+def test_a_web_page_in_place_of_a_checkpoint_counts_as_an_unreachable_log():
+    page = server(OK + b"\r\n<html>Sign in</html>")
+    with page as address, LogClient(address, direct=True) as log, pytest.raises(LogError):
+        log.checkpoint("witnessed")
+
+
+def test_a_server_gives_up_on_a_request_that_trickles(monkeypatch):
+    async def receive():
+        await asyncio.sleep(0.001)
+        return {"type": "http.request", "body": b"x", "more_body": True}
+
+    monkeypatch.setattr(http_body, "_SECONDS", 0.01)
+    with pytest.raises(QuotaError, match="took too long"):
+        asyncio.run(http_body.read_body(Request({"type": "http"}, receive), 1 << 20))
 
 
 def test_a_time_limit_holds_for_all_requests_in_its_block():

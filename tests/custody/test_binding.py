@@ -275,6 +275,10 @@ def test_a_signer_refuses_a_root_that_names_no_predecessor(estate):
     with pytest.raises(NotTrustedError, match="does not name the one that it changes"):
         trust.sign(estate.party("approver-b"), file)
 
+    copy = trust.sign(estate.party("approver-b"), file, out=estate.folder / "copy.dsse").path
+    trust.sign(estate.party("approver-a"), copy)
+    assert trust.publish(estate.party("owner"), copy).envelope.statement().subjects[1].name == "previous"
+
 
 def test_without_the_log_a_signer_is_shown_the_change_against_its_stored_root(estate, caplog):
     estate.change(lambda root: trust_changes.Draft(replace(root, veto=("Ministry",))))

@@ -115,7 +115,7 @@ class LogClient(Peer):
 
     def checkpoint(self, state: State = "published") -> str:
         """Return the newest acknowledged, published or witnessed checkpoint, as text."""
-        return self._read(f"/checkpoint?state={state}").decode(errors="replace")
+        return self._read_checkpoint(f"/checkpoint?state={state}")
 
     def entries(self, start: int, end: int) -> list[bytes]:
         """Return the exact bytes of entries `start` to `end` (exclusive), stopping at the log's end."""
@@ -139,8 +139,7 @@ class LogClient(Peer):
             LogError: not reached within `timeout` seconds.
         """
         path = f"/wait?size={size}&state={state}&timeout={timeout:.3f}"
-        checkpoint = self._read(path, timeout + _WAIT_MARGIN_SECONDS)
-        return checkpoint.decode(errors="replace")
+        return self._read_checkpoint(path, timeout + _WAIT_MARGIN_SECONDS)
 
     def inclusion(self, index: int, size: int) -> list[bytes]:
         """Fetch the inclusion proof of entry `index` in the log of `size` entries."""
@@ -199,6 +198,17 @@ class LogClient(Peer):
             raise _error_in(reply, believed=(LogError,))
 
         return reply.body
+
+    def _read_checkpoint(self, path: str, timeout: float | None = None) -> str:
+        """Fetch a checkpoint. An answer without a signature line, such as a proxy's page, is a `LogError`."""
+        text = self._read(path, timeout).decode(errors="replace")
+        if "\n\n\N{EM DASH} " not in text:
+            raise LogError(
+                f"{self.address} does not look like a log service",
+                found=repr(text[:120]),
+                advice="Check the address (--log).",
+            )
+        return text
 
     def _get_text(self, path: str) -> str:
         """Send a GET request, and return the answer as text."""

@@ -188,7 +188,7 @@ class Log:
 
         self._allowance: Allowance | None = None
         if quota is not None and policy is not None:
-            self._allowance = Allowance(store, quota._clock)  # noqa: SLF001 (both limits run on one clock)
+            self._allowance = Allowance(store, quota._clock)  # noqa: SLF001  # pyright: ignore[reportPrivateUsage]
             with contextlib.suppress(LogFullError):  # A log on a full disk must still serve its readers.
                 self._allowance.mark_earlier_entries(self.size)
 

@@ -348,6 +348,10 @@ def sign(
         _refuse_skipped_version(current, root)
 
     # Whoever signs first names the predecessor. Later signers cannot change the bytes, and check them.
+    # What an earlier release signed without one can serve as a draft for another file.
+    if existing and out != file and _lacks_predecessor(statement):
+        _LOG.warning("%s does not name its predecessor, so its signers must sign %s too", file, out)
+        existing = None
     is_draft = existing is None and len(statement.subjects) == 1
     if out.exists() and out != file:
         existing = Envelope.parse(out.read_bytes())
@@ -364,7 +368,7 @@ def sign(
 
     signers = _signers(party, keys, root, current)
     after = Trust.parse(root.to_dict()).succeeding(history.trust)
-    _require_predecessor(statement, after, history.trust)
+    _require_predecessor(statement, history.trust)
     _refuse_early_end_of_handover(history, after)
     _refuse_unusable_keys(root, current)
     hosts.check_new_hosts(party.home, root, current)
@@ -453,21 +457,30 @@ def _is_announcement(root: TrustRoot) -> bool:
     return bool(root.without) and not root.notice
 
 
-def _require_predecessor(statement: Statement, after: Trust, before: Trust | None) -> None:
-    """Refuse a trust root that names another predecessor than `before`, or under the rules 2 none.
+def _lacks_predecessor(statement: Statement) -> bool:
+    """Tell whether a trust root of the rules 2 should name the one that it changes, and does not.
 
     An announcement names none, because a notice rebuilds its bytes. It changes nothing by itself.
     """
+    root = TrustRoot.of(statement)
+    if root.version == 1 or _is_announcement(root) or Trust.parse(statement.predicate).rules < RULES:
+        return False
+
+    return all(subject.name != PREVIOUS for subject in statement.subjects[1:])
+
+
+def _require_predecessor(statement: Statement, before: Trust | None) -> None:
+    """Refuse a trust root that names another predecessor than `before`, or lacks one."""
     if before is not None:
         refuse_other_predecessor(statement, before)
 
-    names_one = any(subject.name == PREVIOUS for subject in statement.subjects[1:])
-    needs_none = after.version == 1 or after.rules < RULES or _is_announcement(TrustRoot.of(statement))
-    if not names_one and not needs_none:
+    if _lacks_predecessor(statement):
+        advice = (
+            "Add --out NEW_FILE to sign a copy that names it. The others then sign that, with any release."
+        )
         raise NotTrustedError(
             "this trust root does not name the one that it changes, so a signature could be used on another",
-            advice="Sign its draft first, with --out and while the log answers. The others then sign that "
-            "file, which they can do with any release.",
+            advice=advice if before else "Have a party that can read the log sign it first.",
         )
 
 
