@@ -71,6 +71,12 @@ def test_a_web_page_in_place_of_a_checkpoint_counts_as_an_unreachable_log():
         log.checkpoint("witnessed")
 
 
+def test_an_infinite_index_is_no_answer_of_a_log():
+    answer = server(OK + b'\r\n{"first":1e999}')
+    with answer as address, LogClient(address, direct=True) as log, pytest.raises(LogError):
+        log.append([b"entry"])
+
+
 def test_a_server_gives_up_on_a_request_that_trickles(monkeypatch):
     async def receive():
         await asyncio.sleep(0.001)

@@ -58,7 +58,7 @@ def response(status, body):
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """Passes each request to `upstream`. `on_request` sees it first."""
+    """Passes each request to `upstream`."""
 
     daemon_threads = True
     allow_reuse_address = True
@@ -67,7 +67,6 @@ class Relay(socketserver.ThreadingTCPServer):
     def __init__(self, upstream, port=0):
         super().__init__(("127.0.0.1", port), _Handler)
         self.upstream = upstream
-        self.on_request = lambda _request: None
         self.address = f"http://127.0.0.1:{self.server_address[1]}"
         self.spoilt = 0
         self.mend()
@@ -80,8 +79,9 @@ class Relay(socketserver.ThreadingTCPServer):
         self.shutdown()
         self.server_close()
 
-    def spoil(self, faults, seed, share=1.0):
-        """Spoil this share of the answers, each by one of these faults."""
+    def spoil(self, faults, seed, share=1.0, route=""):
+        """Spoil this share of the answers whose path begins with `route`, each by one of these faults."""
+        self._route = route
         self._faults = faults
         self._share = share
         self.chance = random.Random(seed)
@@ -90,8 +90,8 @@ class Relay(socketserver.ThreadingTCPServer):
         self.earlier = {}
         self.spoil((), 0, share=0)
 
-    def next_fault(self):
-        if self.chance.random() >= self._share:
+    def next_fault(self, request):
+        if not request.route.startswith(self._route) or self.chance.random() >= self._share:
             return None
         self.spoilt += 1
         return self.chance.choice(self._faults)
@@ -106,8 +106,7 @@ class _Handler(socketserver.StreamRequestHandler):
 
     def _answer(self, request):
         relay = self.server
-        relay.on_request(request)
-        fault = relay.next_fault()
+        fault = relay.next_fault(request)
         chance = random.Random(relay.chance.random())
 
         # The party behind the relay may have acted on the request, or may never have seen it.

@@ -49,6 +49,9 @@ KINDS = {"spare": "advisory", "required": "binding", "veto": "binding", "one of 
 """The ministry's place in a deployment, and the kind of its revocation."""
 
 FAULTY = ("log", "auditor", "approver-a")
+ROUTES = {"log": ("/v1/entries", "/v1/append"), "approver": ("/v1/release", "/v1/renew")}
+"""A fault can be kept to one of these, so that it is reached after the exchanges before it went well."""
+
 STEPS = ("time_passes", "time_passes", "hub_restarts", "services_restart", "ministry_revokes", "root_changes")
 refusable = contextlib.suppress(MythosError)
 
@@ -118,7 +121,8 @@ class Sequence:
         assert self._start_hub()
 
         faults = self.chance.sample(FAULTS, self.chance.randint(1, 3))
-        world.relay.spoil(faults, self.chance.random(), share=self.chance.choice((0.3, 0.6, 1.0)))
+        route = self.chance.choice(("", "", *ROUTES["log" if self.faulty == "log" else "approver"]))
+        world.relay.spoil(faults, self.chance.random(), self.chance.choice((0.3, 0.6, 1.0)), route)
         world.is_faulty = True
         for step in self.chance.choices(STEPS, k=self.chance.randint(2, 5)):
             getattr(self, step)()
@@ -175,12 +179,12 @@ class Sequence:
     def ministry_revokes(self):
         folder = self.estate.party("approver-b").home.path / "revocations"
         was_stored = []
-        self.world.relay.on_request = lambda _: was_stored.append(any(folder.glob("*.dsse")))
+        self.world.on_request = lambda: was_stored.append(any(folder.glob("*.dsse")))
         try:
             tell = self.chance.sample(APPROVERS, self.chance.randint(0, 3))
             result = self.estate.revoke("approver-b", self.deployment.grant, tell=tell)
         finally:
-            self.world.relay.on_request = lambda _: None
+            self.world.on_request = lambda: None
 
         kind = result.to_dict()["kind"]
         assert all(was_stored), "2: the revoker used the network first"
@@ -325,6 +329,7 @@ class World:
         self.run = self.loop.run_until_complete
         self.lock = threading.RLock()
         self.said = []
+        self.on_request = lambda: None
         self.sequence = None
         self.is_faulty = False
 
@@ -398,6 +403,7 @@ def world():
             return made.current.network.peer(name, **options)
 
         def impatient_request(self, *arguments, **options):
+            world.on_request()
             with contextlib.closing(self):
                 return real_request(self, *arguments, **options | {"timeout": PATIENCE})
 
@@ -424,7 +430,7 @@ def world():
 @pytest.mark.slow
 def test_bad_bytes_break_nothing_in_a_few_sequences(world):
     assert world.breach(range(30)) is None
-    assert world.relay.spoilt > 100
+    assert world.relay.spoilt > 50
 
 
 @pytest.mark.soak

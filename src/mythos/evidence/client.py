@@ -225,7 +225,7 @@ class LogClient(Peer):
         """Turn a missing or mistyped field in a response into a `LogError` that names the service."""
         try:
             yield
-        except (ValueError, KeyError, TypeError, AttributeError) as error:
+        except (ValueError, KeyError, TypeError, AttributeError, OverflowError) as error:
             raise LogError(
                 f"{self.address} does not look like a log service",
                 found=f"{type(error).__name__}: {error}"[:120],
