@@ -11,7 +11,7 @@ import os
 import threading
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -32,7 +32,7 @@ from mythos.custody.stream import (
 )
 from mythos.errors import InputError, SealError
 
-_CHUNK_BYTES: Final = 128 << 10
+_CHUNK_BYTES: Final = 512 << 10
 """So much ciphertext is read at a time, so that it is still in the CPU's cache when it is decrypted."""
 
 
@@ -118,6 +118,28 @@ class SealedReader:
             wipe(target)
             raise
 
+    def read_segment(self, index: int, *targets: memoryview) -> None:
+        """Fill consecutive buffers with a whole segment, and leave none of its ciphertext in the page cache.
+
+        This is for a caller that keeps the plaintext, with which the ciphertext would compete for memory.
+
+        Raises:
+            SealError: the segment failed authentication; the buffers were wiped.
+        """
+        segment_bytes = self._layout.segment
+        try:
+            with self._open() as descriptor:
+                # The kernel would read ahead into the next segment, which another thread may have finished.
+                _advise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+                _advise(descriptor, index * segment_bytes, segment_bytes, os.POSIX_FADV_WILLNEED)
+
+                self._decrypt(descriptor, index, *targets)
+                _advise(descriptor, index * segment_bytes, segment_bytes, os.POSIX_FADV_DONTNEED)
+        except BaseException:
+            for target in targets:
+                wipe(target)
+            raise
+
     def _read_part(self, descriptor: int, index: int, start: int, target: memoryview) -> None:
         """Fill `target` from byte `start` of one segment."""
         scratch = self._scratch
@@ -194,6 +216,12 @@ class SealedReader:
             yield descriptor
         finally:
             os.close(descriptor)
+
+
+def _advise(descriptor: int, start: int, length: int, advice: int) -> None:
+    """Give the kernel a hint about a part of a file, and ignore a refusal."""
+    with suppress(OSError):
+        os.posix_fadvise(descriptor, start, length, advice)
 
 
 def _read_exactly(descriptor: int, position: int, buffer: memoryview) -> memoryview:
@@ -315,7 +343,7 @@ def _decrypt_segments(queue: _SegmentQueue, targets: Mapping[SealedReader, int])
             start, length = reader.file.layout.plain(index)
 
             plaintext = buffer[:length]
-            reader.read_into(start, plaintext)
+            reader.read_segment(index, plaintext)
             _write_all(targets[reader], start, plaintext)
     except BaseException:
         queue.stop()

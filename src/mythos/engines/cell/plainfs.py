@@ -13,14 +13,13 @@ import os
 import stat
 import struct
 import threading
-from collections import OrderedDict
-from collections.abc import Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+import time
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from mythos.custody.memory import allocate
 from mythos.custody.reader import SealedReader
+from mythos.engines.cell.pieces import IDLE_SECONDS, Pieces
 from mythos.errors import MythosError
 
 # The kernel's operations.
@@ -63,9 +62,6 @@ _MAX_THREADS: Final = 32
 """More threads would exceed the memory bandwidth, and each needs a few segments of buffer."""
 READ_AHEAD: Final = 4 << 20
 
-_SegmentKey = tuple[SealedReader, int]
-"""A file, and the index of one of its segments."""
-
 
 @dataclass(slots=True)
 class _Node:
@@ -73,101 +69,6 @@ class _Node:
 
     reader: SealedReader | None = None
     children: dict[bytes, int] = field(default_factory=dict[bytes, int])
-
-
-@dataclass(slots=True)
-class _Segment:
-    """One segment of a file, in plaintext.
-
-    Attributes:
-        buffer: holds the plaintext once `decrypted` is done.
-        unread_bytes: how much of it the kernel has not been sent yet.
-        decrypted: raises if the segment did not decrypt.
-        users: how many requests are using the buffer now.
-    """
-
-    buffer: memoryview
-    unread_bytes: int
-    decrypted: Future[None]
-    users: int = 0
-
-
-class _Segments:
-    """Decrypts segments on all cores, with read-ahead, in a bounded number of buffers."""
-
-    def __init__(self, segment_bytes: int, threads: int) -> None:
-        self._segment_bytes = segment_bytes
-        self._segments_ahead = threads
-        self._capacity = 16 + 4 * threads  # eight workers of a server may each read another shard
-        self._history_length = 4 * self._capacity
-        self._pool = ThreadPoolExecutor(threads)
-
-        self._lock = threading.Lock()
-        self._buffered: OrderedDict[_SegmentKey, _Segment] = OrderedDict()  # the oldest first
-        self._recently_read: OrderedDict[_SegmentKey, None] = OrderedDict()
-        self._free_buffers: list[memoryview] = []
-
-    def take(self, reader: SealedReader, index: int) -> _Segment:
-        """Return a segment, whose buffer is valid once it is `decrypted`, and until it is given back."""
-        key = (reader, index)
-        with self._lock:
-            segment = self._buffered.get(key) or self._start_decrypting(reader, index)
-            segment.users += 1
-
-            if key not in self._recently_read:
-                self._remember(key)
-                is_sequential = (reader, index - 1) in self._recently_read
-                if is_sequential:
-                    self._read_ahead(reader, index + 1)
-
-        return segment
-
-    def give_back(self, key: _SegmentKey, segment: _Segment, bytes_read: int) -> None:
-        """Reuse a buffer as soon as the kernel has all of it, while it is still in the processor's cache."""
-        with self._lock:
-            segment.users -= 1
-            segment.unread_bytes -= bytes_read
-            if segment.unread_bytes <= 0 and not segment.users:
-                self._free(key)
-
-    def _remember(self, key: _SegmentKey) -> None:
-        """Note that a segment was read, so that `take` recognises sequential reading. Drop old notes."""
-        self._recently_read[key] = None
-        if len(self._recently_read) > self._history_length:
-            self._recently_read.popitem(last=False)
-
-    def _read_ahead(self, reader: SealedReader, first_index: int) -> None:
-        """Start to decrypt the next segments of a file, except those that are buffered or were just read."""
-        end_index = min(first_index + self._segments_ahead, reader.file.layout.segments)
-        for index in range(first_index, end_index):
-            key = (reader, index)
-            if key not in self._buffered and key not in self._recently_read:
-                self._start_decrypting(reader, index)
-
-    def _start_decrypting(self, reader: SealedReader, index: int) -> _Segment:
-        """Give a segment a buffer, and have a thread decrypt it there. The caller holds the lock."""
-        if len(self._buffered) >= self._capacity:
-            self._free_oldest_idle()
-        buffer = self._free_buffers.pop() if self._free_buffers else allocate(self._segment_bytes)
-
-        start, length = reader.file.layout.plain(index)
-        decrypted = self._pool.submit(reader.read_into, start, buffer[:length])
-
-        segment = _Segment(buffer, unread_bytes=length, decrypted=decrypted)
-        self._buffered[reader, index] = segment
-        return segment
-
-    def _free_oldest_idle(self) -> None:
-        """Free the oldest buffer that is neither being filled nor being sent, if there is one."""
-        for key, segment in self._buffered.items():
-            if not segment.users and segment.decrypted.done():
-                self._free(key)
-                return
-
-    def _free(self, key: _SegmentKey) -> None:
-        """Drop a segment, and keep its buffer for the next one."""
-        segment = self._buffered.pop(key)
-        self._free_buffers.append(segment.buffer)
 
 
 class PlainFiles:
@@ -190,11 +91,16 @@ class PlainFiles:
         self._nodes = _build_tree(readers)
 
         threads = min(threads, _MAX_THREADS)
-        segment_bytes = max(reader.file.segment_bytes for reader in readers.values())
-        self._segments = _Segments(segment_bytes, threads)
+        self._pieces = Pieces(threads)
 
         for _ in range(threads):
             threading.Thread(target=self._serve, daemon=True).start()
+        threading.Thread(target=self._release_memory, daemon=True).start()
+
+    def _release_memory(self) -> None:
+        while True:
+            time.sleep(IDLE_SECONDS)
+            self._pieces.release_idle()
 
     def _serve(self) -> None:
         """Read the kernel's requests and answer them, until the file system is unmounted."""
@@ -229,7 +135,7 @@ class PlainFiles:
         else:
             self._reply(request_id, [self._answer(operation, node_id, bytes(body))])
 
-    def _reply(self, request_id: int, parts: list[bytes | memoryview], error: int = 0) -> None:
+    def _reply(self, request_id: int, parts: Sequence[bytes | memoryview], error: int = 0) -> None:
         """Send the kernel the answer to a FUSE request: these bytes, or the `errno` in `error`."""
         length = _OUT_HEADER.size + sum(map(len, parts))
         header = _OUT_HEADER.pack(length, -error, request_id)
@@ -238,32 +144,15 @@ class PlainFiles:
             os.writev(self._device, [header, *parts])
 
     def _read(self, request_id: int, reader: SealedReader, offset: int, size: int) -> None:
-        """Reply with a range of a file, straight from the buffers of the segments that cover it."""
-        layout = reader.file.layout
-        end = min(offset + size, layout.plaintext)
+        """Reply with a range of a file, straight from the buffers into which it was decrypted."""
+        end = min(offset + size, reader.file.plaintext_bytes)
         if end <= offset:
             self._reply(request_id, [])
             return
 
-        borrowed: list[tuple[int, _Segment, int]] = []
-        parts: list[bytes | memoryview] = []
-        try:
-            for index in layout.covering(offset, end):
-                segment_start, segment_length = layout.plain(index)
-                part_start = max(offset - segment_start, 0)
-                part_end = min(end - segment_start, segment_length)
-
-                segment = self._segments.take(reader, index)
-                borrowed.append((index, segment, part_end - part_start))
-
-                segment.decrypted.result()
-                parts.append(segment.buffer[part_start:part_end])
-
+        with self._pieces.borrow(reader, offset, end) as parts:
             self._reply(request_id, parts)
-            self.served += end - offset
-        finally:
-            for index, segment, bytes_read in borrowed:
-                self._segments.give_back((reader, index), segment, bytes_read)
+        self.served += end - offset
 
     def _answer(self, operation: int, node_id: int, body: bytes) -> bytes:
         """Return the reply to any operation but the reading of a file. A refusal is an `OSError`."""
