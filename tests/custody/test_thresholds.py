@@ -5,6 +5,7 @@ import random
 import re
 import shutil
 from dataclasses import replace
+from datetime import date
 from importlib.resources import files
 from itertools import pairwise
 from pathlib import Path
@@ -171,6 +172,18 @@ def test_a_rule_is_tested_with_typed_terms(estate):
     estate.install_hold("approver-b", rule=SHORT_LEASE)
     with pytest.raises(MythosError, match="before there is a request"):
         law_of(estate.party("approver-b").home)
+
+
+def test_facts_about_a_cluster_do_not_hide_the_logged_model(estate):
+    spend(estate, "3e26")
+    case = regimes.LegalCase(WITHOUT_COMPUTE | {"cluster_us": False}, read_route("US:JP:weights"))
+    owner = estate.party("owner")
+    case = model_compute.about_weights_now(owner, case, estate.weights)
+
+    outcomes = {
+        each.instrument.id: each.outcome for each in case.determine(date(2024, 6, 1), shipped()).findings
+    }
+    assert outcomes["US-EO14110-4.2"] == "applies"
 
 
 def test_facts_that_were_only_tried_out_bind_nobody(estate):

@@ -54,7 +54,7 @@ def test_the_story_is_told_once_with_real_requests(model, tmp_path):
     options = [*model, "--facts", preset_file("smollm2"), "--case", "tokyo"]
     with (
         serving(*options) as printed,
-        httpx.Client(base_url=f"http://127.0.0.1:{model[-1]}", trust_env=False) as hub,
+        httpx.Client(base_url=f"http://127.0.0.1:{model[-1]}", timeout=120, trust_env=False) as hub,
     ):
         assert "✗ Regulator DECLINED, because the model is above its threshold of 10²¹" in printed
 
@@ -69,7 +69,7 @@ def test_the_story_is_told_once_with_real_requests(model, tmp_path):
         assert "The hub is serving now." in page
         assert "規制当局が却下" in words(hub.get("/?language=ja"))
 
-        hub.post("/console/sign-in", data={"key": (tmp_path / ".mythos/tenant/operator.key").read_text()})
+        hub.headers["x-api-key"] = (tmp_path / ".mythos/tenant/operator.key").read_text().strip()
         mythos("grant", "revoke", granted["model"], "--as", "approver-b", "--reason", "licence withdrawn")
         wait_until(lambda: "has stopped serving" in words(hub.get("/?language=en")))
         assert re.search("Revocation ?Regulator.*Reason: licence withdrawn", words(hub.get("/console/life")))

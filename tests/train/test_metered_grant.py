@@ -1,6 +1,7 @@
 """What `mythos train` metered is judged and shown, through seal, request and dossier, with no number typed."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -51,10 +52,12 @@ def test_a_metered_run_is_judged_and_shown(tmp_path, monkeypatch, mark):
         assert typed("grant", "approve", "r.json", "--as", "approver-b", "--yes").exception.code == "own_rule"
 
         request("--lease", "3600")
-        shown = document("grant", "approve", "small", "--as", "approver-b", "--yes")["shown"]["compute"]
+        shown = document("grant", "approve", "r.json", "--as", "approver-b", "--yes")["shown"]["compute"]
         assert shown.startswith(f"{power(counted)} operations, metered during training")
 
         page = Path(
             document("dossier", "export", "--weights", weights, "--out", "dossier")["html"]
         ).read_text()
-        assert f"{power(counted)} operations, metered during training" in page
+        assert f"{power(counted)} operations, metered during training" in re.sub(
+            "<[^>]+>|[\u2068\u2069]", "", page
+        )

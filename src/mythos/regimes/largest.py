@@ -76,7 +76,7 @@ def with_compute(
             return adjusting(leaf, partial(larger, count(rule.counts or _OWN_TRAINING)))
         if leaf.fact in _ADDED and added is not None:
             return adjusting(leaf, partial(larger, added))
-        return leaf
+        return about_a_model(leaf)
 
     rules = tuple(with_comparisons(rule, partial(adjusted, rule)) for rule in pack.instruments)
     return replace(pack, instruments=rules)
@@ -85,6 +85,13 @@ def with_compute(
 def adjusting(leaf: _C, adjust: Callable[[Seen], Seen]) -> _C:
     """Return a comparison that passes its fact's value through `adjust`."""
     return replace(leaf, with_={**leaf.with_, ADJUST: {leaf.fact: adjust}})
+
+
+def about_a_model(leaf: Condition) -> Condition:
+    """Make a rule see the model, even if the facts describe only a cluster and state no compute."""
+    if leaf.fact != "subject_of_question":
+        return leaf
+    return adjusting(leaf, lambda stated: Seen.of("both") if stated.low == "cluster" else stated)
 
 
 def with_comparisons(rule: Instrument, change: Callable[[Condition], Condition]) -> Instrument:

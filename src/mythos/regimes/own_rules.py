@@ -15,7 +15,7 @@ from typing import Final, Self
 from mythos.regimes.conditions import stops
 from mythos.regimes.determine import Finding, Leg, determine_route
 from mythos.regimes.instrument import Condition, Counts, Instrument
-from mythos.regimes.largest import TOTALS, CountedCompute, adjusting, with_comparisons
+from mythos.regimes.largest import TOTALS, CountedCompute, about_a_model, adjusting, with_comparisons
 from mythos.regimes.pack import Pack, with_terms
 from mythos.regimes.terms import TERMS
 
@@ -77,7 +77,7 @@ class OwnRules:
             if leaf.fact in TOTALS:
                 seen = count(rule.counts).seen
                 return adjusting(leaf, lambda _stated: seen)
-            return leaf
+            return about_a_model(leaf)
 
         rules = [
             with_comparisons(rule, partial(bound, rule)) if rule.id in self.ids else rule
