@@ -21,7 +21,7 @@ from mythos.custody.approval import request_bytes
 from mythos.custody.grant import Granted, approvals_of, check
 from mythos.custody.keys import HpkePublicKey
 from mythos.custody.messages import sign_message
-from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError
+from mythos.errors import EvidenceError, InputError, MythosError, NotTrustedError, QuorumError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import VerifyKey, decode64, encode64
 from mythos.evidence.predicates import Approval, Determination, Grant, GrantRequest, Predicate, TrustRoot
@@ -29,6 +29,7 @@ from mythos.evidence.statement import Envelope
 from mythos.home import names
 from mythos.home.key_pairs import key_pairs
 from mythos.home.party import Party
+from mythos.home.stored_view import stored_record
 from mythos.operations import trust
 from mythos.units import Digest, Instant
 
@@ -305,6 +306,8 @@ def root_file(party: Party, target: str) -> Path:
 
     try:
         record = party.follower().update()
+    except (NotTrustedError, QuorumError):
+        record = stored_record(party)  # the draft may replace the very key that the checkpoint lacks
     except MythosError as error:
         if error.code == "not_witnessed":
             error.advice = "Until then, ask its sender for the signed file, and name that file instead."

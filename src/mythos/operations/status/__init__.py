@@ -25,7 +25,6 @@ from mythos._base import strict_json
 from mythos._base.databases import disk_is_full
 from mythos.custody import Follower, Record
 from mythos.errors import EvidenceError, HomeError, MythosError, NotTrustedError, QuorumError
-from mythos.evidence.addresses import Addresses
 from mythos.evidence.clock import span
 from mythos.evidence.mirror import Mirror, Mirrored
 from mythos.home.expiry import expiring_files
@@ -35,10 +34,10 @@ from mythos.home.party import Party, follower
 from mythos.home.peers import Peers, find_peers
 from mythos.home.services import ServiceStart, last_starts
 from mythos.home.settings import HomeSettings, read_settings
-from mythos.operations import trust
-from mythos.operations.status import audits, duties, own_rules, own_services, services
+from mythos.operations.status import audits, duties, identity, own_rules, own_services, services
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey, last_read
+from mythos.operations.trust_history import RootHistory, read_history
 from mythos.units import Bytes, Instant
 
 _LOW_DISK: Final = 1 << 30
@@ -80,19 +79,20 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
 
         known = record or (last_read(home, peers.parties, log) if view else None)
         peers = find_peers(home)  # reading the log may have brought new addresses
-        survey = Survey(home, peers, starts, folder, hub_start, log, known, Instant.now())
+        newest = _newest_roots(home, log) if view and _is_stuck(log_status, record, peers) else None
+        survey = Survey(home, peers, starts, folder, hub_start, log, known, Instant.now(), newest)
 
         if hub_start or settings.grant or "hub" in report.running:
             from mythos.operations.status.hub import examine_hub
 
             examine_hub(report, survey, settings, view if record else None, party, hub)
 
+    identity.examine_policy(report, survey, is_distrusted=is_log_reachable and not (record or is_new))
     services.examine(report, survey, log_status)
-    if record and not isinstance(
-        log_status, MythosError
-    ):  # otherwise the services fail for a reason that has a warning of its own
+
+    # Otherwise the services fail for a reason that has a warning of its own.
+    if record and is_log_reachable:
         own_services.report_self_checks(report, survey)
-        _examine_unwitnessed_root(report, survey, log_status)
 
     duties.examine(report, survey, is_log_reachable=is_log_reachable)
     own_rules.examine(report, survey, is_log_reachable=is_log_reachable)
@@ -162,13 +162,8 @@ def _read_log(report: Status, view: Follower | None, *, is_reachable: bool) -> R
     """Read the log, or its files. A log that does not answer has a warning of its own."""
     try:
         return view.update() if view else None
-    except (NotTrustedError, QuorumError) as error:
-        report.warn(
-            f"the log's checkpoint does not satisfy this home's trust policy ({error.message}), as after a "
-            "key of the log or of a witness was replaced. Bring the policy up to date: mythos trust policy",
-            code="policy_outdated",
-        )
-        return None
+    except (NotTrustedError, QuorumError):
+        return None  # `identity.examine_policy` finds out who must act
     except MythosError as error:
         if is_reachable or isinstance(error, EvidenceError):
             report.warn(
@@ -177,23 +172,26 @@ def _read_log(report: Status, view: Follower | None, *, is_reachable: bool) -> R
         return None
 
 
-def _examine_unwitnessed_root(report: Status, survey: Survey, log_status: dict[str, Any]) -> None:
-    """Warn a witness that the log now asks at another address, by a trust root that waits for that witness.
+def _is_stuck(log_status: dict[str, Any] | MythosError, record: Record | None, peers: Peers) -> bool:
+    """Whether the log answers, but this home will not learn its newest entries by waiting."""
+    if isinstance(log_status, MythosError):
+        return False
+    if record is None:
+        return True
 
-    A home learns addresses from witnessed trust roots, so it would never learn this one.
-    """
-    own = [service.address for service in survey.peers.own if service.kind == "witness"]
-    is_waiting = log_status["witnessed"] < log_status["acknowledged"]
-    if not is_waiting or all(address in log_status["witnesses"] for address in own):
-        return
+    asked = log_status["witnesses"]
+    is_failing = any(witness["problem"] for witness in asked.values())
+    is_passed_over = any(service.kind == "witness" and service.address not in asked for service in peers.own)
+    return log_status["witnessed"] < log_status["acknowledged"] and (is_failing or is_passed_over)
 
-    with contextlib.suppress(MythosError), Party(survey.home, "owner", survey.log) as reader:
-        if Addresses.of(trust.trust_in_force(reader)).services != survey.peers.services:
-            report.warn(
-                "the log has a new trust root, which moves this machine's witness and is not witnessed yet. "
-                "Take its addresses: mythos trust policy",
-                code="policy_outdated",
-            )
+
+def _newest_roots(home: Home, log: str) -> RootHistory | None:
+    """Read the log's trust roots, witnessed or not. Each is verified by the one before it."""
+    with contextlib.suppress(MythosError), Party(home, "owner", log) as reader:  # it signs nothing
+        history = read_history(reader)
+        return history if history.trust else None
+
+    return None
 
 
 def _examine_backup(report: Status, survey: Survey) -> None:

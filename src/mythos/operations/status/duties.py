@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+from dataclasses import replace
 from typing import Final
 
 from mythos.custody import Granted, Record, Refused, request_digest
@@ -55,7 +56,7 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
     waiting = _read_inbox(survey, record) if is_log_reachable else inbox.Inbox(record)
     _examine_requests(report, survey, waiting)
     drafts.examine(report, survey, waiting)
-    identity.examine_keys(report, survey, record, drafts.drafts_in(waiting).values())
+    identity.examine_keys(report, survey, drafts.drafts_in(waiting).values())
 
     if record.trust and _signs_trust_roots(survey, record):
         for weakness in weaknesses(record.trust):
@@ -63,6 +64,10 @@ def examine(report: Status, survey: Survey, *, is_log_reachable: bool) -> None:
 
 
 def _read_inbox(survey: Survey, record: Record) -> inbox.Inbox:
+    if survey.newest:  # a draft follows the newest root, which may be the very one that cannot be witnessed
+        root, trust = survey.newest.current()
+        record = replace(record, root=root, trust=trust)
+
     with contextlib.suppress(MythosError), Party(survey.home, "owner", survey.log) as reader:  # signs nothing
         return inbox.read(reader, record)
 

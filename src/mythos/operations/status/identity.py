@@ -7,32 +7,31 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
-from mythos.custody import Record
 from mythos.errors import MythosError
-from mythos.evidence.addresses import Service
+from mythos.evidence.addresses import Addresses, Service
 from mythos.evidence.note import VerifyKey, decode64
 from mythos.evidence.recovery import RECOVERY
 from mythos.evidence.stores import is_signing_key, read_key
 from mythos.evidence.trust import Trust
 from mythos.home import certificates
 from mythos.home.keys import former_key_files
+from mythos.home.party import policy_of
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 
 
-def examine_keys(report: Status, survey: Survey, record: Record, drafts: Iterable[Trust]) -> None:
+def examine_keys(report: Status, survey: Survey, drafts: Iterable[Trust]) -> None:
     """Warn of each key whose name the trust root lists with another key.
 
     Args:
         report: gets the warnings.
         survey: the home.
-        record: the log.
         drafts: the trust roots that wait for signatures.
     """
-    if record.trust is None:
+    if not survey.trusts:
         return
 
-    listed = _keys_of(record.trust)
+    listed = _keys_of(survey.trusts[-1])
     listed_names = {key.name for key in listed}
     drafted = {key for draft in drafts for key in _keys_of(draft)}
 
@@ -44,7 +43,7 @@ def examine_keys(report: Status, survey: Survey, record: Record, drafts: Iterabl
         if newest in drafted:
             remedy = "A trust root with the new key waits for another organisation's signature."
         else:
-            remedy = _replacement(path, newest, record, needs_recovery_key=not still_works)
+            remedy = _replacement(path, newest, survey.trusts, is_lost=not still_works)
 
         if not still_works:
             report.warn(
@@ -77,22 +76,50 @@ def _held_keys(survey: Survey) -> dict[Path, list[VerifyKey]]:
     return held
 
 
-def _replacement(path: Path, key: VerifyKey, record: Record, *, needs_recovery_key: bool) -> str:
+def _replacement(path: Path, key: VerifyKey, trusts: list[Trust], *, is_lost: bool) -> str:
     """Say how to bring a key into the trust root. One that has been replaced before never comes back."""
     party = path.parents[1].name
-    draft = f"root-{record.trusts[-1][1].version + 1}"
+    draft = f"root-{trusts[-1].version + 1}"
     signer = "" if party.endswith("witness") else f" --as {party}"
 
     commands = [
         f"mythos trust rotate {path.stem} --out {draft}.json",
         f"mythos trust sign {draft}.json{signer} --out {draft}.dsse",
     ]
-    if any(key in _keys_of(trust) for _, trust in record.trusts):
+    if any(key in _keys_of(trust) for trust in trusts):
         commands.insert(0, f"mythos keys rotate --as {party} --name {path.stem}")
 
-    if needs_recovery_key and signer:
+    if is_lost and path.with_name(f"{party}{RECOVERY}.pub").exists():
         return f"Copy the recovery key back into {path.parent}, and run: {' && '.join(commands)}"
     return f"Run: {' && '.join(commands)}"
+
+
+def examine_policy(report: Status, survey: Survey, *, is_distrusted: bool) -> None:
+    """Warn if the trust policy keeps this home from reading the log, or its witness from cosigning it.
+
+    A home learns from witnessed trust roots, so it never learns one that cannot be witnessed until it has.
+    """
+    if survey.newest and _is_outdated(survey, survey.trusts[-1]):
+        report.warn(
+            "the log's newest trust root has a key or an address that this home's trust policy lacks. "
+            "Bring the policy up to date: mythos trust policy",
+            code="policy_outdated",
+        )
+    elif is_distrusted and survey.home.policy.exists() and "log_unreadable" not in report.warning_codes:
+        report.warn(
+            "the log's checkpoint lacks the signatures that the trust root demands, so the state of the "
+            f"grants is unknown. {survey.without_checkpoints()} Tell the log's operator.",
+            code="log_unreadable",
+        )
+
+
+def _is_outdated(survey: Survey, newest: Trust) -> bool:
+    policy = policy_of(survey.home)
+    if newest.log not in policy.logs or not set(newest.witnesses) <= set(policy.witnesses.values()):
+        return True
+
+    listed = Addresses.of(newest).services
+    return any(service.kind == "witness" and service not in listed for service in survey.peers.own)
 
 
 def examine_certificate(report: Status, survey: Survey) -> None:

@@ -101,7 +101,9 @@ def _socket_of(address: str) -> tuple[str, int | None]:
 
 
 def _warn_of_witness(report: Status, survey: Survey, service: Service, problem: str) -> None:
-    if _has_newer_key(survey, service.name):
+    if {"policy_outdated", "issuer_not_listed", "name_not_certified"} & set(report.warning_codes):
+        remedy = "Another warning here says why."
+    elif _has_newer_key(survey, service.name):
         remedy = f"Its key was replaced after its start. {_restart(survey, service.name)}"
     else:
         remedy = _make_reachable(service)

@@ -15,10 +15,12 @@ from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.evidence.clock import span
 from mythos.evidence.predicates.trust import TrustedKey
+from mythos.evidence.trust import Trust
 from mythos.home.layout import Home
 from mythos.home.party import follower
 from mythos.home.peers import Peers
 from mythos.home.services import ServiceStart
+from mythos.operations.trust_history import RootHistory
 from mythos.units import Instant
 
 
@@ -32,6 +34,7 @@ class Survey:
         hub_start: how that hub was last started; empty if it never was.
         log: the log's address.
         record: the log as it was just read, or as it was read last; None if it never was.
+        newest: the log's trust roots, if `record` may lack some because they cannot be witnessed or read.
     """
 
     home: Home
@@ -42,6 +45,7 @@ class Survey:
     log: str
     record: Record | None
     now: Instant
+    newest: RootHistory | None = None
 
     @cached_property
     def grants(self) -> list[Granted]:
@@ -52,6 +56,13 @@ class Survey:
     def keys(self) -> Mapping[str, TrustedKey]:
         """The keys that the trust root lists, by their IDs."""
         return self.record.keys if self.record else {}
+
+    @cached_property
+    def trusts(self) -> list[Trust]:
+        """All trust roots that are known here, the newest last."""
+        if self.newest:
+            return [Trust.parse(root.to_dict()) for root in self.newest.roots]
+        return [trust for _, trust in self.record.trusts] if self.record else []
 
     @property
     def keeps_log(self) -> bool:
