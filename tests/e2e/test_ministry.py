@@ -114,13 +114,17 @@ def approve_and_revoke(deployment, browser):
         browser.until(f"!!document.querySelector({selector!r})")
         browser.evaluate(f"document.querySelector({selector!r}).click()")
 
+    def open_first_page():
+        browser.visit("about:blank")
+        browser.call("Page.navigate", url="https://localhost/")  # the console leads on to its secret path
+
     password = base64.b64encode(f"{OFFICIAL}:secret".encode()).decode()
     headers = {"Authorization": f"Basic {password}", "Remote-User": "minister"}
     browser.call("Network.setExtraHTTPHeaders", headers=headers)
 
     deployment.type("developer", "mythos grant request --replaces my-model")
     deployment.type("developer", "mythos grant approve my-model")
-    browser.visit("https://localhost/")
+    open_first_page()
     sees(OFFICIAL)
     click('a[href*="request/"]')
     click("#approve")
@@ -131,7 +135,7 @@ def approve_and_revoke(deployment, browser):
     deployment.type("hub", "systemctl restart mythos@hub", "root")
     assert deployment.ask() == 200
 
-    browser.visit("https://localhost/")
+    open_first_page()
     click('a[href*="grant/"]')
     sees("In force until")
     browser.evaluate("document.getElementById('reason-revoke').value = 'the licence has ended'")
