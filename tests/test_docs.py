@@ -161,3 +161,12 @@ def test_the_page_about_installing_has_every_extra() -> None:
     extras = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
     text = (ROOT / "docs" / "start" / "install.md").read_text(encoding="utf-8")
     assert set(re.findall(r"^\| `(\w+)` \|", text, re.MULTILINE)) == extras.keys() - {"test"}
+
+
+def test_the_front_pages_show_the_same_output_of_real_steps() -> None:
+    pages = [ROOT / "README.md", ROOT / "README.ja.md", ROOT / "docs" / "index.md"]
+    shown = [re.findall(r"^[✓✗] .+", page.read_text(encoding="utf-8"), re.MULTILINE) for page in pages]
+    assert shown[0] == shown[1] == shown[2] != []
+
+    for number, title in re.findall(r"^✓ +(\d+) (.{18})", "\n".join(shown[0]), re.MULTILINE):
+        assert title.strip() == STEPS[int(number) - 1]
