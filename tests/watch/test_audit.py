@@ -132,6 +132,7 @@ def test_no_changed_byte_of_a_transcript_opens(place, flip):
 
 def test_a_receipt_that_is_logged_twice_is_found():
     transcript, [logged] = read_transcript(*opening(), 0), history_of(batch(1)).batches
+    transcript = replace(transcript, response=b"")
     checker = SimpleNamespace(check=lambda *_: CheckedAnswer())
     results = recheck([(logged, 0), (logged, 1)], lambda *_: transcript, checker)
     assert [bool(one.checked.problem) for one in results] == [False, True]

@@ -1,4 +1,4 @@
-"""Find out whether a stock server can pass tools to its model, and whether that model reasons.
+"""Find out whether a stock server can pass tools and late system turns to its model, and whether it reasons.
 
 A server accepts `tools` and `thinking` even where the model's chat template ignores them. So a few short
 requests show which of them change the length of the prompt, and what comes back.
@@ -10,9 +10,10 @@ import contextlib
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from mythos.engines.frames import Abilities, Body, Piece, pieces_of
+from mythos.engines.frames import Abilities, Body, Message, Piece, pieces_of
 from mythos.engines.openai_client import OpenAIClient
 from mythos.engines.reasoning import has_markers
+from mythos.engines.templates import LATE_SYSTEM_ROLES
 
 QUESTION: Final = "What is 17 times 23?"
 _TOOL: Final = {
@@ -75,7 +76,37 @@ async def find_abilities(
     reasons = _offers_reasoning(thinking_on, has_switch=has_switch, reasoning_parser=reasoning_parser)
     client.mute_reasoning = has_switch and not reasons
 
-    return replace(assumed, tools=takes_tools, reasoning=reasons)
+    return replace(
+        assumed, tools=takes_tools, reasoning=reasons, late_system=await _takes_late_system(client)
+    )
+
+
+async def _takes_late_system(client: OpenAIClient) -> bool:
+    """Tell whether the chat template renders late system turns, and where they stand.
+
+    Each turn of one conversation is changed in turn. A later turn must then change the prompt at a later
+    place. A server that does not show its prompts gets no late system turn.
+    """
+
+    async def tokens_with_change_in(changed: int | None) -> list[int] | None:
+        texts = ["Yes." if number == changed else "No." for number in range(len(LATE_SYSTEM_ROLES))]
+        messages: list[Message] = [
+            {"role": role, "content": text} for role, text in zip(LATE_SYSTEM_ROLES, texts, strict=True)
+        ]
+        return await client.prompt_tokens({"messages": messages})
+
+    unchanged = await tokens_with_change_in(None)
+    if unchanged is None:
+        return False
+
+    last_place = -1
+    for number in range(len(LATE_SYSTEM_ROLES)):
+        pairs = zip(await tokens_with_change_in(number) or (), unchanged, strict=False)
+        place = next((place for place, (token, other) in enumerate(pairs) if token != other), -1)
+        if place <= last_place:
+            return False
+        last_place = place
+    return True
 
 
 def _offers_reasoning(thinking_on: _Reply, *, has_switch: bool, reasoning_parser: bool | None) -> bool:

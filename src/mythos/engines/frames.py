@@ -59,6 +59,8 @@ class Abilities:
         documents: `content` may hold `file` parts with a PDF.
         request_bytes: the largest request that it takes.
         context: the context window in tokens, for prompt and answer together, if known.
+        late_system: its chat template leaves a system turn where it stands, also after other turns.
+            Otherwise the front sends such a turn as marked text of the user.
     """
 
     tools: bool = False
@@ -69,6 +71,7 @@ class Abilities:
     documents: bool = False
     request_bytes: int = 4 << 20
     context: int | None = None
+    late_system: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -138,7 +138,9 @@ class Llama:
                 llama._seeded = options.seeded
 
         can_reason = llama._template.reasons and llama._sampler is not None
-        llama.abilities = Abilities(reasoning=can_reason, context=options.context)
+        llama.abilities = Abilities(
+            reasoning=can_reason, context=options.context, late_system=llama._template.takes_late_system
+        )
         return llama
 
     @staticmethod

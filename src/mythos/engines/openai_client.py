@@ -47,9 +47,9 @@ class _Rendered(msgspec.Struct):
 
 
 class _PromptSize(NamedTuple):
-    """The tokens of a prompt, and those of the model's context if the server states them."""
+    """The tokens of a prompt, and the size of the model's context if the server states it."""
 
-    tokens: int
+    tokens: list[int]
     context: int | None
 
 
@@ -122,6 +122,11 @@ class OpenAIClient:
             cache=round(min(1.0, sum(cache) / len(cache)), 2) if cache else None,
         )
 
+    async def prompt_tokens(self, body: Body) -> list[int] | None:
+        """Return the tokens of a chat's prompt; None if the server refuses it, or does not show them."""
+        size = await self._prompt_size(self._request("chat", body))
+        return None if size is None else size.tokens
+
     def _request(self, api: str, body: Body) -> Json:
         """Translate a checked request into the JSON that this vendor's server takes."""
         if self.mute_reasoning and api != "text":  # the switch is the chat template's, and a text has none
@@ -190,7 +195,7 @@ class OpenAIClient:
         size = await self._prompt_size(request)
         if size is None:
             return None
-        return {"kind": "done", "finish": "stop", "promptTokens": size.tokens, "completionTokens": 0}
+        return {"kind": "done", "finish": "stop", "promptTokens": len(size.tokens), "completionTokens": 0}
 
     async def _within_context(self, request: Json) -> Json | None:
         """Lower `max_tokens` to what the context has left, as other engines do; None if that is no help."""
@@ -201,7 +206,7 @@ class OpenAIClient:
         if size is None or size.context is None:
             return None
 
-        tokens_left = size.context - size.tokens
+        tokens_left = size.context - len(size.tokens)
         fits_already = "max_tokens" in request and request["max_tokens"] <= tokens_left
         if tokens_left <= 0 or fits_already:
             return None
@@ -217,7 +222,7 @@ class OpenAIClient:
             has_media = any(isinstance(turn.get("content"), list) for turn in request.get("messages", ()))
             if self._vendor == "llamacpp" and not has_media:
                 tokens = await self._llama_prompt(request)
-                return _PromptSize(len(tokens), context=None)
+                return _PromptSize(tokens, context=None)
         return None
 
     async def _vllm_prompt_size(self, request: Json) -> _PromptSize:
@@ -229,7 +234,7 @@ class OpenAIClient:
 
         reply = await self._ask_root("/tokenize", query, _Tokenized)
         tokens: list[int] = request["prompt"] if is_tokenized else reply.tokens
-        return _PromptSize(len(tokens), reply.max_model_len)
+        return _PromptSize(tokens, reply.max_model_len)
 
     async def _llama_prompt(self, request: Json) -> list[int]:
         """Ask llama-server for the tokens of a request's prompt."""

@@ -40,8 +40,8 @@ _PASSED_FIELDS: Final = frozenset({
 _SALTED: Final = frozenset({"vllm", "sglang"})
 TEMPLATED: Final = _SALTED | {"llamacpp"}
 """The servers that render the model's own chat template, and so drop whatever that template ignores."""
-_OPENAI: Final = frozenset({"openai", "openai-internal", "system"})
-_NO_TEMPLATE: Final = _OPENAI | {"google"}
+OPENAI: Final = frozenset({"openai", "openai-internal", "system"})
+_NO_TEMPLATE: Final = OPENAI | {"google"}
 _PROCESS_SALT_KEY: Final = secrets.token_bytes(32)
 """The default key for cache salts. It suffices for a server that ends with this process, as a cell's does."""
 _MAX_LINE_BYTES: Final = 16 << 20  # some servers send a whole call in one event
@@ -124,7 +124,7 @@ def request_body(api: str, body: Body, model: str, vendor: str, salt_key: bytes 
 
 def _respell_sampling(request: Json, api: str, vendor: str) -> None:
     """Change the sampling fields from llama.cpp's spelling, which frames use, to the vendor's."""
-    if vendor in _OPENAI and api != "text" and "max_tokens" in request:
+    if vendor in OPENAI and api != "text" and "max_tokens" in request:
         request["max_completion_tokens"] = request.pop("max_tokens")
 
     if "logit_bias" in request:

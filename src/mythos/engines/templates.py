@@ -10,7 +10,7 @@ import importlib
 import json
 import re
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime
 from itertools import product
 from pathlib import Path
@@ -38,6 +38,9 @@ _EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")
 _REASONING_NAMES: Final = ("reasoning_content", "reasoning", "thinking")
 """The keys under which templates look for the reasoning of an earlier turn."""
 
+LATE_SYSTEM_ROLES: Final = ("system", "user", "system", "assistant", "system", "user", "system")
+"""A conversation that has a system turn in each kind of place."""
+
 _NO_TOOLS: Final[dict[str, None]] = {"tools": None, "documents": None}
 _TOOL_RESULT: Final = "<tool_response>"
 _SAMPLE_TEXT: Final = "Zq7 sample"  # no template contains it, so a rendering that does has kept the message
@@ -62,6 +65,7 @@ class ChatTemplate:
         reasons: whether a request can ask for reasoning.
         always_reasons: whether the prompt opens the reasoning even when none is asked for.
         dated: whether the prompt can depend on the clock.
+        takes_late_system: whether a system turn after other turns is rendered, and where it stands.
 
     Raises:
         WeightsError: the template does not compile.
@@ -91,12 +95,19 @@ class ChatTemplate:
         question = _SAMPLE_TURN | {"content": "Hi"}
         with_system = self._try([system_turn, question])
         self._takes_system = _SAMPLE_TEXT in with_system
+        self.takes_late_system = self._takes_system and self._keeps_order(LATE_SYSTEM_ROLES)
 
         plain_prompt = self._try([_SAMPLE_TURN])
         has_switch = self._try([_SAMPLE_TURN], thinking=True) != plain_prompt
         has_efforts = bool(self._efforts) and self._markers.closing in source
         self.always_reasons = self._state_after(plain_prompt) == "reasoning"
         self.reasons = has_switch or self.always_reasons or has_channels or has_efforts
+
+    def _keeps_order(self, roles: Sequence[str]) -> bool:
+        """Tell whether a conversation of these roles is rendered whole, and in its order."""
+        texts = [f"{_SAMPLE_TEXT} {number}" for number in range(len(roles))]
+        prompt = self._try([{"role": role, "content": text} for role, text in zip(roles, texts, strict=True)])
+        return re.findall(rf"{_SAMPLE_TEXT} \d", prompt) == texts
 
     def _find_input_form(self) -> None:
         """Settle on the first form of input whose text the template keeps, or else on that of Transformers.
@@ -193,7 +204,8 @@ class ChatTemplate:
         # A tool's result comes as a user's turn. The templates of GLM and DeepSeek would take it for a new
         # question, and drop the reasoning that led to the call. So they are told to keep all reasoning, and
         # that of earlier questions is dropped here.
-        if messages[-1]["content"].startswith(_TOOL_RESULT):
+        spoken = [turn["content"] for turn in messages if turn["role"] != "system"]
+        if spoken and spoken[-1].startswith(_TOOL_RESULT):
             messages = _reasoning_of_last_task(messages)
             variables["clear_thinking"] = False
             variables["drop_thinking"] = False

@@ -38,6 +38,7 @@ _EARLIER_RELEASE: Final = (
 )
 _ESCAPES_ONLY_FLAGGED: Final = re.compile(r"mythos 0\.[1-4]\.")
 """The builds that let a message keep those turn markers that the tokenizer does not flag as special."""
+_BEFORE_0_6: Final = re.compile(r"mythos 0\.[1-5]\.")
 _COUNTER_BITS: Final = 5 * 32
 """The token counts and the finish reason of a choice that is not re-checked."""
 
@@ -108,6 +109,7 @@ class _Fitting(Record):
     OPEN: ClassVar[bool] = True
 
     fitted: tuple[str, ...] | None = None
+    build: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +164,7 @@ class Checker:
         if not len(ids) == len(sampler.choices) <= 1 + len(request.more):
             raise MalformedError("another number of choices")
         earlier = sampler.name == FIRST_CONTRACT
-        if _fitted(transcript) != (None if earlier else ("reasoning",) * self.reference.template.reasons):
+        if _fitted(transcript) not in ([None] if earlier else self._possible_fittings()):
             raise FailedCheckError("changed-model", "the request was fitted to another engine's abilities")
         if earlier and self.reference.template.dated and "messages" in request.body:
             raise FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
@@ -178,6 +180,12 @@ class Checker:
         return CheckedAnswer(
             pooled([replay.scores for replay in replays]), bits, skipped=None if replays else EMPTY
         )
+
+    def _possible_fittings(self) -> list[tuple[str, ...]]:
+        """List what `fitted` may be for this model. It names `late_system` only if there is such a turn."""
+        template = self.reference.template
+        usual = ("reasoning",) if template.reasons else ()
+        return [usual, (*usual, "late_system")] if template.takes_late_system else [usual]
 
     def _escaped_differently(self, facts: _Facts, request: Request) -> bool:
         """Tell whether the hub's release may have left a word in the prompt that this one would escape."""
@@ -302,9 +310,15 @@ def _fitted(transcript: Transcript) -> tuple[str, ...] | None:
     return _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).fitted
 
 
+def is_before_0_6(transcript: Transcript) -> bool:
+    """Tell whether a receipt names one of the releases 0.1 to 0.5 as its maker."""
+    build = _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).build
+    return _BEFORE_0_6.match(build or "") is not None
+
+
 def request_of(transcript: Transcript) -> Request:
     """The request as the hub read it; raises `MalformedError` if no hub would have."""
     try:
-        return reread(transcript.id, transcript.request, _fitted(transcript))
+        return reread(transcript.id, transcript.request, _fitted(transcript), before_0_6=is_before_0_6(transcript))
     except ApiError:
         raise MalformedError("not a request that a hub answers") from None

@@ -24,6 +24,7 @@ from mythos.watch.claims import ClaimChecker
 from mythos.watch.history import History, Logged
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled
+from mythos.watch.responses import response_problem
 
 Batch = Logged[ReceiptBatch]
 
@@ -192,6 +193,8 @@ def recheck(
             checked = CheckedAnswer(problem=("missing-transcript", "the same receipt is logged twice"))
         elif checked.problem == ("incomplete", NOT_SEEDED) and first_key and batch.from_ <= first_key:
             checked = replace(checked, problem=None, skipped="before the first seed key")
+        if not checked.problem or checked.problem[0] == "incomplete":  # which raises no alarm
+            checked = replace(checked, problem=response_problem(transcript) or checked.problem)
         seen.add(transcript.id)
         yield Result(logged, place, len(transcript.answer), checked)
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import gzip
+import io
 import re
+import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from mythos._base import strict_json
 from mythos._base.http import MAX_ANSWER, Peer, Reply
@@ -15,10 +19,14 @@ from mythos.evidence.merkle import leaf_hash, verify_inclusion
 from mythos.evidence.note import SigningKey, decode64, encode64
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.evidence.predicates.codec import Record
+from mythos.evidence.receipt import RESPONSE
 from mythos.evidence.statement import commit
 from mythos.hub.http.audit import DOMAIN, OPENED, PATH, SIGNATURE, AuditRequest, ReceiptOpening
 from mythos.hub.storage.receipts import CLOSED
 from mythos.units import Digest, Instant
+
+_MAX_RESPONSE: Final = 512 << 20
+"""Bytes of a response, which is about what a stream of two million tokens takes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +40,7 @@ class Transcript:
     engine: bytes
     tenant: str = ""  # a pseudonym; the receipt does not prove it
     closed: bytes = b""  # auditor-only data; `answers.screen` checks it against its digest in `engine`
+    response: bytes | None = None  # as the hub sent it; None if the hub does not open it
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +60,8 @@ def read_transcript(data: bytes, batch: ReceiptBatch, place: int) -> Transcript:
     verify_inclusion(leaf_hash(encoded), place, batch.count, path, bytes.fromhex(batch.root.hex))
     leaf = _Leaf.from_dict(parse_canonical(encoded))
     values = {label: decode64(opened.data.get(label, "")) for label in OPENED}
+    if RESPONSE in opened.data:
+        values[RESPONSE] = _decompress(decode64(opened.data[RESPONSE]))
     for label, value in values.items():
         if Digest(commit(decode64(opened.salts.get(label, "")), label, value)) != leaf.commitments.get(label):
             raise NotIncludedError(f"the {label} is not the one that the receipt commits to")
@@ -58,6 +69,18 @@ def read_transcript(data: bytes, batch: ReceiptBatch, place: int) -> Transcript:
         raise InputError("the tenant's pseudonym is malformed")
     closed = decode64(opened.data.get(CLOSED, ""))
     return Transcript(leaf.id, **values, tenant=opened.tenant, closed=closed)
+
+
+def _decompress(compressed: bytes) -> bytes:
+    try:
+        with gzip.GzipFile(fileobj=io.BytesIO(compressed)) as file:
+            response = file.read(_MAX_RESPONSE + 1)
+    except (OSError, EOFError, zlib.error):
+        raise InputError("the response is not compressed with gzip") from None
+
+    if len(response) > _MAX_RESPONSE:
+        raise InputError("the response is too large", expected=f"at most {_MAX_RESPONSE} bytes")
+    return response
 
 
 @dataclass(frozen=True, slots=True)

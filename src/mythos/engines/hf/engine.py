@@ -64,7 +64,10 @@ class TransformersEngine:
         # Only attention layers are sure to give the same result when a prompt comes in parts.
         self._batch = options.batch if _has_only_attention(model, config) else self._context
 
-        self.abilities = Abilities(reasoning=self.vocabulary.template.reasons, context=self._context)
+        template = self.vocabulary.template
+        self.abilities = Abilities(
+            reasoning=template.reasons, context=self._context, late_system=template.takes_late_system
+        )
 
     @classmethod
     def start(cls, checkpoint: SealedCheckpoint, options: LoadOptions) -> Self:

@@ -19,7 +19,7 @@ from mythos.engines import Ended
 from mythos.engines.abilities import find_abilities
 from mythos.engines.frames import Abilities, EngineLoad, FailedFrame
 from mythos.engines.openai_client import OpenAIClient
-from mythos.engines.openai_wire import TEMPLATED
+from mythos.engines.openai_wire import OPENAI, TEMPLATED
 from mythos.errors import InputError, NetworkError
 from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.lifecycle import Serving
@@ -164,6 +164,7 @@ class RemoteEngine(OpenAIClient):
             documents=True,
             request_bytes=_MAX_REQUEST_BYTES,
             context=context,
+            late_system=self._vendor in OPENAI,
         )
         self._examined = self._vendor not in TEMPLATED
         self._examining = asyncio.Lock()

@@ -28,6 +28,7 @@ from mythos.evidence.canonical_json import canonical, parse_canonical
 from mythos.evidence.note import SigningKey, VerifyKey, decode64, encode64
 from mythos.evidence.predicates import Audit
 from mythos.evidence.predicates.codec import Record
+from mythos.evidence.receipt import RESPONSE
 from mythos.evidence.stores import secret_of
 from mythos.hub.backends.seeds import SeedKeys
 from mythos.hub.protocol.errors import Problem
@@ -40,7 +41,8 @@ DOMAIN: Final = b"mythos-audit-v1\0"
 """The domain separator: prefixed to signed requests, and used as the HPKE info of a transcript."""
 
 OPENED: Final = ("request", "answer", "weights", "engine")
-"""The parts of a receipt that an auditor sees. The decision, which names the caller, is not revealed."""
+"""The parts of a receipt that an auditor sees, beside the response, which travels in gzip. The decision,
+which names the caller, is not revealed."""
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _MAX_BODY: Final = 60_000
@@ -164,8 +166,8 @@ class AuditRoute:
         opened = ReceiptOpening(
             encode64(leaf),
             tuple(map(encode64, path)),
-            {label: encode64(salts[label]) for label in OPENED},
-            {label: encode64(data[label]) for label in (*OPENED, CLOSED) if label in data},
+            {label: encode64(salts[label]) for label in (*OPENED, RESPONSE) if label in salts},
+            {label: encode64(data[label]) for label in (*OPENED, RESPONSE, CLOSED) if label in data},
             pseudonym(self._hub, strict_json.loads(data["decision"])["principals"][1])
             if request.tenant
             else "",

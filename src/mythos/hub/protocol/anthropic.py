@@ -9,7 +9,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal
 
-from mythos._base import strict_json
 from mythos.hub.protocol.conversation import (
     ROLES,
     Block,
@@ -23,7 +22,7 @@ from mythos.hub.protocol.conversation import (
     file_of,
     image_of,
 )
-from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
+from mythos.hub.protocol.errors import Problem, invalid, unsupported
 from mythos.hub.protocol.fields import (
     Json,
     ParseContext,
@@ -33,7 +32,6 @@ from mythos.hub.protocol.fields import (
     object_of,
     one_of,
     options,
-    schema,
     serialised,
     switch,
     text,
@@ -50,7 +48,7 @@ from mythos.hub.protocol.sampling import (
     stop_sequences,
     thinking,
 )
-from mythos.hub.protocol.tools import Tools
+from mythos.hub.protocol.tools import Tools, parse_arguments
 
 _KINDS: Final = {
     400: "invalid_request_error",
@@ -257,10 +255,10 @@ def _block(block: Passage | Call) -> Json:
 
 def input_of(call: Call) -> Json:
     """Parse a call's arguments. Broken ones stay visible, or the client would run the tool with none."""
-    try:
-        return schema(strict_json.loads(call.arguments or "{}", duplicates=True), "input")
-    except (ValueError, ApiError):
-        return {} if call.cut else {"INVALID_JSON": call.arguments}
+    arguments = parse_arguments(call.arguments)
+    if arguments is not None:
+        return arguments
+    return {} if call.cut else {"INVALID_JSON": call.arguments}
 
 
 @dataclass(slots=True)

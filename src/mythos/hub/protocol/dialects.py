@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from mythos.engines.frames import Abilities
 from mythos.hub.protocol import anthropic
@@ -22,7 +22,7 @@ from mythos.hub.protocol.openai_responses import ResponsesWriter, read_response
 from mythos.hub.protocol.questions import read_ask
 from mythos.units import Digest
 
-_SWITCHES: Final = ("tools", "reasoning", "images", "documents")
+_SWITCHES: Final = ("tools", "reasoning", "images", "documents", "late_system")
 _PINGS: Final = ('event: ping\ndata: {"type":"ping"}\n\n', 'event: ping\ndata: {"type": "ping"}\n\n')
 """The keep-alive of the Messages API, as a hub writes it and as Anthropic does."""
 
@@ -111,10 +111,13 @@ def fitted_to(abilities: Abilities) -> list[str]:
     return [name for name in _SWITCHES if getattr(abilities, name)]
 
 
-def reread(receipt: str, raw: bytes, fitted: Collection[str] | None) -> Request:
+def reread(
+    receipt: str, raw: bytes, fitted: Collection[str] | None, *, before_0_6: bool = False
+) -> Request:
     """Parse a request that was answered earlier, as the hub parsed it then. Images are not filled in.
 
     `receipt` is the receipt's id, and `fitted` its list from `fitted_to`; receipts of 0.1 and 0.2 have none.
+    `before_0_6` is as for `fit`.
 
     Raises:
         ApiError: no hub would have answered it.
@@ -125,8 +128,6 @@ def reread(receipt: str, raw: bytes, fitted: Collection[str] | None) -> Request:
     request = dialect.parse(ParseContext(raw, sys.maxsize, sys.maxsize, strict=fitted is not None))
     if fitted is None:
         return fit_as_released(request)
-    tools, reasoning, images, documents = (name in fitted for name in _SWITCHES)
-    can = Abilities(
-        tools=tools, reasoning=reasoning, images=images, documents=documents, request_bytes=len(raw)
-    )
-    return fit(request, can)
+
+    switches: dict[str, Any] = {name: name in fitted for name in _SWITCHES}
+    return fit(request, Abilities(**switches, request_bytes=len(raw)), before_0_6=before_0_6)

@@ -1,15 +1,18 @@
 """Adapts ("fits") a parsed request to an engine's abilities: the one step between all APIs and all engines.
 
-Chat templates need one system turn, at the start, and roles that alternate. So system text is gathered, and
-neighbouring turns of one role are joined. An engine without tool support gets the tools described as text. A
-field that the engine cannot honour is refused by name; only hints, such as `verbosity`, are left out.
+Chat templates need roles that alternate, so neighbouring turns of one role are joined. No turn is moved to
+the start: appending to a conversation must only append to its prompt, or the prompt cache is lost. A late
+system turn therefore becomes marked text of the user if the template does not take it. An engine without tool
+support gets the tools described as text. A field that the engine cannot honour is refused by name; only
+hints, such as `verbosity`, are left out.
 """
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import groupby
+from itertools import dropwhile, groupby, takewhile
 from typing import Final, cast
 
 from mythos.engines.frames import Abilities, Body, Message
@@ -26,7 +29,7 @@ from mythos.hub.protocol.conversation import (
 )
 from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
 from mythos.hub.protocol.fields import Json, serialised
-from mythos.hub.protocol.tools import CLOSE, RESULT_TAGS, Tools, render_call, render_result
+from mythos.hub.protocol.tools import CLOSE, RESULT_TAGS, Tools, parse_arguments, render_call, render_result
 
 # A schema becomes a grammar, and the engine's work grows much faster than its size.
 _SCHEMA_BYTES: Final = 64 << 10
@@ -34,8 +37,10 @@ _SCHEMA_DEPTH: Final = 24
 _MOVED: Final = "[attached to the next message]"
 
 
-def fit(request: Request, abilities: Abilities) -> Request:
+def fit(request: Request, abilities: Abilities, *, before_0_6: bool = False) -> Request:
     """Put the conversation into the request's bodies, in the form that an engine takes.
+
+    `before_0_6` is for an auditor: releases 0.3 to 0.5 moved system turns to the start, and kept empty turns.
 
     Raises:
         ApiError: the request needs something that the engine cannot do.
@@ -51,7 +56,11 @@ def fit(request: Request, abilities: Abilities) -> Request:
         raise unsupported(request.demands_thinking, "this model does not reason")
     if request.tools is not None and request.tools.required and not abilities.forces_calls:
         abilities = replace(abilities, tools=False)
-    fitter = _Fitter(abilities, set(request.left_out))
+    if before_0_6:
+        request = replace(request, turns=tuple(sorted(request.turns, key=lambda turn: not _is_system(turn))))
+    if abilities.late_system and not _has_late_system(request.turns):
+        abilities = replace(abilities, late_system=False)  # receipts name it only where it has an effect
+    fitter = _Fitter(abilities, set(request.left_out), keeps_empty_turns=before_0_6)
     fitted = request.copy()
     fitted.body = fitter.body(request, request.body)
     if request.more:
@@ -61,16 +70,30 @@ def fit(request: Request, abilities: Abilities) -> Request:
 
 
 def depends_on_abilities(request: Request) -> bool:
-    """Tell whether a request has tools or reasoning, which engines take in different ways."""
+    """Tell whether a request has tools, reasoning or a late system turn, which engines take differently."""
     blocks = (block for turn in request.turns for block in turn.blocks)
     has_history = any(isinstance(block, ToolCall | ToolResult | Reasoning) for block in blocks)
-    return request.tools is not None or "thinking" in request.body or has_history
+    return (
+        request.tools is not None
+        or "thinking" in request.body
+        or has_history
+        or _has_late_system(request.turns)
+    )
+
+
+def _is_system(turn: Turn) -> bool:
+    return turn.role == "system"
+
+
+def _has_late_system(turns: Sequence[Turn]) -> bool:
+    return any(map(_is_system, dropwhile(_is_system, turns)))
 
 
 @dataclass(slots=True)
 class _Fitter:
     abilities: Abilities
     left_out: set[str]
+    keeps_empty_turns: bool
     media: list[tuple[Image | Document, Json]] = field(default_factory=list[tuple[Image | Document, Json]])
     shared: Body | None = None  # the prompt, which all choices share
 
@@ -92,22 +115,69 @@ class _Fitter:
         return body
 
     def _prompt(self, request: Request, given: Body) -> Body:
-        tools, turns = request.tools, list(request.turns)
+        tools = request.tools
+        opening = list(takewhile(_is_system, request.turns))
+        conversation = self._without_empty_answers(self._placed(request.turns[len(opening) :]))
         if self.abilities.tools:
             messages = request.verbatim or [
-                sent for turn in self._joined(turns) for sent in self._native(turn)
+                sent for turn in self._joined([*opening, *conversation]) for sent in self._native(turn)
             ]
             return cast("Body", {"messages": messages, **(tools.native() if tools else {})})
         prompt: Body = {}
         answer = given.get("json_schema", {"type": "object"} if given.get("json_object") else None)
         _check_size(answer, "response_format")
         if description := given.get("json_format", {}).get("description"):
-            turns.append(Turn("system", [description]))
+            opening.append(Turn("system", [description]))
         if tools is not None:
-            turns.append(Turn("system", [tools.instructions()]))
+            opening.append(Turn("system", [tools.instructions()]))
             prompt |= self._constraint(tools, answer, given)
-        prompt["messages"] = [self._plain(turn) for turn in self._joined(map(self._unnamed, turns))]
+        turns = map(self._unnamed, [*opening, *conversation])
+        prompt["messages"] = [self._plain(turn) for turn in self._joined(turns)]
         return prompt
+
+    def _placed(self, turns: Sequence[Turn]) -> list[Turn]:
+        """Give each late system turn its form. It waits for tool results, which must follow their calls."""
+        placed: list[Turn] = []
+        waiting: list[Turn] = []
+
+        for turn in turns:
+            if _is_system(turn):
+                waiting += self._late_system(turn)
+                continue
+            if not any(isinstance(block, ToolResult) for block in turn.blocks):
+                placed += waiting
+                waiting = []
+            placed.append(turn)
+
+        return placed + waiting
+
+    def _without_empty_answers(self, turns: list[Turn]) -> list[Turn]:
+        """Drop earlier answers that ended before their first word or call. Some templates refuse them."""
+        runs = [list(run) for _, run in groupby(turns, lambda turn: turn.role)]
+        kept: list[Turn] = []
+
+        for run in runs:
+            blocks = [block for turn in run for block in turn.blocks if block]
+            is_empty = run[0].role == "assistant" and all(isinstance(block, Reasoning) for block in blocks)
+            is_droppable = bool(kept) and run is not runs[-1] and not self.keeps_empty_turns
+            if not (is_empty and is_droppable):
+                kept += run
+            elif blocks:
+                self.left_out.add("reasoning_content")
+
+        return kept
+
+    def _late_system(self, turn: Turn) -> list[Turn]:
+        """Return the turn as the template takes it, or nothing if it is empty."""
+        if turn.name is not None:
+            self.left_out.add("messages.name")
+
+        text = _system_text(turn)
+        if not text:
+            return []
+        if self.abilities.late_system:
+            return [Turn("system", [text])]
+        return [Turn("user", [f"<system_message>\n{text}\n</system_message>"])]
 
     def _constraint(self, tools: Tools, answer: Json | None, given: Body) -> Body:
         """Constrain the model to valid tool calls, as far as the engine can."""
@@ -131,8 +201,7 @@ class _Fitter:
         return Turn("user", [f"{turn.name}:", *turn.blocks])
 
     def _joined(self, turns: Iterable[Turn]) -> Iterator[Turn]:
-        ordered = sorted(turns, key=lambda turn: turn.role != "system")
-        for (role, name), group in groupby(ordered, self._speaker):
+        for (role, name), group in groupby(turns, self._speaker):
             run = list(group)
             if role == "system":
                 yield Turn("system", ["\n\n".join(filter(None, map(_system_text, run)))])
@@ -165,7 +234,7 @@ class _Fitter:
         result_media: list[Content] = []  # media of tool results, whose messages can hold only text
         for block in turn.blocks:
             if isinstance(block, ToolCall):
-                function = {"name": block.name, "arguments": block.arguments or "{}"}
+                function = {"name": block.name, "arguments": _parsable(block.arguments)}
                 extra = {"extra_content": block.extra} if block.extra else {}
                 calls.append({"id": block.id, "type": "function", "function": function, **extra})
             elif isinstance(block, ToolResult):
@@ -218,6 +287,13 @@ class _Fitter:
             part = {"type": "file", "file": file}
         self.media.append((block, part))
         return part
+
+
+def _parsable(arguments: str) -> str:
+    """Wrap arguments that are no JSON object, as when `max_tokens` cut them. A server would fail on them."""
+    if parse_arguments(arguments) is None:
+        return json.dumps({"INVALID_JSON": arguments}, ensure_ascii=False)
+    return arguments or "{}"
 
 
 def _system_text(turn: Turn) -> str:

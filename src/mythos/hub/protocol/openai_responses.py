@@ -11,6 +11,7 @@ from typing import Any, Final, Literal
 from mythos.engines.frames import Body
 from mythos.hub.protocol.conversation import (
     ROLES,
+    Block,
     Reasoning,
     Request,
     ToolCall,
@@ -164,6 +165,8 @@ def _turns(item: Json, where: str, intake: ParseContext, offers: ToolCollector) 
         case "reasoning":
             if intake.strict and (thought := _thought(item, where, intake)):
                 yield Turn("assistant", [Reasoning(thought)])
+        case "agent_message":
+            yield _agent_message(item, where, intake)
         case "additional_tools":
             offers.add_openai(item.get("tools"), f"{where}.tools")
         case "item_reference":
@@ -173,6 +176,25 @@ def _turns(item: Json, where: str, intake: ParseContext, offers: ToolCollector) 
                 where,
                 f"'{where}' has the type {kind}; this hub takes messages, reasoning, calls and outputs.",
             )
+
+
+def _agent_message(item: Json, where: str, intake: ParseContext) -> Turn:
+    """Read a task or a result that one of Codex's agents gives another. It is input to the recipient."""
+    intake.rest(item, where, (*_ITEM, "author", "recipient", "content"))
+    author = text(item.get("author"), f"{where}.author")
+    recipient = text(item.get("recipient"), f"{where}.recipient")
+    blocks: list[Block] = [f"Message from the agent {author} to {recipient}:"]
+
+    at = f"{where}.content"
+    for value in list_of(item.get("content"), at, intake.messages, 0):
+        part = object_of(value, at)
+        if kind_of(part) == "encrypted_content":  # a call's argument, which no hub has encrypted
+            intake.rest(part, at, ("type", "encrypted_content"))
+            blocks.append(text(part.get("encrypted_content"), f"{at}.encrypted_content"))
+        else:
+            blocks += content_of([part], at, intake)
+
+    return Turn("user", blocks)
 
 
 def _thought(item: Json, where: str, intake: ParseContext) -> str:

@@ -20,7 +20,8 @@ from mythos._base import strict_json
 from mythos.engines.frames import Piece
 from mythos.engines.generation import ControlTokens
 from mythos.engines.grammars import OPTIONS, enforceable
-from mythos.hub.protocol.fields import Json
+from mythos.hub.protocol.errors import ApiError
+from mythos.hub.protocol.fields import Json, schema
 
 OPEN: Final = "<tool_call>"
 CLOSE: Final = "</tool_call>"
@@ -159,6 +160,14 @@ def _rebased(value: Any, root: str) -> Any:
     if isinstance(target := moved.get("$ref"), str) and target.partition("/")[0] == "#":
         moved["$ref"] = root + target[1:]
     return moved
+
+
+def parse_arguments(arguments: str) -> Json | None:
+    """Return the object that a call's arguments spell; None if they are cut, or are anything else."""
+    try:
+        return schema(strict_json.loads(arguments or "{}", duplicates=True), "input")
+    except (ValueError, ApiError):
+        return None
 
 
 def render_call(name: str, arguments: str) -> str:

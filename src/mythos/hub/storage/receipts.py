@@ -460,6 +460,8 @@ class Receipts:
             return None
         data = _opened(transcript) | {"request": request, "answer": transcript["answer"] or b""}
         data |= {CLOSED: transcript[CLOSED].encode()} if CLOSED in transcript else {}
+        if transcript.get(RESPONSE):
+            data[RESPONSE] = transcript[RESPONSE]  # compressed, as it is stored
         return row.leaf or b"", tree.inclusion(place, tree.size), transcript["salts"], data
 
     def _statement(self, number: int, rows: list[ReceiptRow]) -> bytes:

@@ -1,0 +1,53 @@
+"""Checks that the response which a hub sent says the words that the audit re-checks.
+
+A receipt commits to both. If they could differ, a hub would show its auditor the licensed model's words, and
+its tenant any others. The response is read as the tenant's checker reads it.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from mythos.client.facts import ENDINGS
+from mythos.client.layout import read_as_sent
+from mythos.client.receipts import dialect_of, json_object, read_request
+from mythos.client.words import is_beginning_of
+from mythos.errors import MalformedError
+from mythos.watch.answers import Verdict, is_before_0_6
+from mythos.watch.hub_client import Transcript
+
+_EARLIER_RELEASE: Final = "a hub before release 0.6.0 does not open what it sent, so upgrade the hub"
+
+
+def response_problem(transcript: Transcript) -> tuple[Verdict, str] | None:
+    """Return what is wrong with a transcript's response, or None if it yields the committed answer."""
+    try:
+        if transcript.response is not None:
+            return _compare(transcript, transcript.response)
+
+        # A hub that only claims to be old avoids the alarm, but cannot pass. Embeddings name no release.
+        if is_before_0_6(transcript) or transcript.id.startswith("embd-"):
+            return "incomplete", _EARLIER_RELEASE
+        return "missing-transcript", "the hub does not open the response that it sent"
+    except MalformedError:
+        return "hidden-message", "the response cannot be read, or clients could read different words in it"
+
+
+def _compare(transcript: Transcript, response: bytes) -> tuple[Verdict, str] | None:
+    is_finished = str(json_object(transcript.engine).get("finish")) in ENDINGS
+
+    if response:  # a hub that sends an error status commits to no bytes
+        dialect = dialect_of(transcript.id)
+        is_streamed = dialect.writer is not None and read_request(transcript.request).get("stream") is True
+        parsed = read_as_sent(dialect, response, streamed=is_streamed)
+        if parsed.answer == transcript.answer:
+            return None
+
+        has_ended_early = is_streamed and (parsed.failed or not is_finished)
+        if not has_ended_early or not is_beginning_of(transcript.answer, parsed):
+            return "hidden-message", "the response has other words than the receipt"
+
+    # A client that leaves does not get the last words. Otherwise this happens only when a disk is full.
+    if is_finished:
+        return "missing-transcript", "the response lacks words of the finished answer"
+    return None
