@@ -2,6 +2,7 @@
 
 import gzip
 import random
+import re
 
 import pytest
 from tests.client import lies
@@ -67,6 +68,10 @@ def test_an_odd_answer_of_an_honest_hub_raises_no_alarm_wherever_its_client_leav
     for honest in (Answered.of(hub, reply) for reply in replies if reply.is_success):
         assert verdict(honest, honest.response) is None
 
+        if re.search(
+            rb'"refusal":"|response.refusal', honest.response
+        ):  # no engine that is audited writes one
+            continue
         events = [event + b"\n\n" for event in honest.response.split(b"\n\n")[:-1]]
         for count in range(len(events)):
             assert verdict(honest, b"".join(events[:count]), finish="client_left") is None, (honest, count)

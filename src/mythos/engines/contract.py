@@ -58,6 +58,15 @@ class Sampling:
         return cls(**settings)
 
 
+def read_bias(body: Mapping[str, Any], size: int) -> list[tuple[int, float]]:
+    """Return a request's `logit_bias`, or raise `InputError` if a token is beyond the model's `size`."""
+    bias: list[tuple[int, float]] = body.get("logit_bias", [])
+    highest_token = max((token for token, _ in bias), default=0)
+    if highest_token >= size:
+        raise InputError(f"'logit_bias' names token {highest_token}; this model has {size} tokens.")
+    return bias
+
+
 class Penalties:
     """The bias and the penalties of one answer, position by position.
 
@@ -66,11 +75,7 @@ class Penalties:
     """
 
     def __init__(self, body: Mapping[str, Any], prompt: Sequence[int], size: int) -> None:
-        self._bias: list[tuple[int, float]] = body.get("logit_bias", [])
-        highest_token = max((token for token, _ in self._bias), default=0)
-        if highest_token >= size:
-            raise InputError(f"'logit_bias' names token {highest_token}; this model has {size} tokens.")
-
+        self._bias = read_bias(body, size)
         self._repeat: float = body.get("repeat_penalty", 1)
         self._frequency: float = body.get("frequency_penalty", 0)
         self._presence: float = body.get("presence_penalty", 0)

@@ -179,6 +179,7 @@ class Llama:
             return Finish("stop", len(tokens), 0)
 
         if "contract_seed" not in body and not is_constrained(body):
+            self._sampler.check_bias(body)  # the library would silently ignore an unknown token
             return self._sample(kind, prompt, tokens, body, emit)
 
         def complete(request: dict[str, Any], emit: Emit) -> Finish | Failure:

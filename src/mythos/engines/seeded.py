@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from mythos.engines import native
-from mythos.engines.contract import Logits, TokenSampler
+from mythos.engines.contract import Logits, TokenSampler, read_bias
 from mythos.engines.decoding import DecodingState, TokenStream
 from mythos.engines.generation import Delta, Emit, Failure, Finish, Reading
 from mythos.engines.reasoning import Prompt
@@ -32,6 +32,10 @@ class ContractSampler:
         self._hook = native.sampler_hook()
         self._metadata = read_gguf(path).metadata
         self.vocabulary = native.Vocabulary(path)
+
+    def check_bias(self, body: dict[str, Any]) -> None:
+        """Raise `InputError` if `logit_bias` names a token that this model does not have."""
+        read_bias(body, self.vocabulary.size)
 
     def generate(
         self,

@@ -229,6 +229,9 @@ def _refuse_what_transformers_ignores(body: Body) -> None:
         if body.get(name):
             raise RefusedFieldError(name)
 
+    if "prompt" in body and body.get("logit_bias"):  # it applies a bias only to chats
+        raise RefusedFieldError("logit_bias")
+
     if body.get("tool_choice", "auto") != "auto":
         raise RefusedFieldError("tool_choice")
 

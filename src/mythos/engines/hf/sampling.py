@@ -10,8 +10,7 @@ import torch
 from numpy.typing import NDArray
 from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
-from mythos.engines.contract import Logits
-from mythos.errors import InputError
+from mythos.engines.contract import Logits, read_bias
 
 _GREEDY_BELOW: Final = 1e-5
 """Dividing by a smaller temperature could overflow."""
@@ -40,9 +39,7 @@ class Sampler:
         self._seen[prompt] = True
 
         self._bias = torch.zeros(size)
-        for token, bias in options.get("logit_bias", ()):
-            if token >= size:
-                raise InputError(f"'logit_bias' names token {token}; this model has {size} tokens.")
+        for token, bias in read_bias(options, size):
             self._bias[token] += bias
 
         self._filters: list[Any] = []

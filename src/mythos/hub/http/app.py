@@ -7,12 +7,12 @@ person visits could speak to a hub on their own machine (DNS rebinding). Nothing
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
 import time
 from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
-from importlib.resources import files
 from typing import Any, Final, cast
 
 from starlette.applications import Starlette
@@ -29,6 +29,7 @@ from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.backends.upstream import RemoteEngine
 from mythos.hub.http.auth import Authenticator
 from mythos.hub.http.memory import HeldMemory, RequestMemory
+from mythos.hub.http.openapi import openapi_document
 from mythos.hub.http.readiness import readiness_route
 from mythos.hub.monitoring.gateway import GatewayGauges
 from mythos.hub.protocol.anthropic import read_count
@@ -107,7 +108,7 @@ def create_app(
         Route("/v1/models/{name:path}", front.model),
         Route("/v1/receipts/{name}", front.receipt),
         Route("/v1/receipts/{name}", front.erase, methods=["DELETE"]),
-        Route("/openapi.json", _openapi),
+        Route("/openapi.json", front.openapi),
         Route("/healthz", front.health),
         Route("/metrics", front.load if open_load else front.metrics),
         *more,
@@ -175,11 +176,6 @@ def _refusal(request: HttpRequest, problem: Problem) -> ASGIApp:
         await send_problem(problem, send, dialect_at(request.scope["path"]))
 
     return respond
-
-
-async def _openapi(_request: HttpRequest) -> Response:
-    """The OpenAPI document. It is static and reveals nothing about this hub."""
-    return Response(files("mythos.hub").joinpath("openapi.json").read_bytes(), media_type="application/json")
 
 
 @dataclass(frozen=True, slots=True)
@@ -321,6 +317,14 @@ class _Routes:
         return Answer(
             parts, caller, request, serving.model, self._new_id(dialect), embedder.source(request, caller)
         )
+
+    async def openapi(self, _http: HttpRequest) -> Response:
+        """Give the OpenAPI document, which reveals nothing about this hub but its limits."""
+        return Response(self._openapi, media_type="application/json")
+
+    @functools.cached_property
+    def _openapi(self) -> bytes:
+        return openapi_document(self._parts.limits)
 
     async def models(self, http: HttpRequest) -> Response:
         listed = await self._models(http)
