@@ -66,6 +66,15 @@ def test_revoke_and_the_dossier_say_which_kind_it_was(estate, required, kind):
     assert f"The revocation was {kind}" in estate.dossier()["revoked"]
 
 
+def test_a_grant_that_ended_long_ago_makes_no_later_revocation_advisory(estate):
+    earlier = estate.grant(APPROVERS)
+    estate.open(earlier)
+    estate.revoke("approver-b", earlier)
+    estate.wait(LEASE + 1)
+
+    assert estate.revoke("approver-b", estate.grant(APPROVERS, required=("Ministry",))).binding
+
+
 def test_a_binding_time_does_not_rest_on_another_services_confirmation(estate):
     grant = estate.grant()
     estate.open(grant)

@@ -254,7 +254,11 @@ def _result(
             continue
 
         ended.append(status)
-        if status.terms.not_after > Instant.now():
+
+        # A grant that was revoked earlier, and whose last lease is over, has no bearing on the kind.
+        was_revoked_earlier = leaf != stored.leaf and status.revocation.leaf.value != leaf_hash(stored.data)
+        is_over = was_revoked_earlier and (status.last_lease_end or now) <= now
+        if status.terms.not_after > Instant.now() and not is_over:
             binding_ends.append(after.history.binding_end(leaf, stored.organisation, stopped))
 
     until = max((status.last_lease_end or now for status in ended), default=now)
