@@ -16,6 +16,7 @@ import stat
 import tempfile
 from collections.abc import Iterator
 from multiprocessing.connection import Connection
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from typing import IO, Final
 
@@ -52,41 +53,55 @@ def decide_file(persons: Path, plan: Plan, hi: Instant, out: IO[bytes], *, worke
     Raises:
         AccessError: a line is invalid; nothing was written.
     """
+    workers = workers or cores()
+
     with persons.open("rb") as file, tempfile.TemporaryFile() as spool:
         status = os.fstat(file.fileno())
-        workers = workers or cores()
-        if stat.S_ISREG(status.st_mode) and status.st_size > SERIAL_LIMIT and workers > 1:
+        is_large_file = stat.S_ISREG(status.st_mode) and status.st_size > SERIAL_LIMIT
+        if is_large_file and workers > 1:
             answers = _decide_in_parallel(persons, status.st_size, plan, hi, workers)
         else:
             answers = _decide_serially(file, plan, hi, str(persons))
+
         total = 0
         for count, data in answers:
             total += count
             spool.write(data)
+
         spool.seek(0)
         shutil.copyfileobj(spool, out, CHUNK_SIZE)
+
     out.flush()
     return total
 
 
 def answer_lines(data: bytes, plan: Plan, hi: Instant, *, where: str, first: int = 1) -> tuple[int, bytes]:
     """Decide complete lines, numbered from `first`. Return the number of persons and the output lines."""
-    decide_facts, micros, unverified = plan.decide_facts, hi.micros, plan.unverified
+    # These are looked up once, because the loop runs for millions of lines.
+    decide_facts = plan.decide_facts
+    latest = hi.micros
+
     tails: dict[int, str] = {}
     decisions: list[Decision] = []  # keeps them alive, so that no id() is reused
-    out: list[str] = []
+    output: list[str] = []
+
     for number, line in enumerate(text_lines(data, where=where), first):
         if not line or line.isspace():
             continue
+
         at = f"{where} line {number}"
-        identity, facts, until = person(json_object(line, where=at), where=at)
-        decision = decide_facts(facts) if until is not None and until.micros > micros else unverified
+        identity, facts, verified_until = person(json_object(line, where=at), where=at)
+        is_verified = verified_until is not None and verified_until.micros > latest
+        decision = decide_facts(facts) if is_verified else plan.unverified
+
         tail = tails.get(id(decision))
         if tail is None:
+            tail = _tail(decision)
+            tails[id(decision)] = tail
             decisions.append(decision)
-            tail = tails[id(decision)] = _tail(decision)
-        out.append(f'{{"id": {_json_string(identity)}{tail}')
-    return len(out), "".join(out).encode()
+        output.append(f'{{"id": {_json_string(identity)}{tail}')
+
+    return len(output), "".join(output).encode()
 
 
 def _tail(decision: Decision) -> str:
@@ -97,12 +112,13 @@ def _tail(decision: Decision) -> str:
 
 
 def _decide_serially(file: IO[bytes], plan: Plan, hi: Instant, where: str) -> Iterator[tuple[int, bytes]]:
-    first = 1
+    line_number = 1
     while data := file.read(CHUNK_SIZE):
         if not data.endswith(b"\n"):
             data += _rest_of_line(file)
-        yield answer_lines(data, plan, hi, where=where, first=first)
-        first += data.count(b"\n")
+
+        yield answer_lines(data, plan, hi, where=where, first=line_number)
+        line_number += data.count(b"\n")
 
 
 def _decide_in_parallel(
@@ -110,24 +126,21 @@ def _decide_in_parallel(
 ) -> Iterator[tuple[int, bytes]]:
     chunks = [(start, min(start + CHUNK_SIZE, size)) for start in range(0, size, CHUNK_SIZE)]
     context = multiprocessing.get_context("fork")
-    pipes = [context.Pipe(duplex=False) for _ in range(workers)]
-    processes = [
-        context.Process(
-            target=_work, args=(persons, chunks[turn::workers], plan, hi, pipes[turn][1]), daemon=True
-        )
-        for turn in range(workers)
-    ]
+    processes: list[BaseProcess] = []
+    receivers: list[Connection] = []
+
     try:
-        for process, (_, sender) in zip(processes, pipes, strict=True):
+        for worker in range(workers):
+            receiver, sender = context.Pipe(duplex=False)
+            arguments = (persons, chunks[worker::workers], plan, hi, sender)
+            process = context.Process(target=_work, args=arguments, daemon=True)
             process.start()
             sender.close()
-        for turn, (start, stop) in enumerate(chunks):
-            try:
-                answer = pipes[turn % workers][0].recv_bytes()
-            except EOFError as error:
-                raise MachineError(
-                    "a worker ended early", found="no answer", advice="Is the machine out of memory?"
-                ) from error
+            processes.append(process)
+            receivers.append(receiver)
+
+        for number, (start, stop) in enumerate(chunks):
+            answer = _receive(receivers[number % workers])
             if answer == _FAILED:
                 yield _retry_with_line_numbers(persons, start, stop, plan, hi)
             else:
@@ -136,6 +149,15 @@ def _decide_in_parallel(
         for process in processes:
             process.terminate()
             process.join()
+
+
+def _receive(receiver: Connection) -> bytes:
+    try:
+        return receiver.recv_bytes()
+    except EOFError as error:
+        raise MachineError(
+            "a worker ended early", found="no answer", advice="Is the machine out of memory?"
+        ) from error
 
 
 def _work(persons: Path, chunks: list[tuple[int, int]], plan: Plan, hi: Instant, sender: Connection) -> None:
@@ -155,12 +177,16 @@ def _retry_with_line_numbers(
 ) -> tuple[int, bytes]:
     """Repeat a failed chunk to raise its error with the right line number, which workers do not know."""
     with persons.open("rb") as file:
-        before = 0
+        lines_before = 0
         while file.tell() < start:
-            before += file.read(min(CHUNK_SIZE, start - file.tell())).count(b"\n")
+            lines_before += file.read(min(CHUNK_SIZE, start - file.tell())).count(b"\n")
+
+        # A line that began before `start` belongs to the previous chunk.
         data = _read_chunk(file, start, stop)
-        skipped = file.tell() - len(data) > start  # a line that began earlier belongs to the previous chunk
-        return answer_lines(data, plan, hi, where=str(persons), first=1 + before + skipped)
+        if file.tell() - len(data) > start:
+            lines_before += 1
+
+        return answer_lines(data, plan, hi, where=str(persons), first=lines_before + 1)
 
 
 def _read_chunk(file: IO[bytes], start: int, stop: int) -> bytes:
@@ -168,8 +194,11 @@ def _read_chunk(file: IO[bytes], start: int, stop: int) -> bytes:
     file.seek(max(0, start - 1))
     if start:
         _rest_of_line(file)
+
     data = file.read(max(0, stop - file.tell()))
-    return data + _rest_of_line(file) if data and not data.endswith(b"\n") else data
+    if data and not data.endswith(b"\n"):
+        data += _rest_of_line(file)
+    return data
 
 
 def _rest_of_line(file: IO[bytes]) -> bytes:

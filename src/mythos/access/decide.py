@@ -59,14 +59,28 @@ NO_DIRECTIVE: Final = Decision("no_directive")
 
 
 class _Refusal(NamedTuple):
+    """A refusing directive, compiled.
+
+    Attributes:
+        mask: the fact bits on which its `who` depends.
+        holds: the value of its `who`, by a person's fact bits under `mask`.
+        lifters: the allows that could lift it, as bits. Bit i stands for the i-th allow.
+        read: the bits of the facts that its `who` and those allows read.
+    """
+
     mask: int
     holds: Memo[int, Truth]
-    """The value of its `who`, keyed by a person's fact bits under `mask`."""
     lifters: int
-    """The allows that could lift it, as bits: bit i is the i-th allow in order."""
     directive: Directive
     read: int
-    """Bit mask of the facts read by its `who` and by every allow that could lift it."""
+
+
+class _Allow(NamedTuple):
+    """An allowing directive, compiled as a `_Refusal` is."""
+
+    mask: int
+    holds: Memo[int, Truth]
+    cite: str | None
 
 
 class Clause(NamedTuple):
@@ -99,32 +113,32 @@ class Plan:
             raise AccessError(
                 "the interval ends before it begins", expected=f"not before {lo}", found=f"{hi}"
             )
-        windows = [
-            (directives.windows[directive.id], directive)
-            for directive in sorted(directives, key=lambda directive: directive.order)
-            if directive.id in directives.windows
-            and act in directive.acts
-            and model.reached_by(directive.models)
-        ]
-        allows = [d for window, d in windows if d.effect == "allow" and window.spans(lo, hi)]
-        refusals = [d for window, d in windows if d.effect == "refuse" and window.touches(lo, hi)]
-        self.in_force = tuple(refusals + allows)
+
+        refusals, allows = _in_force(directives, model, act, lo, hi)
+        self.in_force = (*refusals, *allows)
+
         self._fact_bits = FactBits([directive.who for directive in self.in_force], entities)
-        self._allows = tuple((*self._fact_bits.memoised(allow.who), allow.cite) for allow in allows)
-        self._refusals = tuple(self._refusal(refusal, allows, model) for refusal in refusals)
+        self._allows = tuple(_Allow(*self._fact_bits.memoised(allow.who), allow.cite) for allow in allows)
+        self._refusals = tuple(self._compile(refusal, allows, model) for refusal in refusals)
         self._decisions = Memo(self._evaluate)
         self._shared_refusals: dict[tuple[str, ...], Decision] = {}
-        answer = self._evaluate(self._fact_bits.encode(UNKNOWN))
-        self.unverified = answer if answer.allowed else replace(answer, needs=("verified_until",))
+
+        without_facts = self._evaluate(self._fact_bits.encode(UNKNOWN))
+        if not without_facts.allowed:
+            without_facts = replace(without_facts, needs=("verified_until",))
+        self.unverified = without_facts
         """The decision for everyone whose verification is missing or has expired."""
 
-    def _refusal(self, refusal: Directive, allows: list[Directive], model: Model) -> _Refusal:
-        lifters = [
-            could_lift(allow, refusal) and model.lifted(refusal.models, allow.models) for allow in allows
-        ]
-        readers = [refusal.who, *(allow.who for allow, lifts in zip(allows, lifters, strict=True) if lifts)]
-        bits = sum(1 << index for index, lifts in enumerate(lifters) if lifts)
-        return _Refusal(*self._fact_bits.memoised(refusal.who), bits, refusal, facts_read(readers))
+    def _compile(self, refusal: Directive, allows: list[Directive], model: Model) -> _Refusal:
+        lifters = 0
+        conditions = [refusal.who]
+        for index, allow in enumerate(allows):
+            if could_lift(allow, refusal) and model.lifted(refusal.models, allow.models):
+                lifters |= 1 << index
+                conditions.append(allow.who)
+
+        mask, holds = self._fact_bits.memoised(refusal.who)
+        return _Refusal(mask, holds, lifters, refusal, facts_read(conditions))
 
     def decide(self, person: Person, hi: Instant) -> Decision:
         """Decide for a person. Facts that are not verified beyond `hi` count as unknown."""
@@ -140,37 +154,49 @@ class Plan:
     def explain(self, facts: Facts) -> tuple[Clause, ...]:
         """Evaluate the `who` of every directive in force, and each condition in it."""
         bits = self._fact_bits.encode(facts)
-        return tuple(
-            Clause(directive.id, str(who), self._fact_bits.holds(who)(bits))
-            for directive in self.in_force
-            for who in dict.fromkeys((directive.who, *directive.who.atoms()))
-        )
+
+        clauses: list[Clause] = []
+        for directive in self.in_force:
+            for who in dict.fromkeys((directive.who, *directive.who.atoms())):
+                holds = self._fact_bits.holds(who)
+                clauses.append(Clause(directive.id, str(who), holds(bits)))
+        return tuple(clauses)
 
     def _evaluate(self, bits: int) -> Decision:
-        uncertain: _Refusal | None = None
-        allowing: int | None = None
-        lifting = 0
+        first_uncertain: _Refusal | None = None
+        holding_allows: int | None = None
+        used_allows = 0
+
         for refusal in self._refusals:  # the earlier `effective` first, then the smaller id
-            value = refusal.holds[bits & refusal.mask]
-            if value is False:
+            applies = refusal.holds[bits & refusal.mask]
+            if applies is False:
                 continue
-            if allowing is None:
-                allowing = sum(
-                    [1 << index for index, (mask, holds, _) in enumerate(self._allows) if holds[bits & mask]]
-                )
-            if lifters := refusal.lifters & allowing:
-                lifting |= lifters
-            elif value:
+
+            if holding_allows is None:
+                holding_allows = self._allows_that_hold(bits)
+            if lifters := refusal.lifters & holding_allows:
+                used_allows |= lifters
+            elif applies:
                 return self._refuse(refusal, "refused", bits)
-            elif uncertain is None:
-                uncertain = refusal
-        if uncertain is not None:
-            return self._refuse(uncertain, "needs_fact", bits)
-        if not lifting:
+            elif first_uncertain is None:
+                first_uncertain = refusal
+
+        if first_uncertain is not None:
+            return self._refuse(first_uncertain, "needs_fact", bits)
+        if not used_allows:
             return NO_DIRECTIVE
+
         # x & -x isolates the lowest set bit, which stands for the earliest allow.
-        earliest = (lifting & -lifting).bit_length() - 1
-        return Decision("exempt", cite=self._allows[earliest][2])
+        earliest = (used_allows & -used_allows).bit_length() - 1
+        return Decision("exempt", cite=self._allows[earliest].cite)
+
+    def _allows_that_hold(self, bits: int) -> int:
+        """Return a bit for each allow whose `who` is true of a person. An unknown one does not count."""
+        holding = 0
+        for index, allow in enumerate(self._allows):
+            if allow.holds[bits & allow.mask]:
+                holding |= 1 << index
+        return holding
 
     def _refuse(self, refusal: _Refusal, reason: Reason, bits: int) -> Decision:
         needs = unknown_facts(bits, refusal.read)
@@ -182,20 +208,42 @@ class Plan:
         return decision
 
 
+def _in_force(
+    directives: Directives, model: Model, act: str, lo: Instant, hi: Instant
+) -> tuple[list[Directive], list[Directive]]:
+    """List the refusals and the allows that count for a model and an act in [lo, hi], the earliest first."""
+    refusals: list[Directive] = []
+    allows: list[Directive] = []
+
+    for directive in sorted(directives, key=lambda directive: directive.order):
+        window = directives.windows.get(directive.id)
+        if window is None or act not in directive.acts:
+            continue
+        if not model.reached_by(directive.models):
+            continue
+
+        if directive.effect == "refuse" and window.touches(lo, hi):
+            refusals.append(directive)
+        elif directive.effect == "allow" and window.spans(lo, hi):
+            allows.append(directive)
+
+    return refusals, allows
+
+
 def explained(plan: Plan, person: Person, at: Instant) -> dict[str, Any]:
     """A person's decision as a JSON object, with the value of every condition under `trace`."""
-    verified = person.verified_until is not None and person.verified_until > at
-    trace = plan.explain(person.facts if verified else UNKNOWN)
-    return plan.decide(person, at).to_dict(person.id) | {
-        "trace": [{"directive": c.directive, "asks": c.text, "held": c.value} for c in trace]
-    }
+    is_verified = person.verified_until is not None and person.verified_until > at
+    clauses = plan.explain(person.facts if is_verified else UNKNOWN)
+
+    trace = [{"directive": clause.directive, "asks": clause.text, "held": clause.value} for clause in clauses]
+    return plan.decide(person, at).to_dict(person.id) | {"trace": trace}
 
 
 def could_lift(allow: Directive, refusal: Directive) -> bool:
     """Whether both have the same authority, and the allow is not the earlier one or names the refusal."""
-    return allow.authority == refusal.authority and (
-        refusal.effective <= allow.effective or refusal.id in allow.lifts
-    )
+    if allow.authority != refusal.authority:
+        return False
+    return refusal.effective <= allow.effective or refusal.id in allow.lifts
 
 
 class Decider:
@@ -215,8 +263,10 @@ class Decider:
 
     def plan(self, model: str, act: str, lo: Instant, hi: Instant) -> Plan:
         """The plan for a model (after routing), an act and an interval."""
-        boundaries = self.directives.boundaries
-        key = (model, act, bisect_right(boundaries, lo.micros), bisect_right(boundaries, hi.micros))
+        first_period = bisect_right(self.directives.boundaries, lo.micros)
+        last_period = bisect_right(self.directives.boundaries, hi.micros)
+        key = (model, act, first_period, last_period)
+
         plan = self._plans.get(key)
         if plan is None:
             if len(self._plans) >= _MAX_CACHED_PLANS:

@@ -61,7 +61,9 @@ class Who:
 
     def atoms(self) -> tuple[Who, ...]:
         """The conditions at the leaves, left to right."""
-        return tuple(atom for part in self.parts for atom in part.atoms()) if self.parts else (self,)
+        if not self.parts:
+            return (self,)
+        return tuple(atom for part in self.parts for atom in part.atoms())
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,11 +107,14 @@ class Directive:
             FormatError: the document is not strict YAML.
         """
         form: _Form = _read(_Form, strict_yaml.loads(document, where=where), where)
-        lists, supersedes, lifts = form.lists or {}, form.supersedes or (), form.lifts or ()
+        lists = form.lists or {}
+        supersedes = form.supersedes or ()
+        lifts = form.lifts or ()
         if lifts and form.effect != "allow":
             _reject(f"{where}.lifts", "only in a directive whose effect is allow", form.effect)
         if form.id in supersedes + lifts:
             _reject(f"{where}: the directive names itself", "ids of other directives", form.id)
+
         return cls(
             id=form.id,
             authority=form.authority,
@@ -163,7 +168,8 @@ def _who(value: Any, lists: Mapping[str, tuple[str, ...]], where: str) -> Who:
         _reject(
             f"{where} has {len(node)} keys", "exactly one; join several with all_of or any_of", sorted(node)
         )
-    word, argument = next(iter(node.items()))
+
+    [(word, argument)] = node.items()
     where = f"{where}.{word}"
     match word:
         case "any":
@@ -198,7 +204,8 @@ def _not_empty(items: tuple[Any, ...], where: str) -> tuple[Any, ...]:
 
 
 def _name(value: Any) -> str:
-    if not isinstance(value, str) or not value or value != value.strip() or not value.isprintable():
+    is_text = isinstance(value, str) and value.isprintable()
+    if not is_text or not value or value != value.strip():
         raise misread("printable text without spaces around it", value)
     return value
 

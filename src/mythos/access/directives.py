@@ -7,6 +7,7 @@ Directives are ordered by when they became known: their index in the log, or the
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -56,21 +57,19 @@ class Directives:
         by_id: dict[str, Directive] = {}
         for index in sorted(given):
             directive = given[index]
-            other = by_id.setdefault(directive.id, directive)
-            if other is directive:
+            first_with_id = by_id.setdefault(directive.id, directive)
+            if first_with_id is directive:
                 known[index] = directive
-            elif other.document != directive.document:
-                _reject(
-                    directive,
-                    "this id is already used with other content",
-                    f"{other.digest}",
-                    directive.digest,
-                )
+            elif first_with_id.document != directive.document:
+                message = "this id is already used with other content"
+                _reject(directive, message, str(first_with_id.digest), directive.digest)
+
         for directive in known.values():
             _check_references(directive, by_id)
-        # Called only to detect cycles.
-        _superseders_first(by_id, lambda directive: directive.supersedes)
-        _superseders_first(by_id, lambda directive: directive.lifts)
+
+        # These are called only to detect cycles.
+        _referrers_first(by_id, lambda directive: directive.supersedes)
+        _referrers_first(by_id, lambda directive: directive.lifts)
         return cls(known)
 
     def known_at(self, index: int) -> Directives:
@@ -99,16 +98,20 @@ class Directives:
         The end is the earliest of `ends` and the `effective` of any directive that supersedes it and itself
         takes effect, so superseders are worked out before what they supersede.
         """
-        ends: dict[str, list[Instant]] = {d.id: [] if d.ends is None else [d.ends] for d in self}
+        possible_ends: defaultdict[str, list[Instant]] = defaultdict(list)
         windows: dict[str, Window] = {}
-        for directive in _superseders_first(self.by_id, lambda directive: directive.supersedes):
-            end = min(ends[directive.id], default=None)
+
+        for directive in _referrers_first(self.by_id, lambda directive: directive.supersedes):
+            if directive.ends is not None:
+                possible_ends[directive.id].append(directive.ends)
+            end = min(possible_ends[directive.id], default=None)
             if end is not None and end <= directive.effective:
                 continue
+
             windows[directive.id] = Window(directive.effective, end)
             for superseded in directive.supersedes:
-                if superseded in ends:
-                    ends[superseded].append(directive.effective)
+                possible_ends[superseded].append(directive.effective)
+
         return windows
 
     @cached_property
@@ -120,18 +123,15 @@ class Directives:
 
 
 def _check_references(directive: Directive, by_id: Mapping[str, Directive]) -> None:
-    for field in ("supersedes", "lifts"):
-        for name in getattr(directive, field):
-            other = by_id.get(name)
-            if other is None:
-                _reject(directive, f"{field} names an id that no directive has", "a known id", name)
-            if other.authority != directive.authority:
-                _reject(
-                    directive,
-                    f"{field} names a directive of another authority",
-                    directive.authority,
-                    other.authority,
-                )
+    for key, names in (("supersedes", directive.supersedes), ("lifts", directive.lifts)):
+        for name in names:
+            named = by_id.get(name)
+            if named is None:
+                _reject(directive, f"{key} names an id that no directive has", "a known id", name)
+            if named.authority != directive.authority:
+                message = f"{key} names a directive of another authority"
+                _reject(directive, message, directive.authority, named.authority)
+
     for name in directive.supersedes:
         freed = uncovered(directive, by_id[name])
         if freed and not directive.narrows:
@@ -145,31 +145,36 @@ def _check_references(directive: Directive, by_id: Mapping[str, Directive]) -> N
 
 def uncovered(directive: Directive, old: Directive) -> tuple[str, ...]:
     """The models and acts of `old` that `directive` does not name: what superseding `old` would free."""
-    models = frozenset[str]() if ANY_MODEL in directive.models else old.models - directive.models
-    return tuple(sorted(models)) + tuple(sorted(old.acts - directive.acts))
+    freed_models = [] if ANY_MODEL in directive.models else sorted(old.models - directive.models)
+    freed_acts = sorted(old.acts - directive.acts)
+    return (*freed_models, *freed_acts)
 
 
-def _superseders_first(
-    by_id: Mapping[str, Directive], edges: Callable[[Directive], tuple[str, ...]]
+def _referrers_first(
+    by_id: Mapping[str, Directive], references: Callable[[Directive], tuple[str, ...]]
 ) -> list[Directive]:
     """Sort topologically, each directive after all that refer to it. Raises on a cycle."""
-    in_degree: dict[str, int] = dict.fromkeys(by_id, 0)
+
+    def known_references(directive: Directive) -> list[str]:
+        return [name for name in references(directive) if name in by_id]
+
+    unsorted_referrers = dict.fromkeys(by_id, 0)
     for directive in by_id.values():
-        for name in edges(directive):
-            if name in in_degree:
-                in_degree[name] += 1
-    ready = [name for name, count in in_degree.items() if count == 0]
+        for name in known_references(directive):
+            unsorted_referrers[name] += 1
+
+    ready = [name for name, count in unsorted_referrers.items() if count == 0]
     order: list[Directive] = []
     while ready:
         directive = by_id[ready.pop()]
         order.append(directive)
-        for name in edges(directive):
-            if name in in_degree:
-                in_degree[name] -= 1
-                if in_degree[name] == 0:
-                    ready.append(name)
+        for name in known_references(directive):
+            unsorted_referrers[name] -= 1
+            if unsorted_referrers[name] == 0:
+                ready.append(name)
+
     if len(order) < len(by_id):
-        cycle = sorted(name for name, count in in_degree.items() if count)
+        cycle = sorted(name for name, count in unsorted_referrers.items() if count)
         _reject(by_id[cycle[0]], "directives refer to each other in a cycle", "no cycle", ", ".join(cycle))
     return order
 
@@ -183,7 +188,8 @@ _NUMBERED: Final = re.compile(r"(\d{12})\..+", re.ASCII)
 
 def file_name(index: int, directive: Directive) -> str:
     """A directive's file name in a folder: its log index in twelve digits, then its id."""
-    return f"{index:012d}.{re.sub(r'[^A-Za-z0-9._-]', '_', directive.id)[:80]}.yaml"
+    safe_id = re.sub(r"[^A-Za-z0-9._-]", "_", directive.id)[:80]
+    return f"{index:012d}.{safe_id}.yaml"
 
 
 def read_folder(folder: Path) -> tuple[Directives, tuple[str, ...]]:
@@ -197,18 +203,29 @@ def read_folder(folder: Path) -> tuple[Directives, tuple[str, ...]]:
     """
     if not folder.is_dir():
         raise AccessError(f"{folder} is not a folder", expected="a folder of directives in YAML")
+
     names = sorted(entry.name for entry in folder.iterdir() if not entry.name.startswith("."))
-    chosen = [name for name in names if name.endswith((".yaml", ".yml")) and (folder / name).is_file()]
-    numbers = [match[1] for name in chosen if (match := _NUMBERED.fullmatch(name))]
-    if numbers and len(set(numbers)) != len(chosen):
+    yaml_names = [name for name in names if name.endswith((".yaml", ".yml")) and (folder / name).is_file()]
+    ignored = tuple(name for name in names if name not in yaml_names)
+
+    by_index: dict[int, Directive] = {}
+    for index, name in zip(_indexes_of(yaml_names, folder), yaml_names, strict=True):
+        path = folder / name
+        by_index[index] = Directive.parse(path.read_bytes(), where=str(path))
+
+    return Directives.indexed(by_index), ignored
+
+
+def _indexes_of(names: list[str], folder: Path) -> list[int]:
+    matches = filter(None, map(_NUMBERED.fullmatch, names))
+    indexes = [int(match[1]) for match in matches]
+    if not indexes:
+        return list(range(len(names)))
+
+    if len(set(indexes)) != len(names):
         raise AccessError(
             f"{folder}: the log index is missing from some file names, or is used twice",
             expected="a unique twelve-digit index and a dot before every name, or before none",
-            found=", ".join(chosen)[:200],
+            found=", ".join(names)[:200],
         )
-    indexes = [int(number) for number in numbers] or range(len(chosen))
-    parsed = {
-        index: Directive.parse((folder / name).read_bytes(), where=str(folder / name))
-        for index, name in zip(indexes, chosen, strict=True)
-    }
-    return Directives.indexed(parsed), tuple(name for name in names if name not in chosen)
+    return indexes

@@ -17,7 +17,7 @@ for everyone who reads the log.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, Literal, cast
@@ -122,30 +122,35 @@ class DirectiveSet:
             trust: the trust root in force at the link's index of the log.
         """
         length = len(self.links)
-        existing = self.links[link.position] if link.position < length else None
-        if existing is not None and (link.index, link.before, link.leaf) == (
-            existing.index,
-            existing.before,
-            existing.leaf,
-        ):
-            return Step("replayed", self)
         if link.position > length:
             return Step("gap", self, reason=f"links {length} to {link.position - 1} are missing")
+
+        is_position_taken = link.position < length
+        if is_position_taken and _is_same_link(link, self.links[link.position]):
+            return Step("replayed", self)
+
         try:
             act, document = read_link(link, trust)
         except MythosError as error:
             return Step("refused", self, reason=str(error))
-        if existing is not None or link.before != self.head or link.index < self.size:
+
+        extends_head = link.before == self.head and link.index >= self.size
+        if is_position_taken or not extends_head:
             return Step(
                 "fork", self, reason=f"the link at position {link.position} belongs to another history"
             )
-        after = replace(self, links=(*self.links, link), issued=(*self.issued, (link.index, act.issued_at)))
+
+        extended = replace(
+            self, links=(*self.links, link), issued=(*self.issued, (link.index, act.issued_at))
+        )
         try:
             directive = _parse_document(act, document)
-            return Step("applied", replace(after, law=self.law.plus(link.index, directive)), directive)
+            law = self.law.plus(link.index, directive)
         except (AccessError, FormatError) as error:
-            reason = str(error)
-            return Step("applied", replace(after, void=(*self.void, (link.index, reason))), reason=reason)
+            void = (*self.void, (link.index, str(error)))
+            return Step("applied", replace(extended, void=void), reason=str(error))
+
+        return Step("applied", replace(extended, law=law), directive)
 
     def to_bytes(self) -> bytes:
         """Serialise the set for the state file."""
@@ -163,25 +168,34 @@ class DirectiveSet:
             AccessError: a link is missing, changed or signed by the wrong keys; the file is damaged or
                 was tampered with, and the hub starts from an empty set.
         """
-        state = cls()
         try:
             document: dict[str, Any] = parse_canonical(data, STATE_LIMIT)
             links = [Link.from_dict(value) for value in cast("list[Any]", document["links"])]
-            head = document["head"]
+            stored_head = document["head"]
         except (EvidenceError, FormatError, KeyError, TypeError) as error:
             raise AccessError("the directive state is damaged", found=str(error)[:200]) from error
+
+        state = cls()
         for link in links:
             step = state.apply(link, trust_at(link.index))
             if step.outcome != "applied":
                 raise AccessError("the directive state is damaged", found=f"{step.outcome}: {step.reason}")
             state = step.after
-        if str(state.head) != head:
-            raise AccessError("the directive state is damaged", expected=str(head), found=str(state.head))
+
+        if str(state.head) != stored_head:
+            raise AccessError(
+                "the directive state is damaged", expected=str(stored_head), found=str(state.head)
+            )
         return state
 
     def save(self, path: Path) -> None:
         """Write the state durably. This must happen before the set is acknowledged or used for serving."""
         write_atomic(path, self.to_bytes(), mode=0o600)
+
+
+def _is_same_link(received: Link, stored: Link) -> bool:
+    """Compare two links without their documents, whose digests are in their leaves."""
+    return (received.index, received.before, received.leaf) == (stored.index, stored.before, stored.leaf)
 
 
 def acknowledge(
@@ -217,26 +231,30 @@ def read_link(link: Link, trust: Trust) -> tuple[DirectivePredicate, bytes]:
     signers = envelope.verify(trust.keys.values())
     statement = envelope.statement()
     act = DirectivePredicate.of(statement)
-    authority_role = trust.roles.get(act.authority)
-    if authority_role is not None and DirectivePredicate.NAME in authority_role.acts:
-        authorised = len(authority_role.keys.intersection(signers)) >= authority_role.threshold
-    else:
-        authorised = trust.may(signers, DirectivePredicate.NAME)
-    if not authorised:
+
+    if not _may_speak_for(act.authority, signers, trust):
         raise AccessError(
             f"nobody who may speak for {act.authority!r} signed this directive",
             expected=f"the role {act.authority!r} of the trust root, or one that may sign directives",
             found=", ".join(envelope.signers)[:200],
         )
+
     document = link.document if act.document is None else decode64(act.document, what="the document")
-    digest = statement.subjects[0].digest
-    if document is None or Digest.of(document) != digest:
+    signed_digest = statement.subjects[0].digest
+    if document is None or Digest.of(document) != signed_digest:
         raise AccessError(
             "the directive's document is missing or is not the signed one",
-            expected=str(digest),
+            expected=str(signed_digest),
             found="nothing" if document is None else str(Digest.of(document)),
         )
     return act, document
+
+
+def _may_speak_for(authority: str, signers: Collection[str], trust: Trust) -> bool:
+    role = trust.roles.get(authority)
+    if role is None or DirectivePredicate.NAME not in role.acts:
+        return trust.may(signers, DirectivePredicate.NAME)
+    return len(role.keys.intersection(signers)) >= role.threshold
 
 
 def _parse_document(act: DirectivePredicate, document: bytes) -> Directive:

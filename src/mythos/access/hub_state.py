@@ -33,6 +33,7 @@ _OWNER_ROLE: Final = "owner"
 _CHAIN_FILE: Final = "directives.json"
 _ENTRIES_FILE: Final = "directives-beside.json"
 _LIMIT: Final = 256 << 20
+_MAX_REFUSALS: Final = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,9 +58,14 @@ class Followed:
 
     def owners(self) -> list[VerifyKey]:
         """The keys that may currently sign leases and updates: those of the role `owner`."""
-        trust = self.trusts[-1][1] if self.trusts else None
-        role = trust.roles.get(_OWNER_ROLE) if trust else None
-        return [] if trust is None or role is None else [trust.keys[name] for name in sorted(role.keys)]
+        if not self.trusts:
+            return []
+
+        _, trust = self.trusts[-1]
+        role = trust.roles.get(_OWNER_ROLE)
+        if role is None:
+            return []
+        return [trust.keys[name] for name in sorted(role.keys)]
 
     def trust_at(self, index: int) -> Trust:
         """The trust root in force at an index of the log; raises `EvidenceError` before the first."""
@@ -74,19 +80,24 @@ class Followed:
         Raises:
             EvidenceError, AccessError: an entry is invalid.
         """
-        known = {index for index, _ in self.entries}
-        added = sorted((index, data) for index, data in entries if index not in known)
+        stored_indexes = {index for index, _ in self.entries}
+        added = sorted((index, data) for index, data in entries if index not in stored_indexes)
         if not added:
             return self
+
         trusts = list(self.trusts)
+        last_stored_index = self.entries[-1][0] if self.entries else None
         for index, data in added:
-            if self.entries and index < self.entries[-1][0]:
+            if last_stored_index is not None and index < last_stored_index:
                 raise EvidenceError("a new entry is older than the last stored one", found=str(index))
-            entry, after = admit(self.policy, trusts[-1][1] if trusts else None, index, data)
+
+            trust_before = trusts[-1][1] if trusts else None
+            entry, trust_after = admit(self.policy, trust_before, index, data)
             if not entry.trusted or entry.act not in FOLLOWED:
                 raise EvidenceError("an entry is untrusted or of an unexpected kind", found=str(entry.act))
             if entry.act == "trust-root":
-                trusts.append((index, after))
+                trusts.append((index, trust_after))
+
         combined = (*self.entries, *added)
         lineage = Lineage.from_statements([Envelope.parse(data).statement() for _, data in combined])
         return replace(self, entries=combined, trusts=tuple(trusts), lineage=lineage)
@@ -99,22 +110,26 @@ class Followed:
         Raises:
             EvidenceError, FormatError, AccessError: the update is invalid; nothing was applied.
         """
-        after, outcome = self.learn(news.entries), "nothing"
+        state = self.learn(news.entries)
+        outcome = "nothing"
+
         for value in news.links:
             link = Link.from_dict(value)
-            step = after.held.apply(link, after.trust_at(link.index))
+            step = state.held.apply(link, state.trust_at(link.index))
             match step.outcome:
                 case "applied":
-                    after, outcome = replace(after, held=step.after), "applied"
+                    state = replace(state, held=step.after)
+                    outcome = "applied"
                 case "refused":
-                    reason = f"place {link.position}: {step.reason}"
-                    after = replace(after, refused=(*after.refused, reason)[-100:])
+                    refused = (*state.refused, f"place {link.position}: {step.reason}")
+                    state = replace(state, refused=refused[-_MAX_REFUSALS:])
                     break
                 case "gap" | "fork":
-                    return after, step.outcome, step.reason
+                    return state, step.outcome, step.reason
                 case "replayed":
                     continue
-        return replace(after, size=max(self.size, news.size)), outcome, ""
+
+        return replace(state, size=max(self.size, news.size)), outcome, ""
 
     def save(self, folder: Path, saved: Followed) -> None:
         """Write the state durably, before it is acknowledged. `saved` is the state already in the folder."""
@@ -134,12 +149,14 @@ class Followed:
         empty = cls(policy)
         if not (folder / _CHAIN_FILE).exists():
             return empty
+
         try:
             document: Any = parse_canonical((folder / _ENTRIES_FILE).read_bytes(), _LIMIT)
             state = empty.learn((int(index), decode64(data)) for index, data in document["entries"])
             chain = DirectiveSet.from_bytes((folder / _CHAIN_FILE).read_bytes(), state.trust_at)
-            size = max(chain.size, state.entries[-1][0] + 1 if state.entries else 0)
-            return replace(state, held=chain, size=size)
+
+            last_index = max((index for index, _ in state.entries), default=-1)
+            return replace(state, held=chain, size=max(chain.size, last_index + 1))
         except (MythosError, OSError, KeyError, TypeError, ValueError) as error:
             raise AccessError(
                 f"this hub's copy of the directives is damaged: {folder / _CHAIN_FILE}",

@@ -29,6 +29,9 @@ DRIFT: Final = 0.001
 MARGIN: Final = 1.0
 """Seconds the owner waits beyond a lease before a silent hub counts as stopped."""
 _MAX_PENDING: Final = 8
+_MIN_NONCE_LENGTH: Final = 22
+"""128 bits in base64."""
+_REPLY_LIMIT: Final = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +71,8 @@ class Term:
     def interval(self, now: float) -> tuple[Instant, Instant]:
         """The bounds of the owner's clock at `now`, given that it read `time` between send and receive."""
         lo = self.time.plus((now - self.received) / (1 + DRIFT))
-        return lo, self.time.plus((now - self.sent) / (1 - DRIFT))
+        hi = self.time.plus((now - self.sent) / (1 - DRIFT))
+        return lo, hi
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,13 +88,15 @@ class HubLease:
 
     def ask(self, held: DirectiveSet, nonce: str, now: float) -> tuple[HubLease, Challenge]:
         """A new challenge, sent at `now` (call it right before sending)."""
-        # 128 bits are 22 characters of base64.
-        if len(nonce) < 22 or any(nonce == earlier.nonce for earlier, _ in self.pending):
+        is_pending = any(nonce == earlier.nonce for earlier, _ in self.pending)
+        if len(nonce) < _MIN_NONCE_LENGTH or is_pending:
             raise InputError(
                 "not a fresh nonce", expected="at least 128 random bits", found=f"{len(nonce)} characters"
             )
+
         challenge = Challenge(self.hub, self.boot, nonce, held.size, held.head)
-        return replace(self, pending=(*self.pending, (challenge, now))[-_MAX_PENDING:]), challenge
+        pending = (*self.pending, (challenge, now))
+        return replace(self, pending=pending[-_MAX_PENDING:]), challenge
 
     def receive(self, reply: bytes, key: VerifyKey, held: DirectiveSet, now: float) -> tuple[HubLease, str]:
         """Process the owner's reply.
@@ -103,21 +109,38 @@ class HubLease:
             payload = _verify_reply(reply, key)
         except EvidenceError:
             return self, "forged"
-        entry = next((item for item in self.pending if item[0].nonce == payload["nonce"]), None)
-        if entry is None or (payload["hub"], payload["boot"]) != (self.hub, self.boot) or now < entry[1]:
+
+        answered = self._answered_by(payload)
+        if answered is None:
             return self, "stale"
-        challenge, sent = entry
-        state = replace(self, pending=tuple(item for item in self.pending if item is not entry))
+        challenge, sent = answered
+        if now < sent:
+            return self, "stale"
+
+        state = replace(self, pending=tuple(other for other in self.pending if other is not answered))
         if challenge.head != held.head:
             return state, "stale"
         if payload["size"] > held.size:
             return state, "behind"
-        if (payload["size"], payload["head"]) != (held.size, str(held.head)):
-            return replace(state, halted="the owner holds another history", term=None), "fork"
+        if payload["size"] != held.size or payload["head"] != str(held.head):
+            return state.halt("the owner holds another history"), "fork"
+
+        # Replies can arrive out of order, and an earlier one must not shorten the lease.
         term = Term(sent, now, Instant.parse(payload["time"]), payload["milliseconds"] / 1000)
         if self.term is None or term.until() > self.term.until():
             state = replace(state, term=term)
         return state, "granted"
+
+    def _answered_by(self, payload: dict[str, Any]) -> tuple[Challenge, float] | None:
+        """Return the pending challenge that a reply answers, with the time at which it was sent."""
+        if payload["hub"] != self.hub or payload["boot"] != self.boot:
+            return None
+
+        for pending in self.pending:
+            challenge, _ = pending
+            if challenge.nonce == payload["nonce"]:
+                return pending
+        return None
 
     def halt(self, reason: str) -> HubLease:
         """Stop serving for good: `DirectiveSet.apply` found a fork."""
@@ -125,20 +148,22 @@ class HubLease:
 
     def serving(self, now: float) -> tuple[Instant, Instant] | None:
         """Return the bounds of the current time; `None` without a lease, when the hub must stop serving."""
-        if self.halted or self.term is None or not self.term.received <= now < self.term.until():
+        if self.halted or self.term is None:
+            return None
+        if not self.term.received <= now < self.term.until():
             return None
         return self.term.interval(now)
 
 
 def _verify_reply(reply: bytes, key: VerifyKey) -> dict[str, Any]:
-    document = cast("dict[str, Any]", parse_canonical(reply, 4096))
+    document = cast("dict[str, Any]", parse_canonical(reply, _REPLY_LIMIT))
     try:
         payload = decode64(document["payload"])
         if not key.verify(decode64(document["sig"]), pae(REPLY_TYPE, payload)):
             raise EvidenceError("the lease is not signed by the owner")
     except (KeyError, TypeError) as error:
         raise EvidenceError("not a lease") from error
-    return cast("dict[str, Any]", parse_canonical(payload, 4096))
+    return cast("dict[str, Any]", parse_canonical(payload, _REPLY_LIMIT))
 
 
 Colour = Literal["green", "red", "stopped"]
@@ -164,14 +189,16 @@ class HubView:
         """
         if challenge.size < self.acknowledged:
             return self, None, "rolled_back"
-        if self.boot not in {"", challenge.boot} and self.until is not None and now < self.until:
+
+        is_other_start = self.boot not in {"", challenge.boot}
+        if is_other_start and self._holds_lease(now):
             return self, None, "cloned"
-        if challenge.size > held.size or (challenge.size == held.size and challenge.head != held.head):
+
+        has_other_head = challenge.size == held.size and challenge.head != held.head
+        if challenge.size > held.size or has_other_head:
             return self, None, "ahead"
-        fields = {**challenge.to_dict(), "size": held.size, "head": str(held.head)}
-        payload = canonical({**fields, "time": str(now), "milliseconds": round(seconds * 1000)})
-        signature = key.sign(pae(REPLY_TYPE, payload))
-        reply = canonical({"payload": encode64(payload), "sig": encode64(signature)})
+
+        reply = _sign_reply(challenge, held, key, now, seconds)
         if challenge.size < held.size:
             return self, reply, "behind"
         return replace(self, boot=challenge.boot, until=now.plus(seconds + MARGIN)), reply, "granted"
@@ -180,4 +207,22 @@ class HubView:
         """The hub's status for version `size`: green if acknowledged, stopped if out of lease, else red."""
         if self.acknowledged >= size:
             return "green"
-        return "stopped" if self.until is None or now >= self.until else "red"
+        return "red" if self._holds_lease(now) else "stopped"
+
+    def _holds_lease(self, now: Instant) -> bool:
+        return self.until is not None and now < self.until
+
+
+def _sign_reply(
+    challenge: Challenge, held: DirectiveSet, key: SigningKey, now: Instant, seconds: float
+) -> bytes:
+    owners_view = {
+        "size": held.size,
+        "head": str(held.head),
+        "time": str(now),
+        "milliseconds": round(seconds * 1000),
+    }
+    payload = canonical(challenge.to_dict() | owners_view)
+
+    signature = key.sign(pae(REPLY_TYPE, payload))
+    return canonical({"payload": encode64(payload), "sig": encode64(signature)})

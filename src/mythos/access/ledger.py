@@ -7,11 +7,12 @@ directive set, on void links and on missing acknowledgements.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Final
 
+from mythos.access.directives import Directives
 from mythos.access.follow import DirectiveSet, Link
 from mythos.access.lineage import Lineage
 from mythos.access.record import split_minutes
@@ -60,7 +61,10 @@ def replica_name(hub: str, replica: int) -> str:
 def split_replica(name: str) -> tuple[str, int]:
     """Undo `replica_name`."""
     hub, plus, number = name.rpartition("+")
-    return (hub, int(number)) if plus and number.isdecimal() and len(number) <= 3 else (name, 0)
+    is_replica_number = number.isdecimal() and len(number) <= 3
+    if plus and is_replica_number:
+        return hub, int(number)
+    return name, 0
 
 
 @dataclass(slots=True)
@@ -122,27 +126,33 @@ class Ledger:
         """Apply the entries of a monitor's latest reading, and return the valid ones."""
         valid: list[tuple[int, bytes]] = []
         for index, data in reading.acts:
-            problems = len(self.problems)
+            problems_before = len(self.problems)
             self._add(index, data)
-            if len(self.problems) == problems:
+            if len(self.problems) == problems_before:
                 valid.append((index, data))
+
         self.size = reading.frontier.size
         return valid
 
     def _add(self, index: int, data: bytes) -> None:
-        before = self._trusts[-1][1] if self._trusts else None
+        trust_before = self._trusts[-1][1] if self._trusts else None
         try:
-            entry, after = admit(self.policy, before, index, data)
-            if after is not before:
-                self._trusts.append((index, after))
-                for hub in self.hubs.values() if before else ():
-                    hub.key = (before and successor(before, after, hub.key)) or hub.key
+            entry, trust = admit(self.policy, trust_before, index, data)
+            if trust is not trust_before:
+                self._trusts.append((index, trust))
+                if trust_before is not None:
+                    self._rotate_keys(trust_before, trust)
+
             if entry.act != Directive.NAME:  # the chain of directives refuses a repeat itself, and records it
                 entry = self._repeats.judge(entry)
             if entry.trusted and entry.act in _FOLLOWED:
-                self._fold(entry, _FOLLOWED[entry.act].of(entry.statement), after)
+                self._apply(entry, _FOLLOWED[entry.act].of(entry.statement), trust)
         except MythosError as error:
             self.problems.append(f"entry {index}: {error}")
+
+    def _rotate_keys(self, before: Trust, after: Trust) -> None:
+        for hub in self.hubs.values():
+            hub.key = successor(before, after, hub.key) or hub.key
 
     def trust_at(self, index: int) -> Trust:
         """The trust root in force at an index of the log."""
@@ -153,15 +163,14 @@ class Ledger:
 
     def lineage_at(self, size: int) -> Lineage:
         """Model names and parents according to the first `size` entries."""
-        return Lineage.of(
-            [(name, digest) for at, name, digest in self._names if at < size],
-            [(digest, parents) for at, digest, parents in self._parents if at < size],
-        )
+        identities = [(name, digest) for index, name, digest in self._names if index < size]
+        derivations = [(digest, parents) for index, digest, parents in self._parents if index < size]
+        return Lineage.of(identities, derivations)
 
-    def _fold(self, entry: Entry, act: Any, trust: Trust) -> None:
+    def _apply(self, entry: Entry, act: Any, trust: Trust) -> None:
         match act:
             case Directive():
-                self._follow(entry, act, trust)
+                self._add_directive(entry, act, trust)
             case ModelIdentity():
                 names = model_names(entry.statement)
                 self._names += [(entry.index, name, str(digest)) for digest, name in names.items()]
@@ -169,38 +178,51 @@ class Ledger:
                 edges = descents(entry.statement)
                 self._parents += [(entry.index, str(edge.child), [str(edge.parent)]) for edge in edges]
             case Grant():
-                self._grant(Digest(entry.leaf), act)
-            case Lease() | Wiped():  # a revocation ends renewals, not the current lease
-                for name, hub in self.hubs.items():
-                    own = hub.key in entry.signers and split_replica(name)[1] == act.replica
-                    if own and act.grant in hub.grants:
-                        hub.grants[act.grant] = act.until if isinstance(act, Lease) else act.wiped_at
+                self._add_grant(Digest(entry.leaf), act)
+            case Lease():
+                self._set_end_of_serving(entry, act, act.until)
+            case Wiped():
+                self._set_end_of_serving(entry, act, act.wiped_at)
             case DecisionRoot() if act.replica:  # its decision records carry the replica's name
-                self._fold(entry, replace(act, hub=replica_name(act.hub, act.replica), replica=0), trust)
+                self._add_from_hub(entry, replace(act, hub=replica_name(act.hub, act.replica), replica=0))
             case DirectiveAcknowledgement() | DecisionRoot():
-                hub = self.hubs.setdefault(act.hub, Hub(entry.signers[0]))
-                if hub.key not in entry.signers:
-                    self.problems.append(f"entry {entry.index}: not signed by the hub {act.hub!r}")
-                elif isinstance(act, DecisionRoot):
-                    hub.roots += split_minutes(act)
-                else:
-                    hub.acknowledged.append(act)
+                self._add_from_hub(entry, act)
             case _:
                 pass
 
-    def _grant(self, leaf: Digest, act: Grant) -> None:
+    def _set_end_of_serving(self, entry: Entry, act: Lease | Wiped, end: Instant) -> None:
+        """Note until when a hub can serve. A revocation ends only renewals, so it changes nothing here."""
+        for name, hub in self.hubs.items():
+            _, replica = split_replica(name)
+            is_signer = hub.key in entry.signers and replica == act.replica
+            if is_signer and act.grant in hub.grants:
+                hub.grants[act.grant] = end
+
+    def _add_from_hub(self, entry: Entry, act: DirectiveAcknowledgement | DecisionRoot) -> None:
+        hub = self.hubs.setdefault(act.hub, Hub(entry.signers[0]))
+        if hub.key not in entry.signers:
+            self.problems.append(f"entry {entry.index}: not signed by the hub {act.hub!r}")
+        elif isinstance(act, DecisionRoot):
+            hub.roots += split_minutes(act)
+        else:
+            hub.acknowledged.append(act)
+
+    def _add_grant(self, leaf: Digest, act: Grant) -> None:
+        # The hub's key may have been rotated since the request.
         key = VerifyKey.parse(act.request.hub.key).id
-        for (_, before), (_, after) in pairwise(
-            self._trusts
-        ):  # the hub's key may have been rotated since the request
+        for before, after in pairwise(trust for _, trust in self._trusts):
             key = successor(before, after, key) or key
+
         for replica in range(min(act.request.replicas, MAX_REPLICAS)):
             hub = self.hubs.setdefault(replica_name(act.request.hub.name, replica), Hub(key))
             hub.key = key
             hub.grants[leaf] = act.request.not_after
 
-    def _follow(self, entry: Entry, act: Directive, trust: Trust) -> None:
-        document = None if act.document is not None else self.documents(entry.statement.subjects[0].digest)
+    def _add_directive(self, entry: Entry, act: Directive, trust: Trust) -> None:
+        document = None
+        if act.document is None:
+            document = self.documents(entry.statement.subjects[0].digest)
+
         link = Link(len(self.held.links), entry.index, self.held.head, entry.data, document)
         step = self.held.apply(link, trust)
         self.held = step.after
@@ -214,33 +236,49 @@ def status(ledger: Ledger, directive: str, now: Instant) -> dict[str, Any] | Non
     An acknowledgement of a later directive counts too, if its head matches the log. A hub without one is
     `red` until its lease ends, and then `stopped`.
     """
-    links = ledger.held.links
-    index = next((at for at, known in ledger.held.law.known.items() if known.id == directive), None)
+    held = ledger.held
+    index = next((index for index, known in held.law.known.items() if known.id == directive), None)
     if index is None:
         return None
-    heads = {link.index: link.head for link in links}
-    rows: list[dict[str, Any]] = []
-    for name, hub in sorted(ledger.hubs.items()):
-        signed = [act for act in hub.acknowledged if act.index >= index]
-        good = [act for act in signed if heads.get(act.index) == act.head]
-        first = good[0] if good else None
-        if first is None and not hub.serves(now) and not signed:
-            state = "stopped"
-        else:
-            state = "green" if first and len(good) == len(signed) else "red"
-        rows.append(
-            {
-                "hub": name,
-                "acknowledged_at": first and str(first.acknowledged_at),
-                "streams_cut": first and first.streams_cut,
-                "persons_refused": first and first.persons_refused,
-                "state": state,
-            }
-        )
-    issued_at = next(at for place, at in ledger.held.issued if place == index)
-    complete = all(row["state"] != "red" for row in rows)
-    document = {"issued_at": str(issued_at), "hubs": rows, "complete": complete, "index": index}
-    law = ledger.held.law  # a directive without a window never takes effect, and so supersedes nothing
-    later = (other for other in law if directive in other.supersedes and other.id in law.windows)
-    earliest = min(later, key=lambda other: other.effective, default=None)
-    return document | {"superseded": earliest and {"by": earliest.id, "from": str(earliest.effective)}}
+
+    heads = {link.index: link.head for link in held.links}
+    hubs = [_status_of_hub(name, hub, index, heads, now) for name, hub in sorted(ledger.hubs.items())]
+    return {
+        "issued_at": str(dict(held.issued)[index]),
+        "hubs": hubs,
+        "complete": all(hub["state"] != "red" for hub in hubs),
+        "index": index,
+        "superseded": _superseded(directive, held.law),
+    }
+
+
+def _status_of_hub(
+    name: str, hub: Hub, index: int, heads: Mapping[int, Digest], now: Instant
+) -> dict[str, Any]:
+    """Report on one hub and the directive at `index`. `heads` are those of the log's chain, by index."""
+    signed = [act for act in hub.acknowledged if act.index >= index]
+    matching = [act for act in signed if heads.get(act.index) == act.head]
+
+    if signed:
+        state = "green" if len(matching) == len(signed) else "red"
+    else:
+        state = "red" if hub.serves(now) else "stopped"
+
+    first = matching[0] if matching else None
+    return {
+        "hub": name,
+        "acknowledged_at": first and str(first.acknowledged_at),
+        "streams_cut": first and first.streams_cut,
+        "persons_refused": first and first.persons_refused,
+        "state": state,
+    }
+
+
+def _superseded(directive: str, law: Directives) -> dict[str, str] | None:
+    # A directive without a window never takes effect, and so supersedes nothing.
+    successors = [other for other in law if directive in other.supersedes and other.id in law.windows]
+    if not successors:
+        return None
+
+    earliest = min(successors, key=lambda other: other.effective)
+    return {"by": earliest.id, "from": str(earliest.effective)}

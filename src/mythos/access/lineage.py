@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from mythos.access.directive import ANY_MODEL
@@ -32,14 +33,16 @@ class Model:
     @classmethod
     def of(cls, bears: Iterable[str], parents: tuple[Model, ...] = ()) -> Model:
         """A model with its parents."""
-        own = frozenset(bears)
-        return cls(own, parents, own.union(*(parent.ancestry for parent in parents)))
+        identifiers = frozenset(bears)
+        ancestry = identifiers.union(*(parent.ancestry for parent in parents))
+        return cls(identifiers, parents, ancestry)
 
     @classmethod
     def named(cls, name: str) -> Model:
         """A model of which nothing but a name or a digest is known."""
-        digest = name.lower().startswith("sha256:")  # a misspelt digest would escape every directive
-        if not name or name == ANY_MODEL or name != name.strip() or (digest and not _is_digest(name)):
+        # A misspelt digest would escape every directive.
+        is_misspelt_digest = name.lower().startswith("sha256:") and not _is_digest(name)
+        if name in {"", ANY_MODEL} or name != name.strip() or is_misspelt_digest:
             raise AccessError(
                 "invalid model name", expected="a name or sha256:<64 hex>", found=repr(name)[:120]
             )
@@ -61,19 +64,21 @@ def _is_digest(text: str) -> bool:
         return False
 
 
-def _lifted(model: Model, refused: frozenset[str], allowed: frozenset[str], seen: dict[int, bool]) -> bool:
-    if id(model) not in seen:
-        refused_parents = [parent for parent in model.parents if parent.reached_by(refused)]
-        seen[id(model)] = (
-            ANY_MODEL in allowed
-            or not allowed.isdisjoint(model.bears)
-            or (
-                bool(refused_parents)
-                and all(_lifted(parent, refused, allowed, seen) for parent in refused_parents)
-            )
-            or (not refused_parents and model.reached_by(allowed))
-        )
-    return seen[id(model)]
+def _lifted(model: Model, refused: frozenset[str], allowed: frozenset[str], results: dict[int, bool]) -> bool:
+    """Do the work of `Model.lifted`. `results` keeps an ancestor of several lines from being judged twice."""
+    if ANY_MODEL in allowed or not allowed.isdisjoint(model.bears):
+        return True
+    if id(model) in results:
+        return results[id(model)]
+
+    refused_parents = [parent for parent in model.parents if parent.reached_by(refused)]
+    if refused_parents:
+        is_lifted = all(_lifted(parent, refused, allowed, results) for parent in refused_parents)
+    else:
+        is_lifted = model.reached_by(allowed)
+
+    results[id(model)] = is_lifted
+    return is_lifted
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,12 +100,15 @@ class Lineage:
         names: dict[str, frozenset[str]] = {}
         for name, digest in identities:
             names[digest] = names.get(digest, frozenset()) | {name}
+
         parents: dict[str, tuple[str, ...]] = {}
         for digest, sources in derivations:
-            parents[digest] = tuple(dict.fromkeys((*parents.get(digest, ()), *sources)))
+            earlier_sources = parents.get(digest, ())
+            parents[digest] = tuple(dict.fromkeys((*earlier_sources, *sources)))
+
         lineage = cls(names, parents)
         for digest in parents:
-            lineage.model(digest)
+            lineage.model(digest)  # raises on a cycle
         return lineage
 
     @classmethod
@@ -109,10 +117,13 @@ class Lineage:
         # Imported late: deciding a file of persons loads no cryptography.
         from mythos.evidence.lineage import descents, model_names
 
-        return cls.of(
-            [(name, str(digest)) for one in statements for digest, name in model_names(one).items()],
-            [(str(edge.child), [str(edge.parent)]) for one in statements for edge in descents(one)],
-        )
+        identities: list[tuple[str, str]] = []
+        derivations: list[tuple[str, list[str]]] = []
+        for statement in statements:
+            identities += [(name, str(digest)) for digest, name in model_names(statement).items()]
+            derivations += [(str(edge.child), [str(edge.parent)]) for edge in descents(statement)]
+
+        return cls.of(identities, derivations)
 
     def model(self, name: str) -> Model:
         """Look up a model by its digest, or by a name that only one digest has.
@@ -128,10 +139,12 @@ class Lineage:
                 found=", ".join(sorted(digests))[:300],
                 advice="Decide after routing, by the digest of the weights that will answer.",
             )
-        if not digests and name not in self.parents and name not in self.names:
-            return Model.named(name)
-        built: dict[str, Model | None] = {}
-        return self._build(digests[0] if digests else name, built)
+
+        if digests:
+            return self._build(digests[0], {})
+        if name in self.parents or name in self.names:
+            return self._build(name, {})
+        return Model.named(name)
 
     def _build(self, digest: str, built: dict[str, Model | None]) -> Model:
         if digest in built:
@@ -141,21 +154,29 @@ class Lineage:
                     "a model is derived from itself", expected="a tree of parents", found=digest
                 )
             return model
+
         # None marks a model that is being built: reaching it again means a cycle.
         built[digest] = None
         parents = tuple(self._build(parent, built) for parent in self.parents.get(digest, ()))
-        model = built[digest] = Model.of(self.names.get(digest, frozenset()) | {digest}, parents)
+
+        model = Model.of({digest, *self.names.get(digest, ())}, parents)
+        built[digest] = model
         return model
 
 
 def read_lineage(data: bytes, *, where: str = "lineage") -> Lineage:
     """Read `{"names": {NAME: DIGEST}, "parents": {DIGEST: [DIGEST]}}`; raises `AccessError`."""
     document = read_object(data, where=where)
-    names, parents = document.get("names", {}), document.get("parents", {})
+    if not document.keys() <= {"names", "parents"}:
+        raise AccessError(
+            f"{where} is invalid", expected="names and parents", found=", ".join(document)[:200]
+        )
+
+    names = document.get("names", {})
+    parents = document.get("parents", {})
     try:
-        digests = [*names.values(), *parents, *(parent for sources in parents.values() for parent in sources)]
-        if document.keys() <= {"names", "parents"} and all(Digest.parse(digest) for digest in digests):
-            return Lineage.of(names.items(), parents.items())
+        for digest in chain(names.values(), parents, *parents.values()):
+            Digest.parse(digest)
+        return Lineage.of(names.items(), parents.items())
     except (InputError, AttributeError, TypeError) as error:
         raise AccessError(f"{where} is invalid", expected="digests", found=str(error)[:200]) from error
-    raise AccessError(f"{where} is invalid", expected="names and parents", found=", ".join(document)[:200])

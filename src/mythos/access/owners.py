@@ -14,6 +14,7 @@ countries where those who control the tenant are located. Other columns are igno
 
 from __future__ import annotations
 
+import contextlib
 import re
 from bisect import bisect_right
 from collections import defaultdict
@@ -76,13 +77,17 @@ class Owners:
         """Group rows by tenant and effective date, in date order."""
         by_tenant: defaultdict[str, dict[date, dict[Line, None]]] = defaultdict(dict)
         for tenant, line in lines:
-            by_tenant[tenant].setdefault(line.since, {})[line] = None
-        ordered = {tenant: sorted(by_day.items()) for tenant, by_day in by_tenant.items()}
-        return cls(
-            {tenant: tuple(tuple(rows) for _, rows in history) for tenant, history in ordered.items()},
-            {tenant: tuple(day for day, _ in history) for tenant, history in ordered.items()},
-            {tenant: tuple(_owner(rows) for _, rows in history) for tenant, history in ordered.items()},
-        )
+            by_tenant[tenant].setdefault(line.since, {})[line] = None  # a repeated row counts once
+
+        rows: dict[str, tuple[tuple[Line, ...], ...]] = {}
+        days: dict[str, tuple[date, ...]] = {}
+        owners: dict[str, tuple[Owner, ...]] = {}
+        for tenant, by_day in by_tenant.items():
+            days[tenant] = tuple(sorted(by_day))
+            rows[tenant] = tuple(tuple(by_day[day]) for day in days[tenant])
+            owners[tenant] = tuple(map(_owner, rows[tenant]))
+
+        return cls(rows, days, owners)
 
     def held(self, tenant: str, on: date) -> tuple[Line, ...]:
         """The rows in effect for a tenant on a day."""
@@ -97,14 +102,18 @@ class Owners:
     def doubt(self, tenant: str, on: date, days: int) -> Doubt:
         """Why the tenant needs review on a day, given that evidence is valid for `days` days."""
         lines = self.held(tenant, on)
-        if not lines or any(not plain(line.parent) or line.country is None for line in lines):
+        parents = {(plain(line.parent), line.country) for line in lines}
+        if not parents or not all(name and headquarters for name, headquarters in parents):
             return "no_owner"
-        if len({(plain(line.parent), line.country) for line in lines}) > 1:
+        if len(parents) > 1:
             return "two_parents"
+
         evidence_dates = [line.checked for line in lines if line.evidence and line.checked]
         if not evidence_dates:
             return "no_evidence"
-        return "old_evidence" if (on - max(evidence_dates)).days > days else ""
+
+        age = (on - max(evidence_dates)).days
+        return "old_evidence" if age > days else ""
 
 
 def _owner(lines: Collection[Line]) -> Owner:
@@ -128,20 +137,25 @@ def read_owners(data: bytes, *, today: date, where: str = "owners") -> Owners:
         raise AccessError(
             f"{where} is too large", expected=f"at most {_MAX_BYTES} bytes", found=str(len(data))
         )
+
     text = tables.decode(data, where)
-    if (table := tables.table(text, COLUMNS, where)) is None:
+    table = tables.table(text, COLUMNS, where)
+    if table is None:
         raise tables.wrong_header(text, COLUMNS, where)
-    if _CONTROL not in table.header and (near := get_close_matches(_CONTROL, table.header, cutoff=0.85)):
-        raise AccessError(f"{where}: unknown column {near[0]!r}", expected=_CONTROL)
-    cells = (
-        ({name: row.get(name, "").strip() for name in (*COLUMNS, _CONTROL)}, at) for row, at in table.rows
-    )
-    return Owners.of([_line(row, at, today) for row, at in cells])
+
+    # Ignoring a misspelt column of control would clear the tenants that it marks.
+    similar_titles = get_close_matches(_CONTROL, table.header, cutoff=0.85)
+    if similar_titles and _CONTROL not in table.header:
+        raise AccessError(f"{where}: unknown column {similar_titles[0]!r}", expected=_CONTROL)
+
+    return Owners.of([_read_row(row, at, today) for row, at in table.rows])
 
 
-def _line(cells: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
+def _read_row(row: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
+    cells = {name: row.get(name, "").strip() for name in (*COLUMNS, _CONTROL)}
     if not cells["tenant"]:
         raise AccessError(f"{at} names no tenant", expected="the name of its API keys")
+
     checked = _day(cells["checked"], f"{at}: checked")
     if checked is not None and (checked - today).days > _MAX_DAYS_AHEAD:
         raise AccessError(
@@ -150,11 +164,15 @@ def _line(cells: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
             found=str(checked),
             advice="Correct the date, or check this machine's clock: mythos clock",
         )
-    code = cells["headquarters"].upper()
-    headquarters = country(code, where=f"{at}: headquarters") if code else None
+
+    headquarters = None
+    if cells["headquarters"]:
+        headquarters = country(cells["headquarters"].upper(), where=f"{at}: headquarters")
+
     since = _day(cells["since"], f"{at}: since") or date.min
     codes = re.findall(r"[^\s,;]+", cells[_CONTROL].upper())
     control = tuple(country(code, where=f"{at}: {_CONTROL}") for code in codes)
+
     return cells["tenant"], Line(cells["parent"], headquarters, since, cells["evidence"], checked, control)
 
 
@@ -162,12 +180,8 @@ def _day(text: str, where: str) -> date | None:
     """A day, year first; other orders are read differently in different countries."""
     if not text:
         return None
-    match = _DAY.match(text)
-    try:
-        return date(*map(int, match.groups())) if match else _raise(where, text)
-    except ValueError:
-        return _raise(where, text)
 
-
-def _raise(where: str, text: str) -> date:
+    if match := _DAY.match(text):
+        with contextlib.suppress(ValueError):
+            return date(*map(int, match.groups()))
     raise AccessError(f"{where} is not a day", expected="such as 2026-12-10, the year first", found=text[:40])

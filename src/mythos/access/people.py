@@ -106,23 +106,15 @@ class Entities:
         lines: dict[str, Entity] = {}
         for entity in entities:
             if entity.id in lines:
-                _reject(
-                    f"two lines describe the entity {entity.id!r}",
-                    "one line for each entity",
-                    repr(entity.id)[:80],
-                )
+                message = f"two lines describe the entity {entity.id!r}"
+                _reject(message, "one line for each entity", repr(entity.id)[:80])
             lines[entity.id] = entity
+
         chains: dict[str, Chain] = {}
         for start in lines:
-            path: dict[str, None] = {}
-            at: str | None = start
-            while at in lines and at not in chains:
-                if at in path:
-                    _reject("the entities' parents form a cycle", "a tree", " -> ".join([*path, at])[-300:])
-                path[at] = None
-                at = lines[at].parent
-            for entity_id in reversed(path):
-                chains[entity_id] = _link(lines[entity_id], chains)
+            for entity_id in reversed(_path_upwards(start, lines, chains)):
+                chains[entity_id] = _chain_of(lines[entity_id], chains)
+
         return cls(lines, chains)
 
     def chain(self, entity: str) -> Chain:
@@ -130,36 +122,56 @@ class Entities:
         return self.chains.get(entity, _UNKNOWN_CHAIN)
 
 
-def _link(entity: Entity, chains: Mapping[str, Chain]) -> Chain:
-    match entity.parent:
-        case None:
-            above = Chain(frozenset(), complete=False, missing=("parent",))
-        case "none":
-            above = Chain(frozenset(), complete=True, missing=())
-        case parent:
-            above = chains.get(parent, _UNKNOWN_CHAIN)
+def _path_upwards(start: str, lines: Mapping[str, Entity], chains: Mapping[str, Chain]) -> list[str]:
+    """List an entity and its ancestors, up to the first that is unknown or has its chain already."""
+    path: dict[str, None] = {}
+    entity_id: str | None = start
+    while entity_id is not None and entity_id in lines:
+        if entity_id in chains:
+            break
+        if entity_id in path:
+            _reject("the entities' parents form a cycle", "a tree", " -> ".join([*path, entity_id])[-300:])
+        path[entity_id] = None
+        entity_id = lines[entity_id].parent
+    return list(path)
+
+
+def _chain_of(entity: Entity, chains: Mapping[str, Chain]) -> Chain:
+    """Add an entity to the chain of its parent, which is in `chains` if the file has it."""
+    if entity.parent is None:
+        above = Chain(frozenset(), complete=False, missing=("parent",))
+    elif entity.parent == NONE:
+        above = Chain(frozenset(), complete=True, missing=())
+    else:
+        above = chains.get(entity.parent, _UNKNOWN_CHAIN)
+
     if entity.headquartered_in is None:
-        return Chain(above.seats, complete=False, missing=tuple(sorted({*above.missing, "headquartered_in"})))
+        missing = tuple(sorted({*above.missing, "headquartered_in"}))
+        return Chain(above.seats, complete=False, missing=missing)
     return Chain(above.seats | {entity.headquartered_in}, above.complete, above.missing)
 
 
 def read_entities(data: bytes, *, where: str = "entities") -> Entities:
     """Read a JSONL file of entities; raises `AccessError` with the line's number."""
+    return Entities.of(_read_entity(document, at) for document, at in json_lines(data, where=where))
 
-    def parse(document: dict[str, Any], at: str) -> Entity:
-        headquarters = document.get("headquartered_in")
-        parent = document.get("parent")
-        name = document.get("name")
-        if name is not None and not isinstance(name, str):
-            _reject(f"{at}: name", "text or null", name)
-        return Entity(
-            _identifier(document.get("id"), where=f"{at}: id"),
-            name,
-            None if headquarters is None else country(headquarters, where=f"{at}: headquartered_in"),
-            None if parent is None else _entity(parent, where=f"{at}: parent"),
-        )
 
-    return Entities.of(parse(document, at) for document, at in json_lines(data, where=where))
+def _read_entity(document: Mapping[str, Any], at: str) -> Entity:
+    name = document.get("name")
+    if name is not None and not isinstance(name, str):
+        _reject(f"{at}: name", "text or null", name)
+
+    identity = _identifier(document.get("id"), where=f"{at}: id")
+
+    headquarters = document.get("headquartered_in")
+    if headquarters is not None:
+        country(headquarters, where=f"{at}: headquartered_in")
+
+    parent = document.get("parent")
+    if parent is not None:
+        _entity(parent, where=f"{at}: parent")
+
+    return Entity(identity, name, headquarters, parent)
 
 
 def read_persons(data: bytes, *, where: str = "persons") -> Iterator[Person]:
@@ -176,16 +188,19 @@ def person(document: Mapping[str, Any], *, where: str = "person") -> Person:
     Raises:
         AccessError: a value of another type, an unknown country code, a time without a zone.
     """
+    # Each value is first tested in place. The validator, which words the error, runs only for a wrong one.
     identity = document.get("id")
-    entity = document.get("entity")
-    place = document.get("located_in")
-    until = document.get("verified_until")
     if type(identity) is not str or not identity:
         _identifier(identity, where=f"{where}: id")
+
+    entity = document.get("entity")
     if entity is not None and (type(entity) is not str or not entity):
         _entity(entity, where=f"{where}: entity")
+
+    place = document.get("located_in")
     if place is not None and (type(place) is not str or place not in COUNTRIES):
         country(place, where=f"{where}: located_in")
+
     facts = Facts(
         _codes(document.get("citizenships"), "citizenships", where),
         _codes(document.get("permanent_residencies"), "permanent_residencies", where),
@@ -193,31 +208,34 @@ def person(document: Mapping[str, Any], *, where: str = "person") -> Person:
         entity,
         place,
     )
-    return Person(
-        cast("str", identity), facts, None if until is None else time_field(until, where, "verified_until")
-    )
+
+    until = document.get("verified_until")
+    verified_until = None if until is None else time_field(until, where, "verified_until")
+    return Person(cast("str", identity), facts, verified_until)
 
 
 def _codes(value: Any, name: str, where: str) -> tuple[str, ...] | None:
     if value is None:
         return None
+
     if type(value) is list:
         codes = cast("list[Any]", value)
         try:
             if COUNTRIES.issuperset(codes):
                 return tuple(codes)
         except TypeError:
-            pass
+            pass  # an item cannot be hashed, and `country_list` names it
+
     return country_list(value, where=f"{where}: {name}")
 
 
 @lru_cache(1 << 16)
-def _day(text: str) -> int:
+def _micros_of_day(text: str) -> int:
     return Instant.parse(f"{text}T00:00:00Z").micros
 
 
 @lru_cache(1 << 16)
-def _clock(text: str) -> int:
+def _micros_of_time(text: str) -> int:
     return Instant.parse(f"1970-01-01{text}").micros
 
 
@@ -227,7 +245,7 @@ _LATEST: Final = Instant.parse("9999-12-31T23:59:59.999999Z").micros
 
 def instant(text: str) -> Instant:
     """A faster `Instant.parse` that caches dates and times of day, which repeat in a persons file."""
-    micros = _day(text[:10]) + _clock(text[10:])
+    micros = _micros_of_day(text[:10]) + _micros_of_time(text[10:])
     return Instant(micros) if _EARLIEST <= micros <= _LATEST else Instant.parse(text)
 
 
@@ -244,9 +262,11 @@ def time_field(value: Any, where: str, name: str) -> Instant:
     """Parse the time in a person's field `name`; raises `AccessError`."""
     if type(value) is not str:
         _reject(f"{where}: {name}", "RFC 3339 with a zone, or null", value)
+
+    # .NET writes seven decimals; cutting them never lengthens a validity.
+    text = _BEYOND_MICROSECONDS.sub("", value) if len(value) > _LENGTH_WITH_MICROSECONDS else value
     try:
-        # .NET writes seven decimals; cutting them never lengthens a validity.
-        return instant(value if len(value) <= len("2027-03-31T00:00:00.000000Z") else _FINER.sub("", value))
+        return instant(text)
     except InputError as error:
         raise AccessError(
             f"{where}: {name} is {error.message}",
@@ -272,7 +292,8 @@ def _reject(message: str, expected: str, found: Any) -> NoReturn:
     raise AccessError(message, expected=expected, found=repr(found)[:80])
 
 
-_FINER: Final = re.compile(r"(?<=\.\d{6})\d+")
+_LENGTH_WITH_MICROSECONDS: Final = len("2027-03-31T00:00:00.000000Z")
+_BEYOND_MICROSECONDS: Final = re.compile(r"(?<=\.\d{6})\d+")
 _SURROGATE: Final = re.compile(r"\\u[dD][89a-fA-F]")
 
 
@@ -282,15 +303,19 @@ def json_object(line: str, *, where: str) -> dict[str, Any]:
     try:
         document = strict_json.loads(line)
     except strict_json.JsonError as error:
-        found = f"{line[:80]!r}: {error.found or error.message}"
-        raise AccessError(f"{where} is not a JSON object", found=found) from error
+        detail = f"{line[:80]!r}: {error.found or error.message}"
+        raise AccessError(f"{where} is not a JSON object", found=detail) from error
+
     if type(document) is not dict:
         _reject(f"{where} is not a JSON object", "{…}", line[:80])
+
+    # An escaped surrogate is valid only as one half of a pair, which encoding the document tests.
     if "\\u" in line and _SURROGATE.search(line):
         try:
             json.dumps(document, ensure_ascii=False).encode()
         except UnicodeEncodeError as error:
             raise AccessError(f"{where}: a string is not valid Unicode", found="a lone surrogate") from error
+
     return cast("dict[str, Any]", document)
 
 

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Any, Final, Literal
 
-from mythos.access.decide import Plan
+from mythos.access.decide import Decision, Plan
 from mythos.access.directive import ANY_MODEL, Directive, Who
 from mythos.access.directives import Directives, uncovered
 from mythos.access.lineage import Lineage, Model
@@ -21,8 +22,10 @@ from mythos.access.truth import FactBits
 from mythos.units import Instant
 
 _ITAR: Final = re.compile(r"\bITAR\b|\b22\s*CFR\s*(?:§+\s*)?1(?:2[0-9]|30)\b")
-_DEEMED: Final = re.compile(r"\b734\.1[34]\b")
+_DEEMED_EXPORT: Final = re.compile(r"\b734\.1[34]\b")
 _YEAR: Final = 365 * 86_400.0
+_COUNTRY_CONDITIONS: Final = frozenset({"citizen_of", "located_in", "headquartered_in"})
+_TRUTH_WORDS: Final = {True: "true", False: "false", None: "unknown"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +41,7 @@ class Finding:
         return {"level": self.level, "code": self.code, "message": self.message}
 
 
-def lint(  # noqa: C901
+def lint(
     draft: Directive, law: Directives, entities: Entities, now: Instant, *, unmatched: bool = False
 ) -> tuple[Finding, ...]:
     """Find errors and likely mistakes in a draft.
@@ -50,61 +53,72 @@ def lint(  # noqa: C901
         now: the time.
         unmatched: allow list ids that are not among `entities`.
     """
-    findings: list[Finding] = []
+    return (
+        *_lint_countries(draft),
+        *_lint_cite(draft),
+        *_lint_lists(draft, entities, unmatched=unmatched),
+        *_lint_references(draft, law),
+        *_lint_times(draft, now),
+    )
 
-    def add(level: Literal["error", "question", "note"], code: str, message: str) -> None:
-        findings.append(Finding(level, code, message))
 
-    atoms = draft.who.atoms()
-    cite = draft.cite or ""
-    for atom in atoms:
-        if atom.word in {"citizen_of", "located_in", "headquartered_in"} and "CN" in atom.values:
-            omitted = [code for code in ("HK", "MO") if code not in atom.values]
-            if omitted:
-                add("question", "cn", f"{atom} does not cover {' and '.join(omitted)}: is that intended?")
-    if _ITAR.search(cite) and any(atom.word == "citizen_of" for atom in atoms):
-        add(
-            "error",
-            "itar",
-            "ITAR covers every citizenship ever held (22 CFR 120.50(b)); citizen_of does not",
-        )
-    if _DEEMED.search(cite):
-        add(
-            "question",
-            "deemed-export",
-            "it is contested whether model access is a deemed export: cite the letter",
-        )
-    if draft.effect == "refuse" and not draft.cite:
-        add("question", "no-cite", "there is no cite to show to those who are refused")
-    if draft.text == "confidential" and draft.cite:
-        add("note", "cite-is-shown", "the text is confidential, but its cite is shown to everyone refused")
-    for name, ids in draft.lists.items():
-        missing = [entity for entity in ids if entity not in entities.lines]
-        if missing and not unmatched:
-            add(
-                "error",
-                "unmatched",
-                f"unknown entities in the list {name!r}: {', '.join(missing[:9])}",
+def _lint_countries(draft: Directive) -> Iterator[Finding]:
+    for atom in draft.who.atoms():
+        if atom.word not in _COUNTRY_CONDITIONS or "CN" not in atom.values:
+            continue
+        if omitted := [code for code in ("HK", "MO") if code not in atom.values]:
+            yield Finding(
+                "question", "cn", f"{atom} does not cover {' and '.join(omitted)}: is that intended?"
             )
+
+
+def _lint_cite(draft: Directive) -> Iterator[Finding]:
+    cite = draft.cite or ""
+
+    tests_citizenship = any(atom.word == "citizen_of" for atom in draft.who.atoms())
+    if _ITAR.search(cite) and tests_citizenship:
+        message = "ITAR covers every citizenship ever held (22 CFR 120.50(b)); citizen_of does not"
+        yield Finding("error", "itar", message)
+    if _DEEMED_EXPORT.search(cite):
+        message = "it is contested whether model access is a deemed export: cite the letter"
+        yield Finding("question", "deemed-export", message)
+
+    if draft.effect == "refuse" and not cite:
+        yield Finding("question", "no-cite", "there is no cite to show to those who are refused")
+    if draft.text == "confidential" and cite:
+        message = "the text is confidential, but its cite is shown to everyone refused"
+        yield Finding("note", "cite-is-shown", message)
+
+
+def _lint_lists(draft: Directive, entities: Entities, *, unmatched: bool) -> Iterator[Finding]:
+    for name, ids in draft.lists.items():
+        unknown = [entity for entity in ids if entity not in entities.lines]
+        if unknown and not unmatched:
+            message = f"unknown entities in the list {name!r}: {', '.join(unknown[:9])}"
+            yield Finding("error", "unmatched", message)
         if not ids:
-            add("error", "empty-list", f"the list {name!r} is empty")
+            yield Finding("error", "empty-list", f"the list {name!r} is empty")
+
+
+def _lint_references(draft: Directive, law: Directives) -> Iterator[Finding]:
     for name in draft.lifts:
         if name in law.by_id and law.by_id[name].effect != "refuse":
-            add("error", "lifts-allow", f"lifts names {name!r}, which refuses nobody")
+            yield Finding("error", "lifts-allow", f"lifts names {name!r}, which refuses nobody")
+
     if draft.id in law.by_id:
-        add("note", "known", "a directive with this id already exists")
-    if draft.ends is not None and draft.ends <= draft.effective:
-        add("error", "never", "it ends before it begins and would never take effect")
-    if draft.effective < now:
-        add(
-            "note",
-            "past",
-            f"effective {draft.effective} is in the past: it applies from now on, and earlier "
-            "decisions stand",
-        )
-    if draft.effective.since(now) > _YEAR:
-        add("question", "far", f"effective {draft.effective} is more than a year ahead")
-    return tuple(findings)
+        yield Finding("note", "known", "a directive with this id already exists")
+
+
+def _lint_times(draft: Directive, now: Instant) -> Iterator[Finding]:
+    effective = draft.effective
+    if draft.ends is not None and draft.ends <= effective:
+        yield Finding("error", "never", "it ends before it begins and would never take effect")
+
+    if effective < now:
+        message = f"effective {effective} is in the past: it applies from now on, and earlier decisions stand"
+        yield Finding("note", "past", message)
+    if effective.since(now) > _YEAR:
+        yield Finding("question", "far", f"effective {effective} is more than a year ahead")
 
 
 def examine(
@@ -117,28 +131,37 @@ def examine(
     unmatched: bool = False,
 ) -> tuple[Finding, ...]:
     """Run `lint`, and also question unknown model names, since a misspelt one would match nothing."""
-    findings = lint(draft, law, entities, now, unmatched=unmatched)
-    known_models = {ANY_MODEL, *names.names, *names.parents}.union(
-        *names.names.values(), *names.parents.values()
-    )
-    return findings + tuple(
-        Finding("question", "unbound", f"no identity statement names {model!r}: check the spelling")
-        for model in sorted(draft.models - known_models)
-    )
+    findings = list(lint(draft, law, entities, now, unmatched=unmatched))
+
+    known_models = {ANY_MODEL, *names.names, *names.parents}
+    known_models.update(*names.names.values(), *names.parents.values())
+    for model in sorted(draft.models - known_models):
+        message = f"no identity statement names {model!r}: check the spelling"
+        findings.append(Finding("question", "unbound", message))
+
+    return tuple(findings)
 
 
 def conflicts(draft: Directive, law: Directives, at: Instant) -> list[dict[str, str]]:
     """Directives of other authorities with the opposite effect on the same models and acts at `at`."""
-    return [
-        {"authority": other.authority, "directive": other.id, "effect": other.effect}
-        for other in law
-        if other.authority != draft.authority
-        and other.effect != draft.effect
-        and not draft.acts.isdisjoint(other.acts)
-        and (ANY_MODEL in draft.models | other.models or not draft.models.isdisjoint(other.models))
-        and other.id in law.windows
-        and law.windows[other.id].touches(at, at)
-    ]
+    conflicting: list[dict[str, str]] = []
+    for other in law:
+        window = law.windows.get(other.id)
+        if window is None or not window.touches(at, at):
+            continue
+
+        is_opposed = other.authority != draft.authority and other.effect != draft.effect
+        if is_opposed and _overlap(draft, other):
+            conflicting.append({"authority": other.authority, "directive": other.id, "effect": other.effect})
+
+    return conflicting
+
+
+def _overlap(first: Directive, second: Directive) -> bool:
+    """Whether two directives have an act and a model in common."""
+    if first.acts.isdisjoint(second.acts):
+        return False
+    return ANY_MODEL in first.models | second.models or not first.models.isdisjoint(second.models)
 
 
 def preview(
@@ -170,57 +193,80 @@ def preview(
         AccessError: the draft contradicts the existing directives.
     """
     at = max(now, draft.effective)
-    after = law.plus(max(law.known, default=-1) + 1, draft)
+    with_draft = law.plus(max(law.known, default=-1) + 1, draft)
     superseded = [law.by_id[name] for name in draft.supersedes]
-    model_names = {model for d in (draft, *superseded) for model in d.models} | set(models)
-    acts = sorted({act for d in (draft, *superseded) for act in d.acts})
-    tables = [
-        _Table(
-            model,
-            act,
-            (Plan(law, entities, resolved, act, at, at), Plan(after, entities, resolved, act, at, at)),
-            named,
-        )
-        for model in sorted(model_names - {ANY_MODEL}) or ["*"]
-        for resolved in [Model.of(()) if model == ANY_MODEL else lineage.model(model)]
-        for act in acts
-    ]
-    fact_bits = FactBits([draft.who], entities)
-    clauses = [(str(who), fact_bits.holds(who), Counter[str]()) for who in _clauses(draft)]
+
+    tables: list[_Table] = []
+    for name, act in _models_and_acts([draft, *superseded], models):
+        model = Model.of(()) if name == ANY_MODEL else lineage.model(name)
+        before = Plan(law, entities, model, act, at, at)
+        after = Plan(with_draft, entities, model, act, at, at)
+        tables.append(_Table(name, act, before, after, named))
+
+    clauses = _ClauseCounts(draft.who, entities)
+    sessions = sessions or {}
     persons = 0
     for person in people:
+        is_verified = person.verified_until is not None and person.verified_until > at
+        facts = person.facts if is_verified else UNKNOWN
+
         persons += 1
-        verified = person.verified_until is not None and person.verified_until > at
-        facts = person.facts if verified else UNKNOWN
-        bits = fact_bits.encode(facts)
-        for _, holds, count in clauses:
-            count[{True: "true", False: "false", None: "unknown"}[holds(bits)]] += 1
+        clauses.count(facts)
         for table in tables:
-            table.count(person, facts, at, (sessions or {}).get((person.id, table.model), 0))
+            table.count(person, facts, at, sessions.get((person.id, table.model), 0))
+
+    freed = [{"directive": old.id, "frees": list(uncovered(draft, old))} for old in superseded]
     return {
         "directive": draft.id,
         "at": str(at),
         "persons": persons,
-        "clauses": [{"clause": text, **dict(count)} for text, _, count in clauses],
+        "clauses": clauses.to_list(),
         "tables": [table.to_dict() for table in tables],
-        "freed": [
-            {"directive": d.id, "frees": list(uncovered(draft, d))} for d in superseded if uncovered(draft, d)
-        ],
+        "freed": [row for row in freed if row["frees"]],
         "conflicts": conflicts(draft, law, at),
     }
 
 
-def _clauses(draft: Directive) -> list[Who]:
-    return list(dict.fromkeys((draft.who, *draft.who.parts, *draft.who.atoms())))
+def _models_and_acts(
+    directives: Sequence[Directive], more_models: Iterable[str]
+) -> Iterator[tuple[str, str]]:
+    """Pair each model that is named with each act. "Any model" stands in only if none is named."""
+    models = set(more_models)
+    acts: set[str] = set()
+    for directive in directives:
+        models |= directive.models
+        acts |= directive.acts
+
+    return product(sorted(models - {ANY_MODEL}) or [ANY_MODEL], sorted(acts))
+
+
+class _ClauseCounts:
+    """Counts for how many persons a `who`, each of its parts and each of its conditions is true."""
+
+    def __init__(self, who: Who, entities: Entities) -> None:
+        self._fact_bits = FactBits([who], entities)
+        clauses = dict.fromkeys((who, *who.parts, *who.atoms()))
+        self._clauses = [(str(clause), self._fact_bits.holds(clause), Counter[str]()) for clause in clauses]
+
+    def count(self, facts: Facts) -> None:
+        """Add one person."""
+        bits = self._fact_bits.encode(facts)
+        for _, holds, counts in self._clauses:
+            counts[_TRUTH_WORDS[holds(bits)]] += 1
+
+    def to_list(self) -> list[dict[str, Any]]:
+        """Each clause with its counts of `true`, `false` and `unknown`."""
+        return [{"clause": text, **counts} for text, _, counts in self._clauses]
 
 
 class _Table:
     """Counts decisions with and without the draft, for one model and act."""
 
-    def __init__(self, model: str, act: str, plans: tuple[Plan, Plan], named: int) -> None:
+    def __init__(self, model: str, act: str, before: Plan, after: Plan, named: int) -> None:
         self.model = model
         self.act = act
-        self._plans = plans
+        self._before = before
+        self._after = after
         self._names_left = named
         self._named: list[dict[str, str]] = []
         self._persons: Counter[str] = Counter()
@@ -230,18 +276,19 @@ class _Table:
 
     def count(self, person: Person, facts: Facts, at: Instant, sessions: int) -> None:
         """Add one person, under every citizenship they are known to hold."""
-        answers = [plan.decide(person, at) for plan in self._plans]
-        before, after = ("allow" if answer.allowed else answer.reason for answer in answers)
+        before = _outcome(self._before.decide(person, at))
+        after = _outcome(self._after.decide(person, at))
         change = after if before == after else f"{before} -> {after}"
+
         self._persons[change] += 1
+        if sessions:
+            self._sessions[change] += sessions
         if before != after and self._names_left:
             self._names_left -= 1
             self._named.append({"id": person.id, "change": change})
-        if sessions:
-            self._sessions[change] += sessions
-        citizenships = ("unknown",) if facts.citizenships is None else facts.citizenships or ("none",)
-        for code in dict.fromkeys(citizenships):
-            self._countries.setdefault(code, Counter())[change] += 1
+
+        for citizenship in _citizenships_of(facts):
+            self._countries.setdefault(citizenship, Counter())[change] += 1
         self._entities.setdefault(facts.entity or "unknown", Counter())[change] += 1
 
     def to_dict(self) -> dict[str, Any]:
@@ -256,3 +303,13 @@ class _Table:
             "entities": {entity: dict(counts) for entity, counts in sorted(self._entities.items())},
             **named,
         }
+
+
+def _outcome(decision: Decision) -> str:
+    return "allow" if decision.allowed else decision.reason
+
+
+def _citizenships_of(facts: Facts) -> set[str]:
+    if facts.citizenships is None:
+        return {"unknown"}
+    return set(facts.citizenships) or {"none"}

@@ -87,17 +87,20 @@ def decide_chain(
         located_in: the country of this request, or `None` if unknown. It replaces the stored location
             of everyone in the chain.
     """
-    first: Answer | None = None
+    nearest: Answer | None = None
     for role, name in chain:
         stored = people.get(name, Person(name, UNKNOWN))
-        located = Person(stored.id, stored.facts._replace(located_in=located_in), stored.verified_until)
+        located = stored._replace(facts=stored.facts._replace(located_in=located_in))
+
         answer = Answer(decider.decide(located, model, act, lo, hi), role, name)
         if not answer.decision.allowed:
             return answer
-        first = first or answer
-    if first is None:
+        if nearest is None:
+            nearest = answer
+
+    if nearest is None:
         raise AccessError("the request has no principal", expected="at least one principal")
-    return first
+    return nearest
 
 
 __all__ = ["Answer", "Binding", "Role", "decide_chain", "key_digest"]

@@ -26,6 +26,7 @@ from mythos.units import Digest, Instant
 
 MINUTE: Final = 60_000_000
 RECORD_LIMIT: Final = 1 << 18
+_SALT_BYTES: Final = 16
 _RECORD_PREFIX: Final = b'{"act":'
 """Every record starts with these bytes, and they occur nowhere else in one."""
 
@@ -86,7 +87,7 @@ class Record:
             person=person,
             chain=ancestry(person, entities),
             decision=decision,
-            salt=secrets.token_hex(16) if salt is None else salt,
+            salt=secrets.token_hex(_SALT_BYTES) if salt is None else salt,
         )
 
     @property
@@ -124,32 +125,35 @@ class Record:
     def parse(cls, data: bytes) -> Record:
         """Read a record; `Record.parse(r.to_bytes()) == r`, and any other bytes are refused."""
         try:
-            value = cast("dict[str, Any]", parse_canonical(data, RECORD_LIMIT))
-            answer = value["answer"]
-            record = cls(
-                hub=text(value["hub"], what="hub"),
-                request=text(value["request"], what="request"),
-                model=text(value["model"], what="model"),
-                act=text(value["act"], what="act"),
-                lo=Instant.parse(value["lo"]),
-                hi=Instant.parse(value["hi"]),
-                size=integer(value["size"], what="size"),
-                head=Digest.parse(value["head"]),
-                log_size=integer(value["logSize"], what="logSize"),
-                person=person(value["person"]),
-                chain=tuple(Entity(**line) for line in value["chain"]),
-                decision=Decision(
-                    answer["reason"], answer["directive"], tuple(answer["needs"]), answer["cite"]
-                ),
-                salt=value["salt"],
-            )
+            record = _from_dict(cast("dict[str, Any]", parse_canonical(data, RECORD_LIMIT)))
             salt = bytes.fromhex(record.salt)
-            valid = len(salt) >= 16 and salt.hex() == record.salt and record.to_bytes() == data
+            has_salt = len(salt) >= _SALT_BYTES and salt.hex() == record.salt
+            is_valid = has_salt and record.to_bytes() == data
         except (MythosError, KeyError, TypeError, ValueError) as error:
             raise AccessError("not a decision record", found=str(error)[:200]) from error
-        if not valid:
+
+        if not is_valid:
             raise AccessError("not a decision record in canonical form with a salt of 16 bytes")
         return record
+
+
+def _from_dict(value: dict[str, Any]) -> Record:
+    answer = value["answer"]
+    return Record(
+        hub=text(value["hub"], what="hub"),
+        request=text(value["request"], what="request"),
+        model=text(value["model"], what="model"),
+        act=text(value["act"], what="act"),
+        lo=Instant.parse(value["lo"]),
+        hi=Instant.parse(value["hi"]),
+        size=integer(value["size"], what="size"),
+        head=Digest.parse(value["head"]),
+        log_size=integer(value["logSize"], what="logSize"),
+        person=person(value["person"]),
+        chain=tuple(Entity(**line) for line in value["chain"]),
+        decision=Decision(answer["reason"], answer["directive"], tuple(answer["needs"]), answer["cite"]),
+        salt=value["salt"],
+    )
 
 
 def read_records(data: bytes) -> list[Record]:
@@ -161,16 +165,23 @@ def read_records(data: bytes) -> list[Record]:
     Raises:
         AccessError: any other line is not a record.
     """
-    *lines, last = data.split(b"\n")
-    records: list[Record] = []
-    for line in filter(None, lines):
-        partial = line[: max(0, line.rfind(_RECORD_PREFIX))]
-        torn = bool(partial) and _RECORD_PREFIX.startswith(partial[: len(_RECORD_PREFIX)])
-        records.append(Record.parse(line[len(partial) :] if torn else line))
-    if last:
+    *lines, unfinished = data.split(b"\n")
+    records = [Record.parse(_without_torn_start(line)) for line in lines if line]
+
+    if unfinished:
         with contextlib.suppress(AccessError):
-            records.append(Record.parse(last))
+            records.append(Record.parse(unfinished))
     return records
+
+
+def _without_torn_start(line: bytes) -> bytes:
+    """Cut off what stands before a line's last record, if that is the beginning of another record."""
+    start = line.rfind(_RECORD_PREFIX)
+    if start <= 0:
+        return line
+
+    is_torn_record = _RECORD_PREFIX.startswith(line[:start][: len(_RECORD_PREFIX)])
+    return line[start:] if is_torn_record else line
 
 
 def ancestry(person: Person, entities: Entities) -> tuple[Entity, ...]:
@@ -178,8 +189,9 @@ def ancestry(person: Person, entities: Entities) -> tuple[Entity, ...]:
     chain: list[Entity] = []
     entity_id = person.facts.entity
     while entity_id is not None and entity_id != NONE and entity_id in entities.lines:
-        chain.append(entities.lines[entity_id])
-        entity_id = chain[-1].parent
+        entity = entities.lines[entity_id]
+        chain.append(entity)
+        entity_id = entity.parent
     return tuple(chain)
 
 
@@ -198,6 +210,7 @@ def join_minutes(roots: Sequence[DecisionRoot]) -> DecisionRoot:
     """Combine a hub's roots for several minutes into one predicate. A single root is returned as it is."""
     if len(roots) == 1:
         return roots[0]
+
     minutes = tuple(MinuteRoot(minute.from_, minute.root, minute.count) for minute in roots)
     combined = Digest(root([leaf_hash(minute.root.value) for minute in roots]))
     count = sum(minute.count for minute in roots)
@@ -235,16 +248,13 @@ def prove(records: Sequence[Record], request: str) -> bytes:
     if len(matches) != 1:
         raise AccessError("no such decision", expected=f"one record of {request!r}", found=f"{len(matches)}")
     [record] = matches
-    minute = [other for other in records if (other.hub, other.minute) == (record.hub, record.minute)]
-    index = minute.index(record)
-    hashes = inclusion_proof([other.leaf for other in minute], index)
-    return canonical(
-        {
-            "record": encode64(record.to_bytes()),
-            "index": index,
-            "hashes": [encode64(step) for step in hashes],
-        }
-    )
+
+    same_minute = [other for other in records if other.hub == record.hub and other.minute == record.minute]
+    index = same_minute.index(record)
+    path = inclusion_proof([other.leaf for other in same_minute], index)
+
+    hashes = [encode64(step) for step in path]
+    return canonical({"record": encode64(record.to_bytes()), "index": index, "hashes": hashes})
 
 
 def open_proof(proof: bytes, root_of: Callable[[str, Instant], DecisionRoot | None]) -> Record:
@@ -260,9 +270,11 @@ def open_proof(proof: bytes, root_of: Callable[[str, Instant], DecisionRoot | No
     """
     document = fields(parse_canonical(proof, RECORD_LIMIT * 2), "record", "index", "hashes", what="the proof")
     record = Record.parse(decode64(text(document["record"], what="record")))
+
     logged = root_of(record.hub, record.minute)
     if logged is None:
         raise NotIncludedError("no root was logged for this minute", found=f"{record.hub} {record.minute}")
+
     hashes = [decode64(text(step, what="a hash")) for step in items(document["hashes"], what="hashes")]
     index = integer(document["index"], what="index")
     verify_inclusion(record.leaf, index, logged.count, hashes, logged.root.value)

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import Any
 
 from mythos.access.decide import Decision, Plan
-from mythos.access.follow import GENESIS
+from mythos.access.follow import GENESIS, DirectiveSet
 from mythos.access.ledger import Ledger
 from mythos.access.people import Entities, Person
 from mythos.access.record import Record, minute_root, open_proof
@@ -41,38 +41,52 @@ def stretches(
     """
     if end <= start:
         raise AccessError("the period is empty", expected=f"an end after {start}", found=str(end))
-    known: list[tuple[Instant, int]] = []
-    for index, issued in ledger.held.issued:
-        known.append((max(issued, known[-1][0]) if known else issued, index))
-    edges = {start, end, *(at for at, _ in known)}
+
+    known_since = _known_since(ledger.held)
+    edges = {start, end, *known_since.values()}
     for directive in ledger.held.law:
-        edges.update({directive.effective, directive.ends or directive.effective})
-    named = ledger.lineage_at(ledger.size).model(model)
+        edges.add(directive.effective)
+        if directive.ends is not None:
+            edges.add(directive.ends)
+
+    resolved_model = ledger.lineage_at(ledger.size).model(model)
     periods: list[DirectivePeriod] = []
     for at, until in pairwise(sorted(edge for edge in edges if start <= edge <= end)):
-        index = max((index for when, index in known if when <= at), default=-1)
-        plan = Plan(ledger.held.law.known_at(index), entities, named, act, at, at)
-        periods.append(DirectivePeriod(at, until, index + 1, plan))
+        last_index = max((index for index, since in known_since.items() if since <= at), default=-1)
+        plan = Plan(ledger.held.law.known_at(last_index), entities, resolved_model, act, at, at)
+        periods.append(DirectivePeriod(at, until, last_index + 1, plan))
     return periods
+
+
+def _known_since(held: DirectiveSet) -> dict[int, Instant]:
+    """Say by log index when each directive was issued. None counts as older than one that precedes it."""
+    indexes = [index for index, _ in held.issued]
+    times = accumulate((issued for _, issued in held.issued), max)
+    return dict(zip(indexes, times, strict=True))
 
 
 def spans(person: Person, times: Sequence[DirectivePeriod]) -> list[dict[str, Any]]:
     """A person's decisions over time; adjacent periods with the same decision are merged."""
-    periods: list[dict[str, Any]] = []
+    rows: list[dict[str, Any]] = []
     previous: Decision | None = None
-    until = person.verified_until
-    for time in times:
-        lapses = [until] if until is not None and time.start < until < time.end else []
-        for start, end in pairwise([time.start, *lapses, time.end]):
-            decision = time.plan.decide(person, start)
+
+    for period in times:
+        edges = [period.start, period.end]
+        if person.verified_until is not None and period.start < person.verified_until < period.end:
+            edges.insert(1, person.verified_until)
+
+        for start, end in pairwise(edges):
+            decision = period.plan.decide(person, start)
             if decision == previous:
-                periods[-1]["until"] = str(end)
+                rows[-1]["until"] = str(end)
                 continue
-            previous = decision
+
             answer = decision.to_dict(person.id)
             del answer["id"]
-            periods.append({"from": str(start), "until": str(end), **answer})
-    return periods
+            rows.append({"from": str(start), "until": str(end), **answer})
+            previous = decision
+
+    return rows
 
 
 def report(people: Iterable[Person], times: Sequence[DirectivePeriod]) -> dict[str, Any]:
@@ -80,17 +94,14 @@ def report(people: Iterable[Person], times: Sequence[DirectivePeriod]) -> dict[s
     return {
         "from": str(times[0].start),
         "until": str(times[-1].end),
-        "directives": [
-            {
-                "from": str(time.start),
-                "until": str(time.end),
-                "size": time.size,
-                "in_force": [directive.id for directive in time.plan.in_force],
-            }
-            for time in times
-        ],
+        "directives": [_period_as_dict(period) for period in times],
         "persons": [{"id": person.id, "spans": spans(person, times)} for person in people],
     }
+
+
+def _period_as_dict(period: DirectivePeriod) -> dict[str, Any]:
+    in_force = [directive.id for directive in period.plan.in_force]
+    return {"from": str(period.start), "until": str(period.end), "size": period.size, "in_force": in_force}
 
 
 def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
@@ -100,28 +111,39 @@ def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
         `{"records", "same", "different": [{"request", "recorded", "replayed"}], "problems": [str]}`: problems
         are edited, omitted or moved records, roots that are missing or doubled, and salts used twice.
     """
+    heads = _heads(ledger)
+    by_minute: dict[tuple[str, Instant], list[Record]] = {}
+    salts: set[str] = set()
     different: list[dict[str, Any]] = []
     problems: list[str] = []
-    minutes: dict[tuple[str, Instant], list[Record]] = {}
-    salts: set[str] = set()
-    heads = _heads(ledger)
     total = 0
+
     for record in records:
         total += 1
-        minutes.setdefault((record.hub, record.minute), []).append(record)
+        by_minute.setdefault((record.hub, record.minute), []).append(record)
+
         if record.salt in salts:
             problems.append(f"{record.request}: its salt was used before")
         salts.add(record.salt)
+
         if heads.get(record.size) != record.head:
             problems.append(f"{record.request}: the log never held the set it names")
             continue
-        replayed = _replay_one(ledger, record)
+
+        replayed = _decide_again(ledger, record)
         if replayed != record.decision:
-            answers = [answer.to_dict(record.person.id) for answer in (record.decision, replayed)]
-            different.append({"request": record.request, "recorded": answers[0], "replayed": answers[1]})
-    problems += _root_problems(ledger, minutes)
-    same = total - len(different)
-    return {"records": total, "same": same, "different": different, "problems": problems}
+            different.append(_difference(record, replayed))
+
+    problems += _root_problems(ledger, by_minute)
+    return {"records": total, "same": total - len(different), "different": different, "problems": problems}
+
+
+def _difference(record: Record, replayed: Decision) -> dict[str, Any]:
+    return {
+        "request": record.request,
+        "recorded": record.decision.to_dict(record.person.id),
+        "replayed": replayed.to_dict(record.person.id),
+    }
 
 
 def check_proof(ledger: Ledger, proof: bytes) -> dict[str, Any]:
@@ -143,10 +165,11 @@ def check_proof(ledger: Ledger, proof: bytes) -> dict[str, Any]:
 
 
 def _heads(ledger: Ledger) -> dict[int, Digest]:
+    """The head of each version of the directive set that the log has held."""
     return {0: GENESIS} | {link.index + 1: link.head for link in ledger.held.links}
 
 
-def _replay_one(ledger: Ledger, record: Record) -> Decision:
+def _decide_again(ledger: Ledger, record: Record) -> Decision:
     model = ledger.lineage_at(record.log_size).model(record.model)
     law = ledger.held.law.known_at(record.size - 1)
     plan = Plan(law, Entities.of(record.chain), model, record.act, record.lo, record.hi)
@@ -157,14 +180,18 @@ def _root_problems(ledger: Ledger, minutes: dict[tuple[str, Instant], list[Recor
     logged: dict[tuple[str, Instant], DecisionRoot] = {}
     for hub in ledger.hubs.values():
         for root in hub.roots:
-            if logged.setdefault((root.hub, root.from_), root) != root:
+            first_root = logged.setdefault((root.hub, root.from_), root)
+            if first_root != root:
                 yield f"{root.hub} {root.from_}: two roots for one minute"
-    for key in sorted(logged.keys() | minutes.keys()):
-        root, records = logged.get(key), minutes.get(key)
-        name = f"{key[0]} {key[1]}"
+
+    for hub_name, minute in sorted(logged.keys() | minutes.keys()):
+        root = logged.get((hub_name, minute))
+        records = minutes.get((hub_name, minute))
+
+        where = f"{hub_name} {minute}"
         if root is None:
-            yield f"{name}: no root was logged"
+            yield f"{where}: no root was logged"
         elif records is None:
-            yield f"{name}: {root.count} records are not shown"
+            yield f"{where}: {root.count} records are not shown"
         elif minute_root(records) != root:
-            yield f"{name}: the {len(records)} records shown are not the {root.count} of the logged root"
+            yield f"{where}: the {len(records)} records shown are not the {root.count} of the logged root"

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from fractions import Fraction
@@ -27,7 +27,7 @@ from mythos.access.site import Site
 from mythos.errors import RegimeError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import ServedCountry
-from mythos.regimes import Pack, shipped
+from mythos.regimes import Instrument, Pack, shipped
 from mythos.regimes.scalar import number
 from mythos.units import Digest
 
@@ -93,23 +93,38 @@ def rule_on(day: date, pack: Pack | None = None) -> Rule:
     """
     config = _config()
     instrument = (pack or shipped())[config["instrument"]]
-    leaves = [(clause.kind, leaf) for clause in instrument.clauses for _, leaf in clause.leaves("")]
-    lines = [leaf.value for kind, leaf in leaves if (kind, leaf.fact) == ("threshold", "site_tpp")]
-    lists = [leaf.with_["countries"] for _, leaf in leaves if leaf.fact == "headquartered_in"]
-    if len(lines) != 1 or not isinstance(lines[0], Fraction) or not lists:
-        expected = "one threshold on site_tpp, and a clause on headquartered_in"
-        raise RegimeError(f"hubs cannot read their limits from {instrument.id}", expected=expected)
+    threshold, countries = _limits_in(instrument)
     state = instrument.at(day)
+
     return Rule(
         cite=instrument.cite,
         state=state.state if state else "",
-        line=int(lines[0]),
+        line=threshold,
         share=number(config["main_user"]["more_than"], "more_than"),
-        countries=frozenset(lists[0]),
+        countries=countries,
         open=config["open"],
         unverified=instrument.unverified,
         since=instrument.status[0].from_,
     )
+
+
+def _limits_in(instrument: Instrument) -> tuple[int, frozenset[str]]:
+    """Find the TPP threshold and the list of countries among an instrument's clauses."""
+    thresholds: list[object] = []
+    country_lists: list[tuple[str, ...]] = []
+    for clause in instrument.clauses:
+        for _, comparison in clause.leaves(""):
+            if clause.kind == "threshold" and comparison.fact == "site_tpp":
+                thresholds.append(comparison.value)
+            if comparison.fact == "headquartered_in":
+                country_lists.append(comparison.with_["countries"])
+
+    match thresholds:
+        case [Fraction() as threshold] if country_lists:
+            return int(threshold), frozenset(country_lists[0])
+        case _:
+            expected = "one threshold on site_tpp, and a clause on headquartered_in"
+            raise RegimeError(f"hubs cannot read their limits from {instrument.id}", expected=expected)
 
 
 @cache
@@ -149,7 +164,7 @@ class Tally:
     @property
     def seconds(self) -> float:
         """The total compute time in seconds."""
-        return sum(one.seconds for one in self.countries.values())
+        return sum(usage.seconds for usage in self.countries.values())
 
     def share(self, part: UsageTotal) -> Fraction:
         """The fraction of all compute time that `part` used."""
@@ -158,8 +173,9 @@ class Tally:
 
     def main(self) -> tuple[str | None, Fraction]:
         """The country and share of the largest ultimate parent; its latest country if it moved."""
-        largest = max(self.parents.values(), key=lambda one: one.seconds, default=UsageTotal())
-        return next(reversed(largest.countries), None), self.share(largest)
+        largest = max(self.parents.values(), key=lambda usage: usage.seconds, default=UsageTotal())
+        latest_country = next(reversed(largest.countries), None)
+        return latest_country, self.share(largest)
 
     def rows(self) -> tuple[ServedCountry, ...]:
         """The statement's rows by country, largest share first. They contain no names."""
@@ -185,23 +201,31 @@ def count(uses: Iterable[Use], owners: Owners) -> Tally:
     """Total the usage, assigning each day to the tenant's owner on that day."""
     countries: defaultdict[str | None, UsageTotal] = defaultdict(UsageTotal)
     parents: defaultdict[str, UsageTotal] = defaultdict(UsageTotal)
-    single_owner = {tenant: [0, 0.0] for tenant, days in owners.days.items() if days == (date.min,)}
 
-    def add(use: Use) -> None:
+    for use in _summed_where_possible(uses, owners):
         owner = owners.of_tenant(use.tenant, _EPOCH + timedelta(use.day))
         countries[owner.country].add(use, owner)
         parents[owner.group or f"?{use.tenant}"].add(use, owner)
 
-    for use in uses:
-        if (totals := single_owner.get(use[1])) is None:
-            add(use)
-        else:  # its owner never changed, so sum its days first, which is faster
-            totals[0] += use[2]
-            totals[1] += use[3]
-    for tenant, (tokens, seconds) in single_owner.items():
-        if tokens or seconds:
-            add(Use(0, tenant, int(tokens), seconds))
     return Tally(countries, parents)
+
+
+def _summed_where_possible(uses: Iterable[Use], owners: Owners) -> Iterator[Use]:
+    """Merge the days of each tenant whose owner never changed, since looking an owner up takes time."""
+    unchanged = [tenant for tenant, days in owners.days.items() if days == (date.min,)]
+    tokens = dict.fromkeys(unchanged, 0)
+    seconds = dict.fromkeys(unchanged, 0.0)
+
+    for use in uses:
+        if use.tenant in tokens:
+            tokens[use.tenant] += use.tokens
+            seconds[use.tenant] += use.seconds
+        else:
+            yield use
+
+    for tenant in unchanged:
+        if tokens[tenant] or seconds[tenant]:
+            yield Use(0, tenant, tokens[tenant], seconds[tenant])
 
 
 class Flag(NamedTuple):
@@ -260,37 +284,59 @@ def judge(site: Site, rule: Rule, tally: Tally, flags: Collection[Flag]) -> Judg
         tally: the usage that determines each company's share.
         flags: the tenants that are in doubt, with officers' dispositions.
     """
-    open_flags = [flag for flag in flags if flag.stands]
-    notices = [
-        Notice(flag.doubt, f"{flag.tenant}: {_DOUBTS[flag.doubt]}", act=True, values={"tenants": flag.tenant})
-        for flag in open_flags
-    ]
+    notices = [_notice_of(flag) for flag in flags if flag.stands]
     if not rule.holds:
         return Judgement(tuple(notices), frozenset(), serves=False)
-    over, size_notices = _size(site, rule)
-    notices += size_notices
+
+    notices += _notices_on_size(site, rule)
     if site.api is not None and not site.api.counts:
         text = f"use by API is not counted, by {site.api.source}"
         notices.append(Notice("api_left_out", text, act=False, values={"source": site.api.source}))
         return Judgement(tuple(notices), frozenset(), serves=False)
-    presumed_listed = {flag.tenant for flag in open_flags if flag.doubt in PRESUMED}
-    presumed_listed |= {flag.tenant for flag in flags if flag.resolved == "true-match"}
-    listed = [part for part in tally.parents.values() if rule.reaches(part) or part.tenants & presumed_listed]
-    together = _judge_together(site, rule, tally, listed) if over else Judgement((), frozenset(), False)
-    notices += together.notices
-    refused, serves = set(together.refused), together.serves
-    for part in listed:  # the main-user test applies to a site of any size
-        share = tally.share(part)
-        values = {"tenants": ", ".join(sorted(part.tenants))[:200], "percent": percent(share)}
-        who = f"{values['tenants']}: {values['percent']} % of the computing"
-        if share > rule.share:
-            serves = True
-            notices.append(Notice("main_user", f"{who}, over half; {_LISTED}", act=True, values=values))
-        elif share >= rule.share * site.warned_from:
-            notices.append(Notice("near_main_user", f"{who}, near half; {_LISTED}", act=True, values=values))
-        if site.refused_from is not None and share >= site.refused_from:
-            refused |= part.tenants
+
+    # The threshold concerns only a site above it. The test of the main user applies at any size.
+    listed = _listed_parents(rule, tally, flags)
+    judgements: list[Judgement] = []
+    if _total_tpp(site) > rule.line:
+        judgements.append(_judge_together(site, rule, tally, listed))
+    judgements += [_judge_main_user(site, rule, tally, parent) for parent in listed]
+
+    refused: set[str] = set()
+    for judgement in judgements:
+        notices += judgement.notices
+        refused |= judgement.refused
+
+    serves = any(judgement.serves for judgement in judgements)
     return Judgement(tuple(notices), frozenset(refused), serves)
+
+
+def _notice_of(flag: Flag) -> Notice:
+    text = f"{flag.tenant}: {_DOUBTS[flag.doubt]}"
+    return Notice(flag.doubt, text, act=True, values={"tenants": flag.tenant})
+
+
+def _listed_parents(rule: Rule, tally: Tally, flags: Collection[Flag]) -> list[UsageTotal]:
+    """List the usage of each ultimate parent that belongs to a listed country, or is presumed to."""
+    presumed = {flag.tenant for flag in flags if flag.stands and flag.doubt in PRESUMED}
+    presumed |= {flag.tenant for flag in flags if flag.resolved == "true-match"}
+    return [parent for parent in tally.parents.values() if rule.reaches(parent) or parent.tenants & presumed]
+
+
+def _judge_main_user(site: Site, rule: Rule, tally: Tally, parent: UsageTotal) -> Judgement:
+    """Check whether one listed parent uses more than half of the site."""
+    share = tally.share(parent)
+    is_main_user = share > rule.share
+
+    values = {"tenants": ", ".join(sorted(parent.tenants))[:200], "percent": percent(share)}
+    usage = f"{values['tenants']}: {values['percent']} % of the computing"
+    notices: list[Notice] = []
+    if is_main_user:
+        notices.append(Notice("main_user", f"{usage}, over half; {_LISTED}", act=True, values=values))
+    elif share >= rule.share * site.warned_from:
+        notices.append(Notice("near_main_user", f"{usage}, near half; {_LISTED}", act=True, values=values))
+
+    is_refused = site.refused_from is not None and share >= site.refused_from
+    return Judgement(tuple(notices), frozenset(parent.tenants if is_refused else ()), is_main_user)
 
 
 def _judge_together(site: Site, rule: Rule, tally: Tally, listed: Collection[UsageTotal]) -> Judgement:
@@ -298,33 +344,45 @@ def _judge_together(site: Site, rule: Rule, tally: Tally, listed: Collection[Usa
 
     Their share of the usage is taken as their share of the TPP, at linked sites too.
     """
-    share = tally.share(UsageTotal(seconds=sum(part.seconds for part in listed)))
-    tpp = share * (site.own_tpp + site.linked_tpp)
-    over, notices, refused = tpp > rule.line, list[Notice](), set[str]()
+    share = tally.share(UsageTotal(seconds=sum(parent.seconds for parent in listed)))
+    tpp = share * _total_tpp(site)
+    is_over = tpp > rule.line
+
+    notices: list[Notice] = []
     if tpp >= rule.line * site.warned_from:
-        text = (
-            f"companies whose parent is or may be in a listed country together get {math.ceil(tpp):,} TPP "
-            f"({percent(share)} % of the use): {'over' if over else 'near'} the threshold of {rule.line:,}"
-        )
+        position = "over" if is_over else "near"
         values = {"tpp": f"{math.ceil(tpp):,}", "threshold": f"{rule.line:,}", "cite": rule.cite}
-        notices.append(Notice("listed_over" if over else "listed_near", text, act=True, values=values))
+        text = (
+            f"companies whose parent is or may be in a listed country together get {values['tpp']} TPP "
+            f"({percent(share)} % of the use): {position} the threshold of {rule.line:,}"
+        )
+        notices.append(Notice("listed_over" if is_over else "listed_near", text, act=True, values=values))
+
     # `refuse_from` leaves a margin below half; the same margin is left below the threshold.
+    refused: set[str] = set()
     if site.refused_from is not None and tpp >= rule.line * min(1, site.refused_from / rule.share):
-        refused = {tenant for part in listed for tenant in part.tenants}
-    return Judgement(tuple(notices), frozenset(refused), over)
+        refused.update(*(parent.tenants for parent in listed))
+
+    return Judgement(tuple(notices), frozenset(refused), is_over)
 
 
-def _size(site: Site, rule: Rule) -> tuple[bool, list[Notice]]:
-    """Whether the site exceeds the rule's TPP threshold, and the notices about its size."""
-    tpp = site.own_tpp + site.linked_tpp
+def _notices_on_size(site: Site, rule: Rule) -> list[Notice]:
+    tpp = _total_tpp(site)
+    size = f"{tpp:,} TPP with linked sites"
+    threshold = f"the threshold of {rule.line:,} ({rule.cite})"
     values = {"tpp": f"{tpp:,}", "threshold": f"{rule.line:,}", "cite": rule.cite}
+
     if tpp > rule.line:
-        text = f"{tpp:,} TPP with linked sites: over the threshold of {rule.line:,} ({rule.cite})"
-        return True, [Notice("over_line", text, act=False, values=values)]
-    if tpp < rule.line * site.warned_from:
-        return False, []
-    left = f"{rule.line - tpp:,} below the threshold of {rule.line:,} ({rule.cite})"
-    return False, [Notice("near_line", f"{tpp:,} TPP with linked sites: {left}", act=False, values=values)]
+        return [Notice("over_line", f"{size}: over {threshold}", act=False, values=values)]
+    if tpp >= rule.line * site.warned_from:
+        return [
+            Notice("near_line", f"{size}: {rule.line - tpp:,} below {threshold}", act=False, values=values)
+        ]
+    return []
+
+
+def _total_tpp(site: Site) -> int:
+    return site.own_tpp + site.linked_tpp
 
 
 _DOUBTS: Final = {

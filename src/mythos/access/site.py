@@ -14,6 +14,7 @@ devices.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cache
@@ -66,14 +67,15 @@ class Devices:
     @property
     def each(self) -> Fraction:
         """The TPP of one device."""
-        stated = (self.tops, self.bits, self.source)
         if self.tops and self.bits and self.source:
             return number(self.tops, f"{self.device}: tops") * number(self.bits, f"{self.device}: bits")
-        if any(stated) or self.device not in accelerators():
+
+        figures = (self.tops, self.bits, self.source)
+        if any(figures) or self.device not in accelerators():
             raise AccessError(
                 f"the performance of {self.device!r} is not known",
                 expected="tops, bits and source together; or one of " + ", ".join(accelerators()),
-                found=", ".join(one or "-" for one in stated),
+                found=", ".join(figure or "-" for figure in figures),
                 advice="Give dense TOPS, at the bit length that gives the highest product.",
             )
         return accelerators()[self.device].tpp
@@ -138,12 +140,12 @@ class Site:
     @property
     def own_tpp(self) -> int:
         """The TPP of the site's devices, rounded up."""
-        return _ceil(sum((one.tpp for one in self.devices), Fraction()))
+        return math.ceil(sum(devices.tpp for devices in self.devices))
 
     @property
     def linked_tpp(self) -> int:
         """The TPP of the sites that it is linked with."""
-        return _ceil(sum((number(one.tpp, f"{one.site}: tpp") for one in self.linked), Fraction()))
+        return math.ceil(sum(number(linked.tpp, f"{linked.site}: tpp") for linked in self.linked))
 
     @property
     def warned_from(self) -> Fraction:
@@ -169,26 +171,29 @@ def read_site(data: bytes, *, where: str = "site") -> Site:
     """
     try:
         site: Site = read(Site, strict_yaml.loads(data, where=where), where)
-        if not 0 < site.warned_from <= 1:
-            raise InputError(
-                f"{where}: near must be above 0 and at most 1", expected="0.8", found=site.near[:40]
-            )
-        if site.refused_from is not None and not 0 < site.refused_from < 1:
-            raise InputError(
-                f"{where}: refuse_from must be between 0 and 1",
-                expected="0.49",
-                found=str(site.refuse_from)[:40],
-            )
-        if site.own_tpp + site.linked_tpp > _MAX_VALUE:
-            raise InputError(
-                f"{where}: the TPP is implausibly large", found=str(site.own_tpp + site.linked_tpp)[:40]
-            )
-        _ = site.days
+        _check_numbers(site, where)
     except (FormatError, InputError) as error:
         raise AccessError(
             error.message, expected=error.expected, found=error.found, advice=error.advice
         ) from error
     return site
+
+
+def _check_numbers(site: Site, where: str) -> None:
+    """Read each number once, so that a wrong one is reported with the file and not when it is first used."""
+    if not 0 < site.warned_from <= 1:
+        raise InputError(f"{where}: near must be above 0 and at most 1", expected="0.8", found=site.near[:40])
+
+    if site.refused_from is not None and not 0 < site.refused_from < 1:
+        raise InputError(
+            f"{where}: refuse_from must be between 0 and 1", expected="0.49", found=str(site.refuse_from)[:40]
+        )
+
+    tpp = site.own_tpp + site.linked_tpp
+    if tpp > _MAX_VALUE:
+        raise InputError(f"{where}: the TPP is implausibly large", found=str(tpp)[:40])
+
+    _positive_int(site.evidence_days, "evidence_days")
 
 
 @cache
@@ -203,7 +208,3 @@ def _positive_int(text: str, what: str) -> int:
     if value.denominator != 1 or not 0 < value < _MAX_VALUE:
         raise InputError(f"{what} is no count", expected="a whole number from 1", found=text[:40])
     return int(value)
-
-
-def _ceil(value: Fraction) -> int:
-    return -(-value.numerator // value.denominator)

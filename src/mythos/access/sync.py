@@ -11,7 +11,7 @@ between can add, drop or replay anything, even without TLS. (The lease has its o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -47,7 +47,8 @@ class News:
 def question(hub: str, about: dict[str, Any], key: SigningKey) -> bytes:
     """Sign a hub's request. `about` includes the path, so that it cannot be replayed on another route."""
     payload = canonical({"hub": hub, "about": about})
-    return canonical({"payload": encode64(payload), "sig": encode64(key.sign(pae(_REQUEST_TYPE, payload)))})
+    signature = key.sign(pae(_REQUEST_TYPE, payload))
+    return canonical({"payload": encode64(payload), "sig": encode64(signature)})
 
 
 def read_question(data: bytes, path: str, key_of: Callable[[str], VerifyKey | None]) -> tuple[str, Any]:
@@ -57,18 +58,20 @@ def read_question(data: bytes, path: str, key_of: Callable[[str], VerifyKey | No
         EvidenceError: not a request for this path, or not signed by the hub that it names.
     """
     envelope = fields(parse_canonical(data, _REQUEST_LIMIT), "payload", "sig", what="a request")
-    payload = decode64(text(envelope["payload"], what="payload"))
+    payload = _decoded(envelope, "payload")
     request = fields(parse_canonical(payload, _REQUEST_LIMIT), "hub", "about", what="a request")
-    hub, about = text(request["hub"], what="hub"), request["about"]
+    hub = text(request["hub"], what="hub")
+
     key = key_of(hub)
-    signed = key is not None and key.verify(
-        decode64(text(envelope["sig"], what="sig")), pae(_REQUEST_TYPE, payload)
-    )
-    if not signed or not isinstance(about, dict) or about.get("path") != path:  # pyright: ignore[reportUnknownMemberType]
-        raise EvidenceError(
-            "the request is not signed for this route by a hub that a grant names", found=hub[:80]
-        )
-    return hub, about  # pyright: ignore[reportUnknownVariableType]
+    is_signed = key is not None and key.verify(_decoded(envelope, "sig"), pae(_REQUEST_TYPE, payload))
+
+    match request["about"]:
+        case {"path": str(signed_path)} if is_signed and signed_path == path:
+            return hub, request["about"]
+        case _:
+            raise EvidenceError(
+                "the request is not signed for this route by a hub that a grant names", found=hub[:80]
+            )
 
 
 def tell(hub: str, nonce: str, body: bytes, key: SigningKey) -> bytes:
@@ -90,20 +93,28 @@ def read_told(data: bytes, hub: str, nonce: str, keys: Callable[[News], Iterable
         EvidenceError: not a response to this request, or not signed by the owner.
     """
     envelope = fields(parse_canonical(data, _RESPONSE_LIMIT), "body", "sig", what="a response")
-    body, signature = (
-        decode64(text(envelope["body"], what="body")),
-        decode64(text(envelope["sig"], what="sig")),
-    )
-    document = fields(parse_canonical(body, _RESPONSE_LIMIT), "size", "links", "entries", what="an update")
-    try:
-        entries = [(int(index), decode64(entry)) for index, entry in document["entries"]]
-        news = News(int(document["size"]), list(document["links"]), entries)
-    except (TypeError, ValueError) as error:
-        raise MalformedError("the owner's update is malformed", found=str(error)[:120]) from error
+    body = _decoded(envelope, "body")
+    signature = _decoded(envelope, "sig")
+
+    # The update is read before its signature is checked, because it may bring the owner's new key.
+    news = _read_news(body)
     message = pae(_RESPONSE_TYPE, _signed_payload(hub, nonce, body))
     if not any(key.verify(signature, message) for key in keys(news)):
         raise EvidenceError("the update is not signed by the owner for this request")
     return news
+
+
+def _read_news(body: bytes) -> News:
+    document = fields(parse_canonical(body, _RESPONSE_LIMIT), "size", "links", "entries", what="an update")
+    try:
+        entries = [(int(index), decode64(entry)) for index, entry in document["entries"]]
+        return News(int(document["size"]), list(document["links"]), entries)
+    except (TypeError, ValueError) as error:
+        raise MalformedError("the owner's update is malformed", found=str(error)[:120]) from error
+
+
+def _decoded(envelope: Mapping[str, Any], name: str) -> bytes:
+    return decode64(text(envelope[name], what=name))
 
 
 def _signed_payload(hub: str, nonce: str, body: bytes) -> bytes:

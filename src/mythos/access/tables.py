@@ -29,10 +29,15 @@ class Table(NamedTuple):
 
 def decode(data: bytes, where: str, legacy: str | None = None) -> str:
     """Decode UTF-8 or UTF-16, or else the `legacy` encoding if one is given."""
-    unicode = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
-    for encoding in filter(None, (unicode, legacy)):
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    encodings = ["utf-16" if is_utf16 else "utf-8-sig"]
+    if legacy:
+        encodings.append(legacy)
+
+    for encoding in encodings:
         with contextlib.suppress(UnicodeError):
             return data.decode(encoding)
+
     if data.startswith((b"PK", b"\x1f\x8b")):
         raise AccessError(f"{where} is an archive or a workbook", advice="Unpack it, or save it as CSV.")
     raise AccessError(f"{where} is not UTF-8 text", advice='In a spreadsheet, save it as "CSV UTF-8".')
@@ -43,6 +48,7 @@ def rows(text: str, delimiter: str, where: str) -> Iterator[tuple[list[str], str
     csv.field_size_limit(max(csv.field_size_limit(), _MAX_CELL))
     lines = io.StringIO(text.rstrip("\x1a\r\n"), newline="")  # OFAC ends its files with Ctrl-Z
     reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True, strict=True)
+
     try:
         for cells in reader:
             if any(map(str.strip, cells)):
@@ -63,16 +69,18 @@ def table(text: str, columns: Collection[str], where: str, *, pad: bool = False)
     Raises:
         AccessError: a required column appears twice; or, while the rows are read, one is invalid.
     """
+    beginning = text[: 1 << 16]
     for delimiter in ",;\t|":
-        start = csv.reader(
-            io.StringIO(text[: 1 << 16], newline=""), delimiter=delimiter, skipinitialspace=True
-        )
-        for cells in islice(start, _TITLE_ROWS):
-            header = [_column(cell) for cell in cells]
-            if all(column in header for column in columns):
-                if twice := [column for column in columns if header.count(column) > 1]:
-                    raise AccessError(f"{where} has the column {twice[0]!r} twice")
-                return Table(header, _below(rows(text, delimiter, where), cells, header, pad=pad))
+        reader = csv.reader(io.StringIO(beginning, newline=""), delimiter=delimiter, skipinitialspace=True)
+        for titles in islice(reader, _TITLE_ROWS):
+            header = [_column(title) for title in titles]
+            if not set(columns) <= set(header):
+                continue
+
+            if repeated := [column for column in columns if header.count(column) > 1]:
+                raise AccessError(f"{where} has the column {repeated[0]!r} twice")
+            return Table(header, _rows_below(titles, rows(text, delimiter, where), header, pad=pad))
+
     return None
 
 
@@ -86,22 +94,28 @@ def _column(cell: str) -> str:
     return re.sub(r"[\s_]+", "_", unicodedata.normalize("NFKC", cell).lower()).strip("_")
 
 
-def _below(
-    lines: Iterator[tuple[list[str], str]], title: list[str], header: list[str], *, pad: bool
+def _rows_below(
+    titles: list[str], lines: Iterator[tuple[list[str], str]], header: list[str], *, pad: bool
 ) -> Iterator[tuple[Row, str]]:
+    """Yield the rows after the titles by column name. Titles that are repeated are skipped."""
     width = max(number for number, name in enumerate(header, 1) if name)
-    started = False
+    is_below_titles = False
+
     for cells, at in lines:
-        if cells == title:
-            started = True
-        elif started:
-            if any(map(str.strip, cells[len(header) :])):
-                raise AccessError(
-                    f"{at} has more cells than the header",
-                    advice="Quote cells that contain the separator.",
-                )
-            if len(cells) < width and not pad:
-                raise AccessError(
-                    f"{at} has the wrong number of cells", expected=str(width), found=str(len(cells))
-                )
-            yield dict(zip(header, cells + [""] * len(header), strict=False)), at
+        if cells == titles:
+            is_below_titles = True
+            continue
+        if not is_below_titles:
+            continue
+
+        if any(map(str.strip, cells[len(header) :])):
+            raise AccessError(
+                f"{at} has more cells than the header", advice="Quote cells that contain the separator."
+            )
+        if len(cells) < width and not pad:
+            raise AccessError(
+                f"{at} has the wrong number of cells", expected=str(width), found=str(len(cells))
+            )
+
+        padded = cells + [""] * len(header)
+        yield dict(zip(header, padded, strict=False)), at

@@ -39,7 +39,9 @@ class Memo(dict[_Key, _Value]):
     def __missing__(self, key: _Key) -> _Value:
         if len(self) >= MEMO_LIMIT:
             self.clear()
-        value = self[key] = self._function(key)
+
+        value = self._function(key)
+        self[key] = value
         return value
 
 
@@ -55,20 +57,22 @@ class FactBits:
 
     def __init__(self, whos: Iterable[Who], entities: Entities) -> None:
         self._entities = entities
+
         self._bits: dict[Who, int] = {}
         position = len(_NAMES)
         for atom in dict.fromkeys(atom for who in whos for atom in who.atoms()):
             self._bits[atom] = 1 << position
-            # A second bit marks it as unknown: that depends on the entity's parents, not on one fact.
-            position += 2 if atom.word == "headquartered_in" else 1
+            position += 1
+            if atom.word == "headquartered_in":
+                position += 1  # for `_unknown_headquarters`
+
         foreign_person = self._conditions("foreign_person_of")
-        self.citizenships = Memo(
-            self._list_encoder("citizenships", foreign_person + self._conditions("citizen_of"))
-        )
+        citizen = self._conditions("citizen_of")
+        self.citizenships = Memo(self._list_encoder("citizenships", foreign_person + citizen))
         self.residencies = Memo(self._list_encoder("permanent_residencies", foreign_person))
         self.protected = Memo(self._list_encoder("protected_in", foreign_person))
-        self.entity = Memo(self._entity)
-        self.place = Memo(self._place)
+        self.entity = Memo(self._encode_entity)
+        self.place = Memo(self._encode_place)
 
     def encode(self, facts: Facts) -> int:
         """Encode a person's facts as bits."""
@@ -105,10 +109,11 @@ class FactBits:
     def _unknown_mask(self, atom: Who) -> int:
         """The bits that make an atom unknown."""
         if atom.word == "headquartered_in":
-            return self._bits[atom] << 1
+            return _unknown_headquarters(self._bits[atom])
         return sum(_BIT[name] for name in FACTS_READ[atom.word])
 
     def _conditions(self, word: str) -> list[tuple[frozenset[str], int]]:
+        """List the values and the bit of each condition of one kind."""
         return [(frozenset(atom.values), bit) for atom, bit in self._bits.items() if atom.word == word]
 
     def _list_encoder(
@@ -121,27 +126,35 @@ class FactBits:
 
         return bits
 
-    def _place(self, place: str | None) -> int:
+    def _encode_place(self, place: str | None) -> int:
         if place is None:
             return _BIT["located_in"]
         return sum(bit for values, bit in self._conditions("located_in") if place in values)
 
-    def _entity(self, entity: str | None) -> int:
+    def _encode_entity(self, entity: str | None) -> int:
         headquarters = self._conditions("headquartered_in")
         if entity is None:
-            return _BIT["entity"] + sum(bit << 1 for _, bit in headquarters)
+            return _BIT["entity"] + sum(_unknown_headquarters(bit) for _, bit in headquarters)
         if entity == NONE:
             return 0
+
         bits = sum(bit for values, bit in self._conditions("entity_in") if entity in values)
         if not headquarters:
             return bits
+
         chain = self._entities.chain(entity)
-        for values, bit in headquarters:
-            if not values.isdisjoint(chain.seats):
+        for countries, bit in headquarters:
+            if not countries.isdisjoint(chain.seats):
                 bits += bit
             elif not chain.complete:
-                bits += bit << 1
+                bits += _unknown_headquarters(bit)
+
         return bits + sum(_BIT[name] for name in chain.missing)
+
+
+def _unknown_headquarters(condition_bit: int) -> int:
+    """The bit that marks a condition on headquarters as unknown, which no single fact decides."""
+    return condition_bit << 1
 
 
 def facts_read(whos: Iterable[Who]) -> int:
@@ -160,7 +173,9 @@ def unknown_facts(bits: int, mask: int) -> tuple[str, ...]:
 
 def _bit_test(true_mask: int, unknown_mask: int) -> Predicate:
     def holds(bits: int) -> Truth:
-        return True if bits & true_mask else None if bits & unknown_mask else False
+        if bits & true_mask:
+            return True
+        return None if bits & unknown_mask else False
 
     return holds
 

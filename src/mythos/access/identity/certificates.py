@@ -33,9 +33,11 @@ def signing_keys(token: str, issuer: Issuer, jwks: Mapping[str, Any], now: Insta
         return jwks
     if not isinstance(chain, list) or len(cast("list[Any]", chain)) > MAX_CHAIN:
         raise reject("issuer_certificate")
+
     try:
         leaf = _verified_leaf(cast("list[Any]", chain), issuer, now)
-        names, key = _names(leaf), _jwk(leaf)
+        names = _names(leaf)
+        key = _jwk(leaf)
     except (
         verification.VerificationError,
         x509.InvalidVersion,
@@ -46,6 +48,7 @@ def signing_keys(token: str, issuer: Issuer, jwks: Mapping[str, Any], now: Insta
         ValueError,
     ) as error:
         raise reject("issuer_certificate") from error
+
     # One authority certifies many issuers, so a valid chain alone is not enough.
     if issuer.issuer not in names:
         raise reject("issuer")
@@ -53,22 +56,25 @@ def signing_keys(token: str, issuer: Issuer, jwks: Mapping[str, Any], now: Insta
 
 
 def _verified_leaf(chain: list[Any], issuer: Issuer, now: Instant) -> x509.Certificate:
-    leaf, *intermediates = (
-        x509.load_der_x509_certificate(base64.b64decode(der, validate=True)) for der in chain
-    )
+    certificates = [x509.load_der_x509_certificate(base64.b64decode(der, validate=True)) for der in chain]
+    leaf, *intermediates = certificates
+
     # These are not TLS certificates: the web's rules on names and extended key usage do not apply.
-    either = verification.Criticality.AGNOSTIC
-    authority = (
+    critical_or_not = verification.Criticality.AGNOSTIC
+    authority_policy = (
         verification.ExtensionPolicy.permit_all()
-        .require_present(x509.BasicConstraints, either, None)
-        .may_be_present(x509.KeyUsage, either, _signs_certificates)
+        .require_present(x509.BasicConstraints, critical_or_not, None)
+        .may_be_present(x509.KeyUsage, critical_or_not, _signs_certificates)
     )
-    signer = verification.ExtensionPolicy.permit_all().may_be_present(x509.KeyUsage, either, _signs_data)
+    signer_policy = verification.ExtensionPolicy.permit_all().may_be_present(
+        x509.KeyUsage, critical_or_not, _signs_data
+    )
+
     policy = (
         verification.PolicyBuilder()
         .store(verification.Store(list(issuer.anchors)))
         .time(datetime.fromtimestamp(now.micros // 1_000_000, UTC))
-        .extension_policies(ca_policy=authority, ee_policy=signer)
+        .extension_policies(ca_policy=authority_policy, ee_policy=signer_policy)
     )
     policy.build_client_verifier().verify(leaf, intermediates)
     return leaf
@@ -85,15 +91,16 @@ def _signs_data(_policy: object, _certificate: object, usage: x509.KeyUsage | No
 
 
 def _names(leaf: x509.Certificate) -> set[str]:
+    """The issuers for which a certificate speaks."""
+    names = {leaf.subject.rfc4514_string()}
     try:
-        other = leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alternatives = leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
-        other = x509.SubjectAlternativeName([])
-    return {
-        leaf.subject.rfc4514_string(),
-        *other.get_values_for_type(x509.UniformResourceIdentifier),
-        *(f"https://{host}" for host in other.get_values_for_type(x509.DNSName)),
-    }
+        return names
+
+    names.update(alternatives.get_values_for_type(x509.UniformResourceIdentifier))
+    names.update(f"https://{host}" for host in alternatives.get_values_for_type(x509.DNSName))
+    return names
 
 
 def _jwk(leaf: x509.Certificate) -> Mapping[str, Any]:
@@ -103,4 +110,6 @@ def _jwk(leaf: x509.Certificate) -> Mapping[str, Any]:
     pem = key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
     if isinstance(key, ec.EllipticCurvePublicKey):
         return ECKey.import_key(pem).as_dict()
-    return (RSAKey if isinstance(key, rsa.RSAPublicKey) else OKPKey).import_key(pem).as_dict()
+    if isinstance(key, rsa.RSAPublicKey):
+        return RSAKey.import_key(pem).as_dict()
+    return OKPKey.import_key(pem).as_dict()

@@ -14,7 +14,7 @@ from typing import Any, Final, cast
 
 from mythos.access import tables
 from mythos.access.countries import COUNTRIES, nationality
-from mythos.access.people import NONE, Facts, Person, is_cleared, person
+from mythos.access.people import NONE, UNKNOWN, Facts, Person, is_cleared, person
 from mythos.errors import AccessError, InputError
 from mythos.units import Instant
 
@@ -62,32 +62,20 @@ class ClaimsMapping:
             AccessError: the mapping names an unknown fact, maps no fact, or lacks `days`.
         """
         defaults: dict[str, Any] = {"entities": {}, "assurances": [], "empty_is_none": False}
-        settings: dict[str, Any] = defaults | dict(document)
-        paths: Any = settings.get("paths")
-        days: Any = settings.get("days")
-        if not (
-            settings.keys() == {"paths", "entities", "assurances", "days", "empty_is_none"}
-            and _all_strings(paths, dict)
-            and paths.keys() <= set(_KEYS)
-            and paths.keys() & set(Facts._fields)
-            and _all_strings(settings["entities"], dict)
-            and _all_strings(settings["assurances"], list)
-            and isinstance(settings["empty_is_none"], bool)
-            and isinstance(days, int | float)
-            and not isinstance(days, bool)
-            and 0 < days <= _MAX_DAYS
-        ):
+        settings = defaults | dict(document)
+        if not _is_valid_mapping(settings):
             raise AccessError(
                 "the claims mapping is wrong",
                 expected=f"paths to some of {', '.join(_KEYS)}, days, and optionally entities and assurances",
                 found=repr(dict(document))[:200],
             )
+
         return cls(
-            {fact: tuple(path.split(".")) for fact, path in paths.items()},
-            dict(settings["entities"]),
-            frozenset(settings["assurances"]),
-            days * 86_400,
-            settings["empty_is_none"],
+            paths={fact: tuple(path.split(".")) for fact, path in settings["paths"].items()},
+            entities=dict(settings["entities"]),
+            assurances=frozenset(settings["assurances"]),
+            seconds=settings["days"] * 86_400,
+            empty_is_none=settings["empty_is_none"],
         )
 
     def apply(self, claims: Mapping[str, Any]) -> MappedClaims | None:
@@ -96,61 +84,92 @@ class ClaimsMapping:
         Returns `None` if there are none, the assurance level is not accepted, or a mapped time is invalid.
         """
         values = {fact: _lookup(claims, path) for fact, path in self.paths.items()}
-        level = values.get("assurance")
-        assurance = level if isinstance(level, str) else None
+
+        assurance = _text_or_none(values.get("assurance"))
         if self.assurances and assurance not in self.assurances:
             return None
-        employer, place = values.get("entity"), values.get("located_in")
-        facts = resolve_nationality(
-            Facts(
-                self._codes(values.get("citizenships")),
-                self._codes(values.get("permanent_residencies")),
-                self._codes(values.get("protected_in")),
-                self.entities.get(employer) if isinstance(employer, str) else None,
-                place if isinstance(place, str) and place in COUNTRIES else None,
-            )
+
+        facts = resolve_nationality(self._facts_in(values))
+        if facts == UNKNOWN:
+            return None
+
+        verified_at = None
+        if "verified_at" in values:
+            try:
+                verified_at = Instant.parse(values["verified_at"])
+            except (InputError, TypeError):
+                return None
+
+        return MappedClaims(facts, verified_at, assurance, _text_or_none(values.get("email")))
+
+    def _facts_in(self, values: Mapping[str, Any]) -> Facts:
+        employer = _text_or_none(values.get("entity"))
+        place = _text_or_none(values.get("located_in"))
+        return Facts(
+            citizenships=self._codes(values.get("citizenships")),
+            permanent_residencies=self._codes(values.get("permanent_residencies")),
+            protected_in=self._codes(values.get("protected_in")),
+            entity=None if employer is None else self.entities.get(employer),
+            located_in=place if place in COUNTRIES else None,
         )
-        if not any(fact is not None for fact in facts):
-            return None
-        try:
-            verified_at = (
-                Instant.parse(cast("str", values["verified_at"])) if "verified_at" in values else None
-            )
-        except (InputError, TypeError):
-            return None
-        email = values.get("email")
-        return MappedClaims(facts, verified_at, assurance, email if isinstance(email, str) else None)
 
     def _codes(self, value: Any) -> tuple[str, ...] | None:
-        codes = (
-            [value]
-            if isinstance(value, str)
-            else cast("list[Any]", value)
-            if isinstance(value, list)
-            else None
-        )
-        if codes is None or (not codes and not self.empty_is_none):
+        """Read one country code or a list of them. If any is not valid, the whole fact is unknown."""
+        if isinstance(value, str):
+            value = [value]
+        if not isinstance(value, list):
             return None
-        kept = [code for code in codes if code != STATELESS]
-        return tuple(kept) if all(isinstance(code, str) and code in COUNTRIES for code in kept) else None
+        if not value and not self.empty_is_none:
+            return None
+
+        codes = tuple(code for code in cast("list[Any]", value) if code != STATELESS)
+        are_valid = all(isinstance(code, str) and code in COUNTRIES for code in codes)
+        return codes if are_valid else None
+
+
+def _text_or_none(value: Any) -> str | None:
+    return value if isinstance(value, str) else None
+
+
+def _is_valid_mapping(settings: Mapping[str, Any]) -> bool:
+    if set(settings) != {"paths", "entities", "assurances", "days", "empty_is_none"}:
+        return False
+
+    days = settings["days"]
+    is_number = isinstance(days, int | float) and not isinstance(days, bool)
+    if not is_number or not 0 < days <= _MAX_DAYS:
+        return False
+
+    kinds = {"paths": dict, "entities": dict, "assurances": list}
+    if not all(_all_strings(settings[name], kind) for name, kind in kinds.items()):
+        return False
+
+    mapped = set(settings["paths"])
+    maps_facts = mapped <= set(_KEYS) and not mapped.isdisjoint(Facts._fields)
+    return maps_facts and isinstance(settings["empty_is_none"], bool)
 
 
 def _all_strings(value: Any, kind: type) -> bool:
     """Whether `value` is a list or dict, as given by `kind`, of non-empty strings."""
     if not isinstance(value, kind):
         return False
-    inner = cast("dict[str, Any]", value).values() if kind is dict else cast("list[Any]", value)
-    return all(isinstance(one, str) and one for one in inner)
+
+    items = cast("dict[str, Any]", value).values() if kind is dict else cast("list[Any]", value)
+    return all(isinstance(item, str) and item for item in items)
 
 
 def resolve_nationality(facts: Facts) -> Facts:
     """Convert nationality codes to the citizenships and protected status that they imply."""
     if facts.citizenships is None:
         return facts
-    citizenships, protected = nationality(facts.citizenships)
-    if protected:
-        protected = tuple(dict.fromkeys((*(facts.protected_in or ()), *protected)))
-    return facts._replace(citizenships=citizenships, protected_in=protected or facts.protected_in)
+
+    citizenships, implied_protection = nationality(facts.citizenships)
+    if not implied_protection:
+        return facts._replace(citizenships=citizenships)
+
+    stated_protection = facts.protected_in or ()
+    protected_in = tuple(dict.fromkeys((*stated_protection, *implied_protection)))
+    return facts._replace(citizenships=citizenships, protected_in=protected_in)
 
 
 def _lookup(claims: Any, path: Iterable[str]) -> Any:
@@ -199,38 +218,51 @@ def read_csv(data: bytes, *, tenant: str, now: Instant, days: float) -> tuple[Pe
         raise AccessError(
             "the table is too large", expected=f"at most {_CSV_LIMIT} bytes", found=f"{len(data)}"
         )
-    text, latest = tables.decode(data, "the table"), latest_of(now, days)
-    if (table := tables.table(text, ("id",), "the table")) is None:
+
+    text = tables.decode(data, "the table")
+    latest = latest_of(now, days)
+    table = tables.table(text, ("id",), "the table")
+    if table is None:
         raise tables.wrong_header(text, _COLUMNS, "the table")
-    header = [name for name in table.header if name]
-    if twice := [name for name in _COLUMNS if header.count(name) > 1]:
-        raise AccessError(f"the table has the column {twice[0]!r} twice")
-    if further := [name for name in header if name not in _COLUMNS]:
-        _check_spelling(further, [name for name in _COLUMNS if name not in header])
-        _LOG.warning("ignored columns of the table: %s", ", ".join(further))
+    _check_header([name for name in table.header if name])
+
     people: dict[str, Person] = {}
     for row, where in table.rows:
-        if row.pop("", "").strip():
+        if row.get("", "").strip():
             raise AccessError(f"{where} has a value in a column without a title")
-        cells = {name: cell.strip() for name, cell in row.items() if name in _COLUMNS}
-        parsed = person({name: _cell(name, cell) for name, cell in cells.items()}, where=where)
-        if parsed.id in people:
-            raise AccessError(f"{where}: {parsed.id!r} appears twice")
-        until = latest if parsed.verified_until is None else min(parsed.verified_until, latest)
-        people[parsed.id] = Person(person_id(tenant, parsed.id), resolve_nationality(parsed.facts), until)
+
+        fields = {name: _cell(name, cell.strip()) for name, cell in row.items() if name in _COLUMNS}
+        stated = person(fields, where=where)
+        if stated.id in people:
+            raise AccessError(f"{where}: {stated.id!r} appears twice")
+
+        until = min(stated.verified_until or latest, latest)
+        people[stated.id] = Person(person_id(tenant, stated.id), resolve_nationality(stated.facts), until)
+
     return tuple(people.values())
 
 
-def _check_spelling(further: list[str], absent: list[str]) -> None:
-    """Refuse a near miss of a fact's column: ignoring `verified_untill` would lengthen the validity."""
-    for name in further:
-        for meant in get_close_matches(name, absent, n=1, cutoff=0.8):
-            raise AccessError(f"the table: the header is wrong in the column {name!r}", expected=meant)
+def _check_header(header: list[str]) -> None:
+    if repeated := [name for name in _COLUMNS if header.count(name) > 1]:
+        raise AccessError(f"the table has the column {repeated[0]!r} twice")
+
+    # A near miss of a fact's column is refused: ignoring `verified_untill` would lengthen the validity.
+    ignored = [name for name in header if name not in _COLUMNS]
+    absent = [name for name in _COLUMNS if name not in header]
+    for name in ignored:
+        if meant := get_close_matches(name, absent, n=1, cutoff=0.8):
+            raise AccessError(f"the table: the header is wrong in the column {name!r}", expected=meant[0])
+
+    if ignored:
+        _LOG.warning("ignored columns of the table: %s", ", ".join(ignored))
 
 
 def _cell(name: str, cell: str) -> Any:
-    if not cell or (name not in {"id", "entity"} and is_cleared(cell)):
+    # An id or an employer can really be called "unknown".
+    is_name = name in {"id", "entity"}
+    if not cell or (is_cleared(cell) and not is_name):
         return None
+
     if name in _LISTS:
         return [] if cell == NONE else cell.split()
     return cell

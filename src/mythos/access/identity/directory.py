@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
-import itertools
 import json
 import secrets
 import sqlite3
@@ -113,24 +112,25 @@ class Directory:
 
     def connect(self, tenant: Tenant) -> str:
         """Save a tenant's settings and return its new bearer token, of which only a hash is kept."""
-        person_id(tenant.name, "")  # both raise for invalid settings
+        # Both raise for invalid settings.
+        person_id(tenant.name, "")
         latest_of(Instant(0), tenant.days)
+
         token = f"scim-{secrets.token_urlsafe(32)}"
-        self._db.execute(
-            "REPLACE INTO tenants VALUES(?,?,?)", (tenant.name, _hash(token), json.dumps(asdict(tenant)))
-        )
-        self._db.execute(
-            "UPDATE resources SET revision=? WHERE tenant=? AND kind='User'",
-            (self.revision() + 1, tenant.name),
-        )
+        settings = json.dumps(asdict(tenant))
+        self._db.execute("REPLACE INTO tenants VALUES(?,?,?)", (tenant.name, _hash(token), settings))
+
+        # New settings can change the facts of every user, so hubs have to read them all again.
+        sql = "UPDATE resources SET revision=? WHERE tenant=? AND kind='User'"
+        self._db.execute(sql, (self.revision() + 1, tenant.name))
         return token
 
     def disconnect(self, tenant: Tenant) -> None:
         """Revoke a tenant's token and delete its users and groups."""
         self._db.execute("UPDATE tenants SET token=NULL WHERE name=?", (tenant.name,))
-        for (resource,) in self._db.execute(
-            "SELECT id FROM resources WHERE tenant=?", (tenant.name,)
-        ).fetchall():
+
+        rows = self._db.execute("SELECT id FROM resources WHERE tenant=?", (tenant.name,)).fetchall()
+        for (resource,) in rows:
             self.delete(resource)
 
     def authenticate(self, token: str) -> Tenant | None:
@@ -140,9 +140,11 @@ class Directory:
 
     def confirm(self, tenant: Tenant, person: str | None, now: Instant) -> int:
         """Renew the facts of one user, or of all; returns how many."""
-        sql = "UPDATE resources SET confirmed=?, revision=? WHERE tenant=? AND kind='User' AND person="
-        values = (now.micros, self.revision() + 1, tenant.name, person)
-        return self._db.execute(sql + "coalesce(?, person)", values).rowcount
+        sql = (
+            "UPDATE resources SET confirmed=?, revision=? "
+            "WHERE tenant=? AND kind='User' AND person=coalesce(?, person)"
+        )
+        return self._db.execute(sql, (now.micros, self.revision() + 1, tenant.name, person)).rowcount
 
     def revision(self) -> int:
         """A number that grows with every change to a user."""
@@ -152,10 +154,12 @@ class Directory:
         """The users that changed after a revision, including deleted ones."""
         tenants = self.tenants()
         sql = "SELECT tenant, person, document, confirmed FROM resources WHERE revision>?"
-        return [
-            _member(tenants[tenant], person, document and strict_json.loads(document), Instant(confirmed))
-            for tenant, person, document, confirmed in self._db.execute(sql, (since,))
-        ]
+
+        members: list[Member] = []
+        for tenant, person, document, confirmed in self._db.execute(sql, (since,)):
+            user = None if document is None else strict_json.loads(document)
+            members.append(_member(tenants[tenant], person, user, Instant(confirmed)))
+        return members
 
     def get(self, tenant: Tenant, kind: str, resource: str) -> Document | None:
         """A `User` or `Group` of this tenant by its SCIM id."""
@@ -191,14 +195,18 @@ class Directory:
         if previous is None:
             self._insert(tenant, kind, document)
         self._db.execute("UPDATE resources SET document=? WHERE id=?", (json.dumps(document), resource))
+
         self._db.execute("DELETE FROM terms WHERE id=?", (resource,))
         self._db.executemany("INSERT INTO terms VALUES(?,?)", ((term, resource) for term in _terms(document)))
-        if kind == "User":
-            _member(tenant, resource, document, now)  # raises for invalid facts, which rolls all of this back
-            self._db.execute("UPDATE resources SET revision=? WHERE id=?", (self.revision() + 1, resource))
-            # A new telephone number must not renew facts that expired or that a signal withdrew.
-            if previous is None or attested(previous) != attested(document):
-                self._db.execute("UPDATE resources SET confirmed=? WHERE id=?", (now.micros, resource))
+        if kind != "User":
+            return
+
+        _member(tenant, resource, document, now)  # raises for invalid facts, which rolls all of this back
+        self._db.execute("UPDATE resources SET revision=? WHERE id=?", (self.revision() + 1, resource))
+
+        # A new telephone number must not renew facts that expired or that a signal withdrew.
+        if previous is None or attested(previous) != attested(document):
+            self._db.execute("UPDATE resources SET confirmed=? WHERE id=?", (now.micros, resource))
 
     def delete(self, resource: str) -> None:
         """Erase a resource. A user's person id is kept, so that its keys stay refused."""
@@ -216,10 +224,15 @@ class Directory:
         self._db.execute(sql, (document["id"], tenant.name, kind, person))
 
     def _unused_id(self, tenant: Tenant, user_name: str) -> str:
-        first = person_id(tenant.name, search_term(user_name))
-        names = itertools.chain([first], (f"{first}#{number}" for number in itertools.count(2)))
         sql = "SELECT 1 FROM resources WHERE person=?"
-        return next(name for name in names if self._db.execute(sql, (name,)).fetchone() is None)
+        plain_id = person_id(tenant.name, search_term(user_name))
+
+        candidate = plain_id
+        number = 1
+        while self._db.execute(sql, (candidate,)).fetchone() is not None:
+            number += 1
+            candidate = f"{plain_id}#{number}"
+        return candidate
 
     def _documents(self, sql: str, *values: object) -> list[Document]:
         return [strict_json.loads(document) for (document,) in self._db.execute(sql, values)]
@@ -230,16 +243,23 @@ def _hash(token: str) -> bytes:
 
 
 def _terms(document: Document) -> set[str]:
+    """The values by which `Directory.find` finds a resource."""
     values = [document.get(name) for name in ("id", "externalId", "userName", "displayName")]
-    values += [item.get("value") for name in ("emails", "members") for item in document.get(name, ())]
+    for name in ("emails", "members"):
+        values += [item.get("value") for item in document.get(name, ())]
+
     return {search_term(value) for value in values if value}
 
 
 def _member(tenant: Tenant, name: str, user: Document | None, confirmed: Instant) -> Member:
     if user is None:
-        return Member(Person(name, UNKNOWN), tenant.name, None, False, (), confirmed)
+        return Member(
+            Person(name, UNKNOWN), tenant.name, None, active=False, subjects=(), confirmed=confirmed
+        )
+
     subjects = [email_subject(address) for address in emails_of(user)]
     if tenant.issuer and user.get("externalId"):
         subjects.append(f"{tenant.issuer}|{user['externalId']}")
+
     person = person_of(user, name, tenant.employers, latest_of(confirmed, tenant.days))
     return Member(person, tenant.name, user["userName"], user["active"], tuple(subjects), confirmed)

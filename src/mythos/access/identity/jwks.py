@@ -18,11 +18,15 @@ def jwks_uri(settings: Mapping[str, Any], file: str) -> str | None:
     Raises:
         MythosError: it is no address, or whoever is on the way could replace the keys.
     """
-    if (uri := settings.get("jwks_uri")) is None:
+    uri = settings.get("jwks_uri")
+    if uri is None:
         return None
-    if not isinstance(uri, str) or not ((url := where(uri)).scheme == "https" or is_local(url)):
-        raise AccessError(f"{file}: jwks_uri must be an https address")
-    return uri
+
+    if isinstance(uri, str):
+        url = where(uri)
+        if url.scheme == "https" or is_local(url):
+            return uri
+    raise AccessError(f"{file}: jwks_uri must be an https address")
 
 
 def fetch_jwks(uri: str) -> dict[str, Any]:
@@ -32,12 +36,16 @@ def fetch_jwks(uri: str) -> dict[str, Any]:
         MythosError: there is no answer, or it holds no keys.
     """
     url = where(uri)
+    target = url.path or "/"
+    if url.query:
+        target += f"?{url.query}"
+
     with Peer(f"{url.scheme}://{url.netloc}", timeout=_TIMEOUT) as provider:
-        target = (url.path or "/") + (f"?{url.query}" if url.query else "")
         reply = provider.request("GET", target, headers={"Accept": "application/json"})
     if reply.status != 200:
         raise NetworkError(f"no keys at {uri}", found=f"HTTP {reply.status}")
+
     jwks = read_object(reply.body, where=uri)
-    if not (isinstance(jwks.get("keys"), list) and jwks["keys"]):
+    if not isinstance(jwks.get("keys"), list) or not jwks["keys"]:
         raise AccessError(f"no keys at {uri}", expected='{"keys": […]}')
     return jwks

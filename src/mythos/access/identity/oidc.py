@@ -102,19 +102,30 @@ def verified(
         raise reject("issuer")
     if token in used:
         raise reject("replayed")
+
     subject = claims.get("sub")
-    if not isinstance(subject, str) or not 0 < len(subject) <= 255 or not subject.isprintable():
+    if not _is_subject(subject):
         raise reject("subject")
+
     mapped = issuer.mapping.apply(claims)
     if mapped is None:
         raise reject("no_facts")
-    at = mapped.verified_at or now
-    if at > now.plus(60):
+
+    verified_at = mapped.verified_at or now
+    if verified_at > now.plus(LEEWAY):
         raise reject("not_yet")
-    until = at.plus(issuer.mapping.seconds)
-    person = Person(f"{issuer.issuer}|{subject}", mapped.facts, until)
+    verified_until = verified_at.plus(issuer.mapping.seconds)
+    person = Person(f"{issuer.issuer}|{subject}", mapped.facts, verified_until)
+
+    # A token without an end can be replayed for as long as its facts are valid.
     end = claims.get("exp")
-    expires = until if end is None else Instant(int(float(end) * 1_000_000))
+    expires = verified_until if end is None else Instant(int(float(end) * 1_000_000))
     return VerifiedIdentity(
         person, mapped.assurance, issuer.issuer, token, expires.plus(LEEWAY), mapped.email
     )
+
+
+def _is_subject(value: Any) -> bool:
+    if not isinstance(value, str):
+        return False
+    return 0 < len(value) <= 255 and value.isprintable()

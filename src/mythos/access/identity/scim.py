@@ -54,42 +54,56 @@ def read_users(
         AccessError: not SCIM, a user without id, a duplicate id, or a missing page.
     """
     latest = latest_of(now, days)
+
     people: dict[str, Person] = {}
     for number, value in enumerate(users_in([document, *pages]), 1):
         at = f"user {number}"
         user = _canonical(value, at)
-        name, schemas = user.get("id"), user.get("schemas")
-        if not (isinstance(name, str) and name and isinstance(schemas, list) and USER in schemas):
-            raise AccessError(f"{at} is not a SCIM user", expected=f"id and the schema {USER}")
-        if name in people:
-            raise AccessError(f"{at}: the id {name!r} appears twice")
-        people[name] = person_of(user, person_id(tenant, name), entities, latest, at)
+
+        match user:
+            case {"id": str(name), "schemas": list()} if name and USER in user["schemas"]:
+                if name in people:
+                    raise AccessError(f"{at}: the id {name!r} appears twice")
+                people[name] = person_of(user, person_id(tenant, name), entities, latest, at)
+            case _:
+                raise AccessError(f"{at} is not a SCIM user", expected=f"id and the schema {USER}")
+
     return tuple(people.values())
 
 
 def users_in(pages: Sequence[Mapping[str, Any]]) -> list[Any]:
     """The resources of all pages, in order; raises `AccessError` if `totalResults` promises more."""
     users: list[Any] = []
-    total = 0
+    announced = 0
     for page in pages:
         document = _canonical(page, "the document")
-        schemas = document.get("schemas")
-        if not isinstance(schemas, list):
-            raise AccessError("not a SCIM document", expected="schemas", found=repr(schemas)[:60])
-        resources = document.get("Resources", []) if LIST in schemas else [document]
-        users += cast("list[Any]", resources) if isinstance(resources, list) else [None]
-        stated = str(document.get("totalResults", 0))
-        if not re.fullmatch(r"[0-9]{1,12}", stated):
-            raise AccessError("totalResults is not a number", found=stated[:40])
-        total = max(total, int(stated))
+        users += _resources_in(document)
+
+        total = str(document.get("totalResults", 0))
+        if not re.fullmatch(r"[0-9]{1,12}", total):
+            raise AccessError("totalResults is not a number", found=total[:40])
+        announced = max(announced, int(total))
+
     if len(users) > MAX_USERS:
         raise AccessError("too many users", expected=f"at most {MAX_USERS}", found=f"{len(users)}")
-    if len(users) < total:
+    if len(users) < announced:
         raise AccessError(
-            f"the export has only {len(users)} of {total} users (totalResults)",
+            f"the export has only {len(users)} of {announced} users (totalResults)",
             advice="Export the other pages too, and add each with --page.",
         )
     return users
+
+
+def _resources_in(document: dict[str, Any]) -> list[Any]:
+    schemas = document.get("schemas")
+    if not isinstance(schemas, list):
+        raise AccessError("not a SCIM document", expected="schemas", found=repr(schemas)[:60])
+    if LIST not in schemas:
+        return [document]
+
+    # Anything but a list counts as one resource, which is then refused as no user.
+    resources = document.get("Resources", [])
+    return cast("list[Any]", resources) if isinstance(resources, list) else [None]
 
 
 def person_of(
@@ -99,19 +113,33 @@ def person_of(
     extensions = [urn for urn in (PERSON, PERSON_TEXT) if isinstance(user.get(urn), dict)]
     if not _is_active(user.get("active", True), at) or not extensions:
         return Person(identity, UNKNOWN)
-    facts: dict[str, Any] = {}
-    attributes = [(urn, *item) for urn in extensions for item in _canonical(user[urn], at).items()]
-    for urn, name, value in attributes:
-        if name not in _FACTS:
-            raise AccessError(f"{at}: unknown fact {name!r}", expected=", ".join(_FACTS))
-        if name in facts:
-            raise AccessError(f"{at}: {name} is set in both extensions")
-        facts[name] = None if is_cleared(value) else _countries(value, urn) if name in _LISTS else value
+
+    facts = _facts_in({urn: _canonical(user[urn], at) for urn in extensions}, at)
     employer = _canonical(user.get(ENTERPRISE), at).get("organization")
     entity = entities.get(employer) if isinstance(employer, str) else None
-    result = person({"id": identity, "entity": entity, **facts}, where=at)
-    until = latest if result.verified_until is None else min(result.verified_until, latest)
-    return Person(identity, resolve_nationality(result.facts), until)
+    stated = person({"id": identity, "entity": entity, **facts}, where=at)
+
+    until = min(stated.verified_until or latest, latest)
+    return Person(identity, resolve_nationality(stated.facts), until)
+
+
+def _facts_in(extensions: Mapping[str, Mapping[str, Any]], at: str) -> dict[str, Any]:
+    """Merge the attributes of a user's extensions, given by their URN, into the fields of a person."""
+    facts: dict[str, Any] = {}
+    for urn, attributes in extensions.items():
+        for name, value in attributes.items():
+            if name not in _FACTS:
+                raise AccessError(f"{at}: unknown fact {name!r}", expected=", ".join(_FACTS))
+            if name in facts:
+                raise AccessError(f"{at}: {name} is set in both extensions")
+
+            if is_cleared(value):
+                facts[name] = None
+            elif name in _LISTS:
+                facts[name] = _countries(value, urn)
+            else:
+                facts[name] = value
+    return facts
 
 
 def attested(user: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -122,9 +150,12 @@ def attested(user: Mapping[str, Any]) -> tuple[Any, ...]:
 def emails_of(value: Any) -> list[str]:
     """A user's e-mail addresses, including a `userName` that is one."""
     user = _canonical(value, "user")
-    emails = cast("list[Any]", user["emails"]) if isinstance(user.get("emails"), list) else []
-    values = [user.get("userName"), *(_canonical(email, "emails").get("value") for email in emails)]
-    return list(dict.fromkeys(text for text in values if isinstance(text, str) and "@" in text))
+    candidates = [user.get("userName")]
+    if isinstance(user.get("emails"), list):
+        candidates += [_canonical(email, "emails").get("value") for email in user["emails"]]
+
+    addresses = (text for text in candidates if isinstance(text, str) and "@" in text)
+    return list(dict.fromkeys(addresses))
 
 
 def _countries(value: Any, urn: str) -> Any:
@@ -135,16 +166,20 @@ def _countries(value: Any, urn: str) -> Any:
 
 def _is_active(value: Any, at: str) -> bool:
     """Whether a user is active. Some directories write the boolean as text; null counts as inactive."""
-    active = {"true": True, "false": False}.get(value.lower(), value) if isinstance(value, str) else value
-    if active is not None and not isinstance(active, bool):
-        raise AccessError(f"{at}: active is wrong", expected="true or false", found=repr(value)[:40])
-    return active is True
+    if value is None or isinstance(value, bool):
+        return value is True
+    if isinstance(value, str) and value.lower() in {"true", "false"}:
+        return value.lower() == "true"
+    raise AccessError(f"{at}: active is wrong", expected="true or false", found=repr(value)[:40])
 
 
 def _canonical(value: Any, at: str) -> dict[str, Any]:
     """Return an object with canonical attribute names, or an empty one if `value` is not an object."""
+    if not isinstance(value, Mapping):
+        return {}
+
     attributes: dict[str, Any] = {}
-    for key, item in cast("dict[str, Any]", value).items() if isinstance(value, Mapping) else ():
+    for key, item in cast("dict[str, Any]", value).items():
         name = _NAMES.get(key.lower(), key)
         if name in attributes:
             raise AccessError(f"{at}: {name} appears twice", found=key[:60])

@@ -40,6 +40,10 @@ BINDING_SECONDS: Final = 300
 
 _HASHES: Final = {"sha-256": hashlib.sha256, "sha-384": hashlib.sha384, "sha-512": hashlib.sha512}
 _DEPTH: Final = 32
+_ITEM_PARTS: Final = 2
+"""The disclosure of a list's item is [salt, value]."""
+_CLAIM_PARTS: Final = 3
+"""The disclosure of a claim is [salt, name, value]."""
 _ALWAYS_VISIBLE: Final = ("iss", "nbf", "exp", "cnf", "vct", "status")
 """Claims that SD-JWT VC forbids in disclosures, because a holder could withhold them."""
 
@@ -68,28 +72,35 @@ def verify_sd_jwt(
         status_lists: fetches a status list. Without it, a credential with a `status` is rejected.
     """
     digest = digest_of(presentation[: TOKEN_LIMIT + 1])
+    issuers_jwt = presentation.partition("~")[0]
+
     try:
         keys = signing_keys(presentation, issuer, jwks, now) if issuer.anchors else jwks
         claims = open_sd_jwt(
             presentation, keys, now, audience=issuer.audience, nonce=nonce, types=types, gaps=True
         )
-        _check_credential(claims, open_jws(presentation.partition("~")[0], keys), issuer)
+        _check_credential(claims, open_jws(issuers_jwt, keys), issuer)
+
         # `iss` is optional: the configured key or the certificate has already identified the issuer.
-        result = verified({"iss": issuer.issuer} | claims, issuer, now, digest, used)
-        if "status" in claims:  # last, so that an invalid credential causes no request
+        identity = verified({"iss": issuer.issuer} | claims, issuer, now, digest, used)
+
+        # This comes last, so that an invalid credential causes no request.
+        if "status" in claims:
             check_status(claims["status"], status_lists, issuer, jwks, now)
     except TokenError as error:
         return TokenRejection(error.code)
-    return result
+
+    return identity
 
 
 def _check_credential(claims: Mapping[str, Any], signed: Mapping[str, Any], issuer: Issuer) -> None:
     if any(claims.get(name) != signed.get(name) for name in _ALWAYS_VISIBLE):
         raise reject("reserved_name")
-    kind = claims.get("vct")
-    if not (isinstance(kind, str) and kind) or (
-        issuer.credential_types and kind not in issuer.credential_types
-    ):
+
+    credential_type = claims.get("vct")
+    if not isinstance(credential_type, str) or not credential_type:
+        raise reject("credential_type")
+    if issuer.credential_types and credential_type not in issuer.credential_types:
         raise reject("credential_type")
 
 
@@ -113,27 +124,35 @@ def open_sd_jwt(
     """
     if len(presentation) > TOKEN_LIMIT:
         raise reject("too_large")
+
     signed, *disclosures = presentation.split("~")
     binding = disclosures.pop() if disclosures else ""
     if not binding:
         raise reject("unbound")
     claims, algorithm = open_disclosed(signed, disclosures, jwks, now, types=types, gaps=gaps)
-    confirmation = claims.get("cnf")
-    key = cast("dict[str, Any]", confirmation).get("jwk") if isinstance(confirmation, dict) else None
-    if not isinstance(key, dict):
-        raise reject("unbound")
-    holder = {
-        name: value for name, value in cast("dict[str, Any]", key).items() if name not in {"kid", "use"}
-    }
-    bound = open_jws(binding, {"keys": [holder]}, types=(BINDING_TYPE,))
+
+    bound = open_jws(binding, {"keys": [_holders_key(claims)]}, types=(BINDING_TYPE,))
     check_nonce(bound, nonce)
     if bound.get("aud") != audience:
         raise reject("audience")
-    if abs(now.micros / 1e6 - (seconds_of(bound, "iat") or 0)) > BINDING_SECONDS + LEEWAY:
+
+    age = now.micros / 1e6 - (seconds_of(bound, "iat") or 0)
+    if abs(age) > BINDING_SECONDS + LEEWAY:
         raise reject("binding_time")
     if bound.get("sd_hash") != _hash(algorithm, presentation.removesuffix(binding)):
         raise reject("binding_hash")
+
     return claims
+
+
+def _holders_key(claims: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the key in `cnf`. It is the only one that counts, so its name and its stated use are dropped."""
+    match claims:
+        case {"cnf": {"jwk": dict()}}:
+            key: dict[str, Any] = claims["cnf"]["jwk"]
+            return {name: value for name, value in key.items() if name not in {"kid", "use"}}
+        case _:
+            raise reject("unbound")
 
 
 def open_disclosed(
@@ -150,6 +169,7 @@ def open_disclosed(
     algorithm = payload.pop("_sd_alg", "sha-256")
     if not isinstance(algorithm, str) or algorithm not in _HASHES:
         raise reject("hash")
+
     opened = _Disclosures(algorithm, disclosures, gaps)
     claims = cast("dict[str, Any]", opened.reveal(payload, 0))
     opened.check_all_used()
@@ -178,48 +198,64 @@ class _Disclosures:
         """`value` with every digest replaced by what was disclosed for it, or left out."""
         if depth > _DEPTH:
             raise reject("too_deep")
+
         if isinstance(value, list):
-            return self._list(cast("list[Any]", value), depth)
-        if not isinstance(value, dict):
-            return value
-        document = cast("dict[str, Any]", value)
+            return self._reveal_list(cast("list[Any]", value), depth)
+        if isinstance(value, dict):
+            return self._reveal_object(cast("dict[str, Any]", value), depth)
+        return value
+
+    def _reveal_object(self, document: dict[str, Any], depth: int) -> dict[str, Any]:
         if "..." in document or "_sd_alg" in document:
             raise reject("reserved_name")
         revealed = {name: self.reveal(child, depth + 1) for name, child in document.items() if name != "_sd"}
+
         digests = document.get("_sd", [])
         if not isinstance(digests, list):
             raise reject("digests")
+
         for digest in cast("list[Any]", digests):
-            disclosed = self._consume(digest, 3)
-            if disclosed is not None:
-                _, name, inner = disclosed
-                if name in revealed or name in {"_sd", "...", "_sd_alg"}:
-                    raise reject("claim_twice")
-                revealed[name] = self.reveal(inner, depth + 1)
+            disclosed = self._consume(digest, _CLAIM_PARTS)
+            if disclosed is None:
+                continue
+
+            _salt, name, value = disclosed
+            if name in revealed or name in {"_sd", "...", "_sd_alg"}:
+                raise reject("claim_twice")
+            revealed[name] = self.reveal(value, depth + 1)
+
         return revealed
 
-    def _list(self, items: list[Any], depth: int) -> list[Any]:
+    def _reveal_list(self, items: list[Any], depth: int) -> list[Any]:
         revealed: list[Any] = []
         for item in items:
-            if isinstance(item, dict) and "..." in item:
-                document = cast("dict[str, Any]", item)
-                disclosed = self._consume(document["..."], 2) if len(document) == 1 else None
-                if len(document) != 1:
-                    raise reject("reserved_name")
-                if disclosed is not None or self._gaps:
-                    revealed.append(None if disclosed is None else self.reveal(disclosed[1], depth + 1))
-            else:
+            if not (isinstance(item, dict) and "..." in item):
                 revealed.append(self.reveal(item, depth + 1))
+                continue
+
+            placeholder = cast("dict[str, Any]", item)
+            if len(placeholder) != 1:
+                raise reject("reserved_name")
+
+            disclosed = self._consume(placeholder["..."], _ITEM_PARTS)
+            if disclosed is not None:
+                _salt, value = disclosed
+                revealed.append(self.reveal(value, depth + 1))
+            elif self._gaps:
+                revealed.append(None)
+
         return revealed
 
-    def _consume(self, digest: Any, length: int) -> list[Any] | None:
+    def _consume(self, digest: Any, parts: int) -> list[Any] | None:
+        """Return the disclosure that a digest refers to, or None if the holder withheld it."""
         if not isinstance(digest, str):
             raise reject("digests")
         if digest in self._seen:
             raise reject("digest_twice")
         self._seen.add(digest)
+
         disclosed = self._by_digest.get(digest)
-        if disclosed is not None and len(disclosed) != length:
+        if disclosed is not None and len(disclosed) != parts:
             raise reject("disclosure_kind")
         return disclosed
 
@@ -231,13 +267,12 @@ class _Disclosures:
 
 def _disclosure(text: str) -> list[Any]:
     try:
-        value: Any = strict_json.loads(decode64url(text))
+        parts: Any = strict_json.loads(decode64url(text))
     except ValueError as error:
         raise reject("disclosure") from error
-    if not isinstance(value, list):
-        raise reject("disclosure")
-    parts = cast("list[Any]", value)
-    names = parts[:-1]
-    if len(parts) not in {2, 3} or not all(isinstance(name, str) for name in names):
-        raise reject("disclosure")
-    return parts
+
+    match parts:
+        case [str(), _] | [str(), str(), _]:
+            return cast("list[Any]", parts)
+        case _:
+            raise reject("disclosure")

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, cast
 
-from mythos.access.identity.tokens import LEEWAY, TokenRejection, open_jws, reject, seconds_of
+from mythos.access.identity.tokens import LEEWAY, TokenRejection, audiences_in, open_jws, reject, seconds_of
 from mythos.access.people import UNKNOWN, Person
 from mythos.errors import TokenError
 from mythos.units import Digest, Instant
@@ -116,25 +116,41 @@ def read_signal(
     """
     try:
         claims = open_jws(token, jwks, types=("secevent+jwt",))
-        if claims.get("iss") != transmitter.issuer:
-            raise reject("issuer")
-        audience = claims.get("aud")
-        if transmitter.audience not in (audience if isinstance(audience, list) else [audience]):
-            raise reject("audience")
-        end, issued, name = seconds_of(claims, "exp"), seconds_of(claims, "iat"), claims.get("jti")
-        if end is not None and now.micros / 1e6 >= end + LEEWAY:
-            raise reject("expired")
-        if not (isinstance(name, str) and name) or issued is None:
-            raise reject("no_identity")
-        token_id = Digest.of(f"{transmitter.issuer} {name}".encode(errors="surrogatepass"))
+        _check_parties(claims, transmitter)
+        issued_at, token_id = _identify(claims, transmitter, now)
         if token_id in heard:
             raise reject("replayed")
+
         event, details = _event(claims)
         subjects = _subjects(claims, details) if _withdraws(event, details) else ()
     except TokenError as error:
         return TokenRejection(error.code)
-    status = details["status"] if event == STREAM_UPDATED else None
-    return Signal(subjects, event, Instant(int(issued * 1_000_000)), token_id, status)
+
+    stream_status = details["status"] if event == STREAM_UPDATED else None
+    return Signal(subjects, event, issued_at, token_id, stream_status)
+
+
+def _check_parties(claims: Mapping[str, Any], transmitter: Transmitter) -> None:
+    if claims.get("iss") != transmitter.issuer:
+        raise reject("issuer")
+    if transmitter.audience not in audiences_in(claims):
+        raise reject("audience")
+
+
+def _identify(claims: Mapping[str, Any], transmitter: Transmitter, now: Instant) -> tuple[Instant, Digest]:
+    """Return when a token that has not expired was issued, and the digest by which a replay is known."""
+    end = seconds_of(claims, "exp")
+    issued = seconds_of(claims, "iat")
+    if end is not None and now.micros / 1e6 >= end + LEEWAY:
+        raise reject("expired")
+
+    jwt_id = claims.get("jti")
+    has_id = isinstance(jwt_id, str) and jwt_id != ""
+    if not has_id or issued is None:
+        raise reject("no_identity")
+
+    token_id = Digest.of(f"{transmitter.issuer} {jwt_id}".encode(errors="surrogatepass"))
+    return Instant(int(issued * 1_000_000)), token_id
 
 
 def forget(person: Person) -> Person:
@@ -152,9 +168,14 @@ def _event(claims: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
         raise reject("events")
     [event] = events
     details = _object(events[event])
-    update = event == STREAM_UPDATED and details.get("status") in ("enabled", "paused", "disabled")
-    if not (update or event in EVENTS or event in NOTICES):
+
+    if event == STREAM_UPDATED:
+        is_known = details.get("status") in ("enabled", "paused", "disabled")
+    else:
+        is_known = event in EVENTS or event in NOTICES
+    if not is_known:
         raise reject("event")
+
     return event, details
 
 
@@ -169,21 +190,30 @@ def _subjects(claims: Mapping[str, Any], details: Mapping[str, Any]) -> tuple[st
     """The identifiers in `sub_id`; drafts of CAEP put the same object into the event as `subject`."""
     subject = _object(claims.get("sub_id") or details.get("subject"))
     subject = _object(subject.get("user", subject))
-    aliases = subject.get("identifiers") if subject.get("format") == "aliases" else None
-    identifiers = cast("list[Any]", aliases) if isinstance(aliases, list) else [subject]
-    names = [name for item in identifiers if (name := _identifier(_object(item)))]
+
+    identifiers: list[Any] = [subject]
+    if subject.get("format") == "aliases" and isinstance(subject.get("identifiers"), list):
+        identifiers = subject["identifiers"]
+
+    names = list(filter(None, (_identifier(_object(item)) for item in identifiers)))
+    if not names:
+        raise reject("subject")
+
     # A transmitter may not speak for the subjects of another issuer.
     usable = tuple(name for name in names if name.startswith(("mailto:", f"{claims['iss']}|")))
     if not usable:
-        raise reject("issuer" if names else "subject")
+        raise reject("issuer")
     return usable
 
 
 def _identifier(subject: dict[str, Any]) -> str | None:
-    match {"format": subject.get("subject_type", "iss_sub")} | subject:  # `subject_type` is the drafts' name
+    # The drafts call the format `subject_type`.
+    with_format = {"format": subject.get("subject_type", "iss_sub")} | subject
+
+    match with_format:
         case {"format": "email", "email": str(address)} if "@" in address and len(address) <= 320:
             return email_subject(address)
-        case {"format": "iss_sub" | "iss-sub", "iss": str(named), "sub": str(name)} if 0 < len(name) <= 255:
-            return f"{named}|{name}"
+        case {"format": "iss_sub" | "iss-sub", "iss": str(issuer), "sub": str(name)} if 0 < len(name) <= 255:
+            return f"{issuer}|{name}"
         case _:
             return None

@@ -19,6 +19,7 @@ MAX_BYTES: Final = 32 << 20
 """Size of a decompressed list."""
 MAX_AGE: Final = 86_400
 """Seconds for which a list without `exp` is accepted, unless its `ttl` is longer."""
+_VALID: Final = 0
 
 
 def check_status(
@@ -29,13 +30,11 @@ def check_status(
     Raises:
         TokenError: the credential is revoked or suspended, or its status cannot be established.
     """
-    match status:
-        case {"status_list": {"idx": int(index), "uri": str(uri)}} if type(index) is int and index >= 0:
-            token = lists(uri) if lists else None
-        case _:
-            raise reject("status_unavailable")
+    uri, index = _reference_in(status)
+    token = lists(uri) if lists else None
     if token is None:
         raise reject("status_unavailable")
+
     try:
         keys = signing_keys(token, issuer, jwks, now)
         claims = open_jws(token, keys, types=("statuslist+jwt",), limit=LIST_LIMIT)
@@ -43,16 +42,32 @@ def check_status(
         value = _status_at(claims.get("status_list"), index)
     except (TokenError, zlib.error) as error:
         raise reject("status_list") from error
+
     if claims.get("sub") != uri or claims.get("iss", issuer.issuer) != issuer.issuer:
         raise reject("status_list")
-    if value != 0:
+    if value != _VALID:
         raise reject("credential_revoked")
+
+
+def _reference_in(status: Any) -> tuple[str, int]:
+    """Return the address of a credential's status list, and the credential's index in it."""
+    match status:
+        case {"status_list": {"idx": int(index), "uri": str(uri)}} if type(index) is int and index >= 0:
+            return uri, index
+        case _:
+            raise reject("status_unavailable")
 
 
 def _check_fresh(claims: Mapping[str, Any], now: Instant) -> None:
     check_times(claims, now, needs_end=False)
-    issued, lifetime = seconds_of(claims, "iat"), max(MAX_AGE, seconds_of(claims, "ttl") or 0)
-    if issued is None or (claims.get("exp") is None and now.micros / 1e6 - issued > lifetime):
+
+    issued = seconds_of(claims, "iat")
+    lifetime = max(MAX_AGE, seconds_of(claims, "ttl") or 0)
+    if issued is None:
+        raise reject("expired")
+
+    age = now.micros / 1e6 - issued
+    if claims.get("exp") is None and age > lifetime:
         raise reject("expired")
 
 
@@ -61,6 +76,7 @@ def _status_at(status_list: Any, index: int) -> int:
         case {"bits": int(bits), "lst": str(packed)} if bits in {1, 2, 4, 8}:
             inflater = zlib.decompressobj()
             data = inflater.decompress(decode64url(packed), MAX_BYTES)
+
             byte, shift = divmod(index * bits, 8)
             if not inflater.eof or byte >= len(data):
                 raise reject("status_list")

@@ -101,14 +101,15 @@ def open_jws(
 
     if len(token) > limit:
         raise reject("too_large")
-    parts = token.split(".")
-    if len(parts) != 3:
+    if token.count(".") != 2:
         raise reject("not_a_jws")
+
     header = header_of(token)
     if header.get("alg") not in ALGORITHMS:
         raise reject("algorithm")
     if types and header.get("typ") not in types:
         raise reject("type")
+
     key = _key(header, jwks)
     try:
         opened = deserialize_compact(token, key, registry=_registry())
@@ -121,25 +122,29 @@ def _key(header: Mapping[str, Any], jwks: Mapping[str, Any]) -> Any:
     from joserfc.errors import JoseError
     from joserfc.jwk import import_key
 
-    keys = jwks.get("keys")
-    listed = cast("list[Any]", keys) if isinstance(keys, list) else []
-    usable = [
-        cast("dict[str, Any]", key)
-        for key in listed
-        if isinstance(key, dict)
-        and cast("dict[str, Any]", key).get("kty") in ("EC", "RSA", "OKP")
-        and cast("dict[str, Any]", key).get("use", "sig") == "sig"
-    ]
-    kid = header.get("kid")
-    chosen = usable if kid is None else [key for key in usable if key.get("kid", kid) == kid]
-    if len(chosen) != 1:
-        raise reject("unknown_key" if kid else "no_key")
-    if chosen[0].get("alg", header["alg"]) != header["alg"]:
+    candidates = _signing_keys_in(jwks)
+    key_id = header.get("kid")
+    if key_id is not None:
+        candidates = [key for key in candidates if key.get("kid", key_id) == key_id]
+    if len(candidates) != 1:
+        raise reject("unknown_key" if key_id else "no_key")
+    [key] = candidates
+
+    if key.get("alg", header["alg"]) != header["alg"]:
         raise reject("algorithm")
     try:
-        return import_key(chosen[0])
+        return import_key(key)
     except (JoseError, ValueError, TypeError) as error:
         raise reject("key") from error
+
+
+def _signing_keys_in(jwks: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """List the public keys of a key set that may verify signatures."""
+    if not isinstance(jwks.get("keys"), list):
+        return []
+
+    keys = [cast("dict[str, Any]", key) for key in jwks["keys"] if isinstance(key, dict)]
+    return [key for key in keys if key.get("kty") in ("EC", "RSA", "OKP") and key.get("use", "sig") == "sig"]
 
 
 @cache
@@ -171,12 +176,15 @@ def _object(data: bytes) -> dict[str, Any]:
 def check_times(claims: Mapping[str, Any], now: Instant, *, needs_end: bool) -> None:
     """Check `exp`, `nbf` and `iat` (RFC 7519 section 4.1); raises `TokenError`."""
     seconds = now.micros / 1e6
-    end, start, issued = (seconds_of(claims, name) for name in ("exp", "nbf", "iat"))
+    end = seconds_of(claims, "exp")
+    start = seconds_of(claims, "nbf") or 0.0
+    issued = seconds_of(claims, "iat") or 0.0
+
     if end is None and needs_end:
         raise reject("no_expiry")
     if end is not None and seconds >= end + LEEWAY:
         raise reject("expired")
-    if max(start or 0.0, issued or 0.0) > seconds + LEEWAY:
+    if max(start, issued) > seconds + LEEWAY:
         raise reject("not_yet")
 
 
@@ -185,9 +193,17 @@ def seconds_of(claims: Mapping[str, Any], name: str) -> float | None:
     value = claims.get(name)
     if value is None:
         return None
-    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value < _YEAR_10000:
+
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    if not is_number or not 0 <= value < _YEAR_10000:
         raise reject("claim_type")
     return float(value)
+
+
+def audiences_in(claims: Mapping[str, Any]) -> list[Any]:
+    """The value of `aud` as a list; a token may name one audience without a list."""
+    value = claims.get("aud")
+    return cast("list[Any]", value) if isinstance(value, list) else [value]
 
 
 def check_audience(claims: Mapping[str, Any], audience: str, trusted: Collection[str] = ()) -> None:
@@ -195,10 +211,10 @@ def check_audience(claims: Mapping[str, Any], audience: str, trusted: Collection
 
     See OpenID Connect Core 1.0 with errata set 2, section 3.1.3.7.
     """
-    value = claims.get("aud")
-    named = cast("list[Any]", value) if isinstance(value, list) else [value]
-    untrusted = any(name not in (audience, *trusted) for name in named)
-    if audience not in named or untrusted or claims.get("azp", audience) != audience:
+    named = audiences_in(claims)
+    if audience not in named or claims.get("azp", audience) != audience:
+        raise reject("audience")
+    if any(name not in (audience, *trusted) for name in named):
         raise reject("audience")
 
 

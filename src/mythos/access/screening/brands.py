@@ -111,10 +111,10 @@ class BrandIndex:
 
             rest = words[:start] + words[end:]
             # "Tokyo Gas" is no subsidiary of "Gas", but "Nippon DJI" is one of "DJI".
-            is_word_after_place = start > 0 and len(run) == 1 and run[0] in _english()
+            is_word_after_place = start > 0 and len(run) == 1 and words[start] in _english()
             if rest and _are_places(rest) and not is_word_after_place:
                 yield from _hits(entries, run, _WITH_A_PLACE)
-            elif name.is_company and (len(run) > 1 or _is_rare(run[0])):
+            elif name.is_company and (len(run) > 1 or _is_rare(words[start])):
                 yield from _hits(entries, run, _SAME_BRAND)
 
     def _brands_in(self, name: _Name) -> Iterator[Contained]:

@@ -37,6 +37,7 @@ def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Rec
         return (_ofac(cells, at, comments) for cells, at in rows(text, ",", where))
     if delimiter := delimiter_of(text):
         return read_meti(text, delimiter, where)
+
     formats: dict[tuple[str, ...], Callable[[Row, str], Record]] = {
         ("source", "name"): _consolidated,
         ("id", "schema", "name", "aliases"): _opensanctions,
@@ -45,10 +46,13 @@ def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Rec
         ("番号", *_JAPANESE_NAMES): _japan,
     }
     for columns, read in formats.items():
-        if (found := table(text, columns, where)) is not None:
-            if _PUBLISHED_COLUMN in found.header and not text.endswith("\n"):
-                raise incomplete(where, "its last row does not end")
-            return (read(row, at) for row, at in found.rows)
+        matching = table(text, columns, where)
+        if matching is None:
+            continue
+
+        if _PUBLISHED_COLUMN in matching.header and not text.endswith("\n"):
+            raise incomplete(where, "its last row does not end")
+        return (read(row, at) for row, at in matching.rows)
     raise AccessError(
         f"{where} is not in a supported list format",
         expected="the US Consolidated Screening List, or a list of OFAC, the UK, Japan or OpenSanctions",
@@ -72,10 +76,12 @@ def doubts(text: str, where: str, sources: Collection[str]) -> Iterator[str]:
 
 def ofac_part(text: str) -> str | None:
     """`primary`, `aliases` or `comments` if this is one of OFAC's CSV files, which have no header."""
-    cells = next(csv.reader(text[: 1 << 16].lstrip().splitlines()), list[str]())
-    if not (cells and cells[0].strip().isdigit()):
+    first_row = next(csv.reader(text[: 1 << 16].lstrip().splitlines()), list[str]())
+    if not first_row or not first_row[0].strip().isdigit():
         return None
-    return {_OFAC_PRIMARY: "primary", _OFAC_ALIAS: "aliases", _OFAC_COMMENT: "comments"}.get(len(cells))
+
+    by_width = {_OFAC_PRIMARY: "primary", _OFAC_ALIAS: "aliases", _OFAC_COMMENT: "comments"}
+    return by_width.get(len(first_row))
 
 
 def ofac_comments(text: str, where: str) -> dict[str, str]:
@@ -84,7 +90,9 @@ def ofac_comments(text: str, where: str) -> dict[str, str]:
     for cells, at in rows(text, ",", where):
         if len(cells) != _OFAC_COMMENT:
             raise AccessError(f"{at} is not a row of OFAC's SDN_COMMENTS.CSV", found=f"{len(cells)} cells")
-        comments[clean(cells[0])] = comments.get(clean(cells[0]), "") + cells[1]
+
+        identity = clean(cells[0])
+        comments[identity] = comments.get(identity, "") + cells[1]
     return comments
 
 
@@ -95,16 +103,23 @@ def ofac_cut(text: str, where: str) -> set[str]:
 
 def _ofac(cells: list[str], at: str, comments: Mapping[str, str]) -> Record:
     values = ["" if cell.strip() == "-0-" else cell for cell in cells]
+    identity = clean(values[0])
+
     if len(values) == _OFAC_ALIAS and values[1].strip().isdigit():
-        return Record("OFAC", clean(values[0]), [values[3]], (), (), cells, partial=True)
+        alias = values[3]
+        return Record("OFAC", identity, [alias], (), (), cells, partial=True)
     if len(values) != _OFAC_PRIMARY:
         raise AccessError(f"{at} is not a row of OFAC's SDN.CSV or ALT.CSV", found=f"{len(cells)} cells")
-    rest = comments.get(clean(values[0]), "")
-    remarks, cells = values[-1] + rest, [*cells, rest] if rest else cells
+
+    name = values[1]
+    continuation = comments.get(identity, "")
+    remarks = values[-1] + continuation
+    content = [*cells, continuation] if continuation else cells
+
     weak_aliases = re.findall(r"\b[afn]\.k\.a\. '([^;]{1,350})'", remarks)
     countries = re.findall(r"\b(?:nationality|citizen) ([^;.]+)", remarks)
     born = re.findall(r"\bDOB ([^;.]+)", remarks)
-    return Record("OFAC", clean(values[0]), [values[1], *weak_aliases], countries, born, cells, partial=True)
+    return Record("OFAC", identity, [name, *weak_aliases], countries, born, content, partial=True)
 
 
 def _consolidated(row: Row, at: str) -> Record:
@@ -127,20 +142,24 @@ def _opensanctions(row: Row, _at: str) -> Record:
 
 def _uk(row: Row, _at: str) -> Record:
     """A row of the UK Sanctions List, or of the OFSI list before it. `Name 6` is the surname."""
-    source, identity = ("UK", row["unique_id"]) if "unique_id" in row else ("OFSI", row["group_id"])
-    names = [" ".join(row.get(f"name_{part}", "") for part in range(1, 7)), row.get("name_non-latin_script")]
+    source = "UK" if "unique_id" in row else "OFSI"
+    identity = clean(row["unique_id" if source == "UK" else "group_id"])
+
+    latin_name = " ".join(row.get(f"name_{part}", "") for part in range(1, 7))
+    names = [latin_name, row.get("name_non-latin_script")]
     countries = [row.get("nationality(/ies)"), row.get("nationality")]
-    return Record(
-        source, clean(identity), names, countries, [row.get("d.o.b"), row.get("dob")], row, partial=True
-    )
+    born = [row.get("d.o.b"), row.get("dob")]
+    return Record(source, identity, names, countries, born, row, partial=True)
 
 
 def _japan(row: Row, _at: str) -> Record:
     """A row of the Ministry of Finance's asset-freeze list."""
     cells = {column: unicodedata.normalize("NFKC", cell) for column, cell in row.items()}
+
     names = [name for column in _JAPANESE_NAMES for name in _japanese_names(cells[column])]
     for column in (*_JAPANESE_NAMES, "その他の情報"):
         names += _ORIGINAL_SCRIPT.findall(cells.get(column, ""))
+
     countries = cells.get("国籍(英語)") or cells.get("国籍(日本語)", "")
     born = cells.get("生年月日", "").split(";")
     return Record("Japan MOF", clean(cells["番号"]), names, countries.split(";"), born, row, partial=True)
@@ -148,5 +167,10 @@ def _japan(row: Row, _at: str) -> Record:
 
 def _japanese_names(cell: str) -> list[str]:
     """Names are separated by semicolons, which also occur in bracketed notes such as dates of birth."""
-    without_notes = re.sub(r"\([^()]*\)", lambda note: "" if re.search(r"[:;\d]", note[0]) else note[0], cell)
+
+    def without_note(bracket: re.Match[str]) -> str:
+        is_note = re.search(r"[:;\d]", bracket[0]) is not None
+        return "" if is_note else bracket[0]
+
+    without_notes = re.sub(r"\([^()]*\)", without_note, cell)
     return _ORIGINAL_SCRIPT.sub("", without_notes).split(";")

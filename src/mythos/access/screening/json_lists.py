@@ -19,16 +19,23 @@ _ALIAS_TITLE: Final = re.compile(
 
 def read_json(text: str, where: str) -> Iterator[Record]:
     """The records of either format."""
-    if '"schema"' in text[: 1 << 20].lstrip().partition("\n")[0]:
-        yield from _follow_the_money(text, where)
-        return
+    first_line = text[: 1 << 20].lstrip().partition("\n")[0]
+    if '"schema"' in first_line:
+        return _follow_the_money(text, where)
+    return _consolidated_list(text, where)
+
+
+def _consolidated_list(text: str, where: str) -> Iterator[Record]:
     document = json_object(text, where=where)
-    results, total = document.get("results"), document.get("total")
-    if not isinstance(results, list):
+    if not isinstance(document.get("results"), list):
         raise AccessError(f"{where} is not a screening list", expected="an object with results")
-    if isinstance(total, int) and total > (count := len(cast("list[Any]", results))):
-        raise incomplete(where, f"it has {count} of the {total} results that it announces")
-    for number, result in enumerate(cast("list[Any]", results), 1):
+    results: list[Any] = document["results"]
+
+    announced = document.get("total")
+    if isinstance(announced, int) and announced > len(results):
+        raise incomplete(where, f"it has {len(results)} of the {announced} results that it announces")
+
+    for number, result in enumerate(results, 1):
         if not isinstance(result, dict):
             raise AccessError(f"{where}: result {number} is not an object")
         yield consolidated_record(cast("dict[str, Any]", result), f"{where}: result {number}")
@@ -36,16 +43,17 @@ def read_json(text: str, where: str) -> Iterator[Record]:
 
 def consolidated_record(fields: Mapping[str, Any], at: str) -> Record:
     """A record of the Consolidated Screening List, whose CSV has the same fields."""
-    name, source = clean(fields.get("name")), clean(fields.get("source"))
+    source = clean(fields.get("source"))
     identity = clean(fields.get("id")) or clean(str(fields.get("entity_number") or ""))
-    if not (name and source and identity):
+    if not all((clean(fields.get("name")), source, identity)):
         raise AccessError(f"{at} is incomplete", expected="name, source and id")
-    countries = [*_values(fields, "citizenships", "nationalities"), fields.get("country")]
 
     names = names_in(fields["name"], is_one_name=True)
     for cell in _values(fields, *filter(_ALIAS_TITLE.search, fields)):
-        names += names_in(cell.replace("|", "\n")) if isinstance(cell, str) else []
+        if isinstance(cell, str):
+            names += names_in(cell.replace("|", "\n"))
 
+    countries = [*_values(fields, "citizenships", "nationalities"), fields.get("country")]
     return Record(source, identity, names, countries, _values(fields, "dates_of_birth"), fields)
 
 
@@ -53,6 +61,7 @@ def _follow_the_money(text: str, where: str) -> Iterator[Record]:
     for entity, at in json_lines(text.encode(), where=where):
         if not clean(entity.get("id")) or not isinstance(entity.get("properties"), dict):
             raise AccessError(f"{at} is not a FollowTheMoney entity", expected="id, schema and properties")
+
         properties = entity["properties"]
         names = [entity.get("caption"), *_values(properties, *_NAME_PROPERTIES)]
         if any(map(clean, names)):

@@ -11,11 +11,13 @@ import math
 import re
 import unicodedata
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
+from itertools import chain
+from typing import Final, NamedTuple
 
 import numpy as np
+import numpy.typing as npt
 
 from mythos.access.screening.brands import BrandIndex
 from mythos.access.screening.fields import aliases_in, parties_in, runs_in
@@ -51,6 +53,14 @@ class Hit:
     by: str
 
 
+class _ListedForm(NamedTuple):
+    """One form of a listed name, with the number of its entry and the field that it came from."""
+
+    entry: int
+    field: str
+    form: Form
+
+
 class Screen:
     """An immutable search index over one list.
 
@@ -59,106 +69,131 @@ class Screen:
 
     def __init__(self, watchlist: Watchlist) -> None:
         self.watchlist = watchlist
-        self._forms: list[tuple[int, str, Form]] = []
+        self._forms: list[_ListedForm] = []
         self._exact_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
         self._possible_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
         self._brands = BrandIndex()
         for number, entry in enumerate(watchlist.entries):
-            for name in entry.names:
-                self._add(number, name)
-        readable = {entry for entry, _, _ in self._forms}
+            for field in entry.names:
+                self._add(number, field)
+
+        readable = {listed.entry for listed in self._forms}
         self.unread = tuple(entry for number, entry in enumerate(watchlist.entries) if number not in readable)
-        pieces: defaultdict[str, list[int]] = defaultdict(list)
-        self._words: dict[str, set[int]] = {}
-        for number, (_, _, form) in enumerate(self._forms):
-            for piece in _pieces(form):
-                pieces[piece].append(number)
-            for word in form.folded.split():
-                self._words.setdefault(word, set()).add(number)
-        self._pieces = {piece: np.array(pieces[piece], dtype=np.intp) for piece in sorted(pieces)}
+
+        # These map a piece, or a word, to the numbers of the forms that have it.
+        by_piece: defaultdict[str, list[int]] = defaultdict(list)
+        self._by_word: dict[str, set[int]] = {}
+        for number, listed in enumerate(self._forms):
+            for piece in _pieces(listed.form):
+                by_piece[piece].append(number)
+            for word in listed.form.folded.split():
+                self._by_word.setdefault(word, set()).add(number)
+        self._by_piece = {piece: np.array(by_piece[piece], dtype=np.intp) for piece in sorted(by_piece)}
+
+        # A rare piece weighs more. The size of a form is the square root of the weight of its pieces.
         total = len(self._forms)
-        self._weights = {piece: math.log(1 + total / len(numbers)) for piece, numbers in pieces.items()}
-        sizes = np.zeros(total)
-        for piece, numbers in self._pieces.items():
-            sizes[numbers] += self._weights[piece]
-        self._sizes = np.sqrt(sizes)
+        self._weights = {piece: math.log(1 + total / len(numbers)) for piece, numbers in by_piece.items()}
+        self._sizes = np.sqrt(self._weight_by_form(self._by_piece))
 
     def _add(self, number: int, field: str) -> None:
         """Index a listed name field. A part that may be only a note is indexed for exact matches alone."""
-        aliases, maybe = aliases_in(field)
-        self._forms += [(number, field, form) for form in _forms_of(field)]
+        aliases, possible_names = aliases_in(field)
+        self._forms += [_ListedForm(number, field, form) for form in _forms_of(field)]
+
         # A field of one name is compared whole; without its note it would only add chance hits.
-        for alias in (alias for alias in aliases if " " in alias and len(aliases) > 1):
-            self._forms += [(number, field, replace(form, rewritten=True)) for form in _forms_of(alias)]
-        for index, names in ((self._exact_names, (field, *aliases)), (self._possible_names, maybe)):
-            for key in filter(None, map(_words_of, names)):
-                index[key].setdefault(number, field)
+        for alias in aliases:
+            if len(aliases) > 1 and " " in alias:
+                forms_of_alias = [replace(form, rewritten=True) for form in _forms_of(alias)]
+                self._forms += [_ListedForm(number, field, form) for form in forms_of_alias]
+
+        for key in filter(None, map(_words_of, (field, *aliases))):
+            self._exact_names[key].setdefault(number, field)
+        for key in filter(None, map(_words_of, possible_names)):
+            self._possible_names[key].setdefault(number, field)
 
         # Of what may be only a note, abbreviations such as "(CETC)" and names in other scripts are names.
-        bracketed = [text for text in maybe if text.isupper() or not text.isascii()]
+        bracketed = [text for text in possible_names if text.isupper() or not text.isascii()]
         for text in dict.fromkeys((field, *aliases, *bracketed)):
             self._brands.add(number, field, text)
 
     def search(self, name: str, *, threshold: int = THRESHOLD) -> tuple[Hit, ...]:
         """The entries that a name may mean, the likeliest first; each once."""
-        best: dict[int, Hit] = {}
         parties = (name, *parties_in(name))
         spellings = dict.fromkeys(text for party in parties for text in (party, without_titles(party)))
-        for query in (form for spelling in spellings for form in _forms_of(spelling)):
-            for number in sorted({*self._similar(query), *self._containing(query.folded.split())}):
-                entry, listed, form = self._forms[number]
-                value, by = score(query, form, self._is_common, threshold)
-                if value >= threshold and (entry not in best or best[entry].score < value):
-                    compared = getattr(query, by), getattr(form, by)
-                    best[entry] = Hit(self.watchlist.entries[entry], value, listed, compared, by)
+        candidates = chain(
+            self._similar_names(spellings, threshold),
+            self._contained_names(spellings, threshold),
+            self._exact_hits(self._possible_names, [name]),
+            self._exact_hits(self._exact_names, [*parties, *runs_in(name)]),
+        )
 
-        for spelling in spellings:
-            for entry, listed, shared, value in self._brands.search(spelling):
-                if value >= threshold and (entry not in best or best[entry].score < value):
-                    best[entry] = Hit(
-                        self.watchlist.entries[entry], value, listed, (shared, shared), "spelled"
-                    )
+        best: dict[int, Hit] = {}
+        for number, hit in candidates:
+            if number not in best or best[number].score < hit.score:
+                best[number] = hit
 
-        exact = [
-            (self._possible_names, name),
-            *((self._exact_names, text) for text in (*parties, *runs_in(name))),
-        ]
-        for index, text in exact:
-            key = _words_of(text)
-            for entry, listed in index.get(key, {}).items():
-                if entry not in best or best[entry].score < _EXACT:
-                    best[entry] = Hit(self.watchlist.entries[entry], _EXACT, listed, (key, key), "spelled")
         return tuple(sorted(best.values(), key=lambda hit: (-hit.score, hit.entry.key)))
+
+    def _similar_names(self, spellings: Iterable[str], threshold: int) -> Iterator[tuple[int, Hit]]:
+        for query in chain.from_iterable(map(_forms_of, spellings)):
+            for number in sorted({*self._similar(query), *self._containing(query.folded.split())}):
+                entry, field, form = self._forms[number]
+                value, method = score(query, form, self._is_common, threshold)
+                if value >= threshold:
+                    compared = getattr(query, method), getattr(form, method)
+                    yield entry, Hit(self.watchlist.entries[entry], value, field, compared, method)
+
+    def _contained_names(self, spellings: Iterable[str], threshold: int) -> Iterator[tuple[int, Hit]]:
+        for spelling in spellings:
+            for entry, field, shared, value in self._brands.search(spelling):
+                if value >= threshold:
+                    yield entry, Hit(self.watchlist.entries[entry], value, field, (shared, shared), "spelled")
+
+    def _exact_hits(
+        self, index: Mapping[str, dict[int, str]], texts: Iterable[str]
+    ) -> Iterator[tuple[int, Hit]]:
+        for key in map(_words_of, texts):
+            for entry, field in index.get(key, {}).items():
+                yield entry, Hit(self.watchlist.entries[entry], _EXACT, field, (key, key), "spelled")
 
     def _containing(self, words: Sequence[str]) -> set[int]:
         """The forms that have all of two or more folded words, however many similar ones rank above them."""
         if len(words) < 2:
             return set()
-        rarest, *others = sorted((self._words.get(word, set[int]()) for word in words), key=len)
+        rarest, *others = sorted((self._by_word.get(word, set[int]()) for word in words), key=len)
         return rarest.intersection(*others)
 
     def _is_common(self, words: Sequence[str]) -> bool:
         # Counted by source, so that a person on many lists does not become a common name.
-        entries = {self._forms[number][0] for number in self._containing(words)}
+        entries = {self._forms[number].entry for number in self._containing(words)}
         sources = Counter(self.watchlist.entries[entry].source for entry in entries)
         return max(sources.values(), default=0) >= _COMMON
 
     def _similar(self, query: Form) -> Iterator[int]:
-        shared = np.zeros(len(self._forms))
-        for piece in sorted(_pieces(query) & self._pieces.keys()):
-            shared[self._pieces[piece]] += self._weights[piece]
+        """Yield the numbers of the forms that share the most pieces with a query, for their size."""
+        shared = self._weight_by_form(sorted(_pieces(query) & self._by_piece.keys()))
         numbers = np.flatnonzero(shared > shared.max(initial=0) / 4)
-        ranks = -shared[numbers] / self._sizes[numbers]
-        taken: defaultdict[int, int] = defaultdict(int)
+        similarity = shared[numbers] / self._sizes[numbers]
+        ranked = numbers[np.argsort(-similarity, kind="stable")[: CANDIDATES * _SCAN_FACTOR]]
+
+        taken_by_entry: defaultdict[int, int] = defaultdict(int)
         left = CANDIDATES
-        for number in map(int, numbers[np.argsort(ranks, kind="stable")[: CANDIDATES * _SCAN_FACTOR]]):
-            entry = self._forms[number][0]
+        for number in map(int, ranked):
             if not left:
                 return
-            if taken[entry] < _MAX_PER_ENTRY:
-                taken[entry] += 1
+
+            entry = self._forms[number].entry
+            if taken_by_entry[entry] < _MAX_PER_ENTRY:
+                taken_by_entry[entry] += 1
                 left -= 1
                 yield number
+
+    def _weight_by_form(self, pieces: Iterable[str]) -> npt.NDArray[np.float64]:
+        """Add up, for each form, the weights of those of these pieces that it has."""
+        weights = np.zeros(len(self._forms))
+        for piece in pieces:
+            weights[self._by_piece[piece]] += self._weights[piece]
+        return weights
 
 
 def _words_of(name: str) -> str:
@@ -167,13 +202,19 @@ def _words_of(name: str) -> str:
 
 
 def _forms_of(name: str) -> list[Form]:
-    bare, unvowelled = without_legal_form(name), is_arabic(name)
-    own = (*forms(name), *(forms(bare) if bare else ()))
-    others = (form for other in sorted(rewritings(bare or name)) for form in forms(other))
-    return [
-        Form.of(form, unvowelled=unvowelled, rewritten=form not in own)
-        for form in dict.fromkeys((*own, *others))
-    ]
+    """The Latin forms of a name with and without its legal form, and then those of its rewritings."""
+    bare = without_legal_form(name)
+    direct = list(forms(name))
+    if bare:
+        direct += forms(bare)
+
+    rewritten: list[str] = []
+    for rewriting in sorted(rewritings(bare or name)):
+        rewritten += forms(rewriting)
+
+    unvowelled = is_arabic(name)
+    distinct = dict.fromkeys((*direct, *rewritten))
+    return [Form.of(form, unvowelled=unvowelled, rewritten=form not in direct) for form in distinct]
 
 
 def _pieces(form: Form) -> set[str]:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
@@ -33,6 +33,7 @@ _KANA: Final = dict(
         strict=True,
     )
 )
+_TO_KATAKANA: Final = {hiragana: hiragana + 0x60 for hiragana in range(ord("ぁ"), ord("ゖ") + 1)}
 _SMALL: Final = {"ャ": "a", "ュ": "u", "ョ": "o"}
 _INITIALS: Final = "g kk n d tt r m b pp s ss - j jj ch k t p h".split()
 _MEDIALS: Final = "a ae ya yae eo e yeo ye o wa wae oe yo u wo we wi yu eu ui i".split()
@@ -154,9 +155,12 @@ _COMPILED: Final = tuple((re.compile(pattern), to) for pattern, to in _FOLDS)
 
 def latin(text: str) -> str:
     """Reduce text to unaccented lower-case letters and single spaces."""
-    plain = unicodedata.normalize("NFKD", text.translate(_SPECIAL_LETTERS)).casefold()
-    kept = "".join(c for c in plain if not unicodedata.category(c).startswith("M"))
-    return " ".join(re.sub(r"[^a-z]+", " ", re.sub("['’ʼ`ʻ-]", "", kept)).split())
+    decomposed = unicodedata.normalize("NFKD", text.translate(_SPECIAL_LETTERS)).casefold()
+    unaccented = "".join(letter for letter in decomposed if not unicodedata.category(letter).startswith("M"))
+
+    # Apostrophes and hyphens join, and anything else that is no letter parts words.
+    joined = re.sub("['’ʼ`ʻ-]", "", unaccented)
+    return " ".join(re.sub(r"[^a-z]+", " ", joined).split())
 
 
 _SPECIAL_LETTERS: Final = str.maketrans(
@@ -167,9 +171,9 @@ _SPECIAL_LETTERS: Final = str.maketrans(
 @lru_cache(64)
 def forms(name: str) -> tuple[str, ...]:
     """Every Latin form of a name, the likeliest first; empty when no letter of it can be read."""
-    romanised = dict.fromkeys(form for form in map(latin, _read(_plain(name))) if form)
-    spaced = (re.sub(r"\b([a-z]) (?=[a-z]\b)", r"\1", form) for form in tuple(romanised))  # J o h n
-    return tuple(romanised | dict.fromkeys(spaced))
+    romanised = [form for form in map(latin, _readings(_plain(name))) if form]
+    closed_up = [re.sub(r"\b([a-z]) (?=[a-z]\b)", r"\1", form) for form in romanised]  # J o h n
+    return tuple(dict.fromkeys((*romanised, *closed_up)))
 
 
 def rewritings(name: str) -> set[str]:
@@ -200,29 +204,38 @@ def is_arabic(name: str) -> bool:
 def without_legal_form(name: str) -> str:
     """A company's name without `GmbH`, `ООО` or 株式会社 before or after it; empty where it has none."""
     plain = _plain(name)
-    core = plain
+
+    bare = plain
     for _ in range(2):  # one before the name, one after it
-        core = _legal().sub("", core).strip(" ,.«»„“”\"'")
-    return core if core and core != plain else ""
+        bare = _legal_forms().sub("", bare).strip(" ,.«»„“”\"'")
+    return bare if bare != plain else ""
 
 
 @cache
-def _legal() -> re.Pattern[str]:
-    lines = Path(__file__).with_name("legal_forms.txt").read_text(encoding="utf-8").splitlines()
-    written = [part.strip() for line in lines if not line.startswith("#") for part in line.split("|")]
-    known = {unicodedata.normalize("NFKC", one) for one in written if one}
-    joined = "|".join(re.escape(one) for one in sorted(known, key=len, reverse=True))
-    dense = "|".join(re.escape(one) for one in known if _script(one.strip("()")[0]) in {"han", "hangul"})
+def _legal_forms() -> re.Pattern[str]:
+    """Match a legal form at either end of a name."""
+    known: set[str] = set()
+    for line in Path(__file__).with_name("legal_forms.txt").read_text(encoding="utf-8").splitlines():
+        if not line.startswith("#"):
+            known.update(unicodedata.normalize("NFKC", form.strip()) for form in line.split("|"))
+    longest_first = sorted(known - {""}, key=len, reverse=True)
+
+    # Chinese, Japanese and Korean put no space between a name and its legal form.
+    east_asian = [form for form in longest_first if _script(form.strip("()")[0]) in {"han", "hangul"}]
+    spaced = "|".join(map(re.escape, longest_first))
+    unspaced = "|".join(map(re.escape, east_asian))
+
     return re.compile(
-        rf"^(?:{joined})(?=[\s,\"«„“])|(?<=[\s,\"»“”])(?:{joined})\.?$|^(?:{dense})|(?:{dense})$",
+        rf"^(?:{spaced})(?=[\s,\"«„“])|(?<=[\s,\"»“”])(?:{spaced})\.?$|^(?:{unspaced})|(?:{unspaced})$",
         re.IGNORECASE,
     )
 
 
 def unread(name: str) -> bool:
     """Whether part of a name cannot be compared, so that the absence of hits does not clear it."""
-    scripts = _scripts(_plain(name))
-    return len(name) > MAX_NAME or "other" in scripts or not forms(name) or bool(_GARBLED.search(name))
+    if len(name) > MAX_NAME or _GARBLED.search(name):
+        return True
+    return "other" in _scripts(_plain(name)) or not forms(name)
 
 
 def _plain(name: str) -> str:
@@ -253,24 +266,33 @@ def skeleton(folded: str) -> str:
     return " ".join(sorted(re.sub("[aeiouw h]", "", word) for word in folded.split()))
 
 
-def _read(text: str) -> Iterator[str]:
+def _readings(text: str) -> Iterator[str]:
+    """Yield a romanisation of a text for each script that it has."""
     scripts = _scripts(text)
     has_lookalikes = "latin" in scripts and not scripts.isdisjoint({"cyrillic", "greek"})
     if has_lookalikes:
-        yield text.translate(_LOOKALIKES)  # letters that only look alike
+        yield text.translate(_LOOKALIKES)
+
     if "hangul" in scripts:
         yield from _korean(text)
     if "han" in scripts or "kana" in scripts:
         yield from _japanese(text)
     if "han" in scripts and "kana" not in scripts:
         yield from _chinese(text)
-    for script, table in (("cyrillic", _CYRILLIC), ("arabic", _ARABIC), ("greek", _GREEK)):
-        if script in scripts:
-            letters = unicodedata.normalize("NFD", text) if script == "greek" else text
-            spelled = "".join(table.get(c, c) for c in letters.casefold())
-            yield spelled.replace("oy", "ou") if script == "greek" else spelled
+
+    if "cyrillic" in scripts:
+        yield _transliterated(text, _CYRILLIC)
+    if "arabic" in scripts:
+        yield _transliterated(text, _ARABIC)
+    if "greek" in scripts:
+        yield _transliterated(unicodedata.normalize("NFD", text), _GREEK).replace("oy", "ou")
+
     if "latin" in scripts and not has_lookalikes:
         yield text
+
+
+def _transliterated(text: str, letters: Mapping[str, str]) -> str:
+    return "".join(letters.get(letter, letter) for letter in text.casefold())
 
 
 @lru_cache(1 << 14)
@@ -296,56 +318,67 @@ _SCRIPTS: Final = (
 
 def romaji(kana: str) -> str:
     """Kana in loose Hepburn; long vowels stay written out."""
-    text = "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" else c for c in kana)
-    out: list[str] = []
-    double = False
-    for c in text:
-        sound = _KANA.get(c, "")
-        if c == "ッ":
-            double = True
+    syllables: list[str] = []
+    doubles_next = False
+
+    for letter in kana.translate(_TO_KATAKANA):
+        if letter == "ッ":
+            doubles_next = True
             continue
-        if c in _SMALL and out:
-            stem = out.pop()[:-1]
-            sound = (stem if stem in {"sh", "ch", "j"} else stem + "y") + _SMALL[c]
-        elif c in "ァィゥェォ" and out and len(out[-1]) > 1:
-            sound = out.pop()[:-1] + sound
-        elif c == "ー":
+
+        # A small kana replaces the vowel of the syllable before it.
+        previous = syllables[-1] if syllables else None
+        if letter in _SMALL and previous is not None:
+            stem = syllables.pop()[:-1]
+            glide = "" if stem in {"sh", "ch", "j"} else "y"
+            sound = stem + glide + _SMALL[letter]
+        elif letter in "ァィゥェォ" and len(previous or "") > 1:
+            sound = syllables.pop()[:-1] + _KANA[letter]
+        elif letter == "ー":
             sound = ""
-        elif not sound:
-            sound = c
-        out.append((sound[:1] if double else "") + sound)
-        double = False
-    return "".join(out)
+        else:
+            sound = _KANA.get(letter, letter)
+
+        syllables.append(sound[:1] + sound if doubles_next else sound)
+        doubles_next = False
+
+    return "".join(syllables)
 
 
 def _korean(text: str) -> Iterator[str]:
-    words = text.split() if " " in text else [text[:1], text[1:]] if 1 < len(text) <= 4 else [text]
-    romanised_words = [_syllables(word) for word in words]
-    usual = [_SURNAMES.get(word, spelled) for word, spelled in zip(words, romanised_words, strict=True)]
-    yield " ".join(usual)
-    yield " ".join(romanised_words)
+    # A person's name has up to four syllables, of which the first is the surname.
+    is_unspaced_person = " " not in text and 1 < len(text) <= 4
+    words = [text[:1], text[1:]] if is_unspaced_person else text.split()
+
+    yield " ".join(_SURNAMES.get(word) or _romanised_hangul(word) for word in words)
+    yield " ".join(map(_romanised_hangul, words))
 
 
-def _syllables(word: str) -> str:
-    out: list[str] = []
-    for c in word:
-        code = ord(c) - 0xAC00
-        if not 0 <= code < 11_172:
-            out.append(c)
+def _romanised_hangul(word: str) -> str:
+    """Unicode orders the syllables of Hangul by initial, medial and final sound."""
+    sounds: list[str] = []
+    for letter in word:
+        if not "가" <= letter <= "힣":
+            sounds.append(letter)
             continue
-        initial, medial, final = code // 588, code % 588 // 28, code % 28
-        out.append((_INITIALS[initial] + _MEDIALS[medial] + _FINALS[final]).replace("-", ""))
-    return "".join(out)
+
+        initial_and_medial, final = divmod(ord(letter) - ord("가"), len(_FINALS))
+        initial, medial = divmod(initial_and_medial, len(_MEDIALS))
+        sounds.append(_INITIALS[initial].replace("-", "") + _MEDIALS[medial] + _FINALS[final])
+
+    return "".join(sounds)
 
 
 def _japanese(text: str) -> Iterator[str]:
-    reader = _sudachi()
-    if reader is None:
-        if all(_script(c) == "kana" for c in text if c.isalpha()):
+    read_aloud = _sudachi()
+    if read_aloud is None:
+        if all(_script(letter) == "kana" for letter in text if letter.isalpha()):
             yield romaji(text)
         return
-    spelled = " ".join(romaji(word) for word in reader(text))
-    if not any(_script(c) == "han" for c in spelled):
+
+    spelled = " ".join(map(romaji, read_aloud(text)))
+    has_unread_kanji = any(_script(letter) == "han" for letter in spelled)
+    if not has_unread_kanji:
         yield spelled
 
 
@@ -359,12 +392,14 @@ def _sudachi() -> Callable[[str], list[str]] | None:
     tokenizer: Any = Dictionary().tokenizer(SplitMode.A)  # pyright: ignore[reportUnknownMemberType,reportAttributeAccessIssue]
 
     def read(text: str) -> list[str]:
-        words = [(str(word.surface()), str(word.reading_form())) for word in tokenizer.tokenize(text)]
-        return [
-            reading if reading and reading != "キゴウ" else surface
-            for surface, reading in words
-            if surface.strip()
-        ]
+        readings: list[str] = []
+        for word in tokenizer.tokenize(text):
+            written = str(word.surface())
+            reading = str(word.reading_form())
+            if written.strip():
+                # The dictionary reads every symbol as the word for "symbol".
+                readings.append(written if reading in {"", "キゴウ"} else reading)
+        return readings
 
     return read
 
@@ -374,22 +409,30 @@ def _chinese(text: str) -> Iterator[str]:
         from pypinyin import lazy_pinyin
     except ImportError:
         return
-    words = text.split() if " " in text else [text[:1], text[1:]] if len(text) <= 3 else [text[:2], text[2:]]
-    spelled = [[str(s) for s in lazy_pinyin(word)] for word in words if word]
-    yield " ".join("".join(word) for word in spelled)
-    yield " ".join("".join(map(wade_giles, word)) for word in spelled)
+
+    words = text.split()
+    if " " not in text:
+        surname_length = 1 if len(text) <= 3 else 2
+        words = [text[:surname_length], text[surname_length:]]
+
+    syllables_by_word = [list(map(str, lazy_pinyin(word))) for word in words if word]
+    yield " ".join("".join(syllables) for syllables in syllables_by_word)
+    yield " ".join("".join(map(wade_giles, syllables)) for syllables in syllables_by_word)
 
 
 def wade_giles(pinyin: str) -> str:
     """A syllable of pinyin as Wade-Giles writes it, without its apostrophe."""
-    for end, other in _WADE_FINALS:
-        if pinyin == end:
-            return other
-    for end, other in _WADE_FINALS[:4]:
-        if pinyin.endswith(end):
-            pinyin = pinyin.removesuffix(end) + other
+    for syllable, replacement in _WADE_FINALS:
+        if pinyin == syllable:
+            return replacement
+
+    # Only the first four rows are also the ends of longer syllables.
+    for final, replacement in _WADE_FINALS[:4]:
+        if pinyin.endswith(final):
+            pinyin = pinyin.removesuffix(final) + replacement
             break
-    for start, other in _WADE_GILES:
-        if pinyin.startswith(start):
-            return other + pinyin.removeprefix(start)
+
+    for initial, replacement in _WADE_GILES:
+        if pinyin.startswith(initial):
+            return replacement + pinyin.removeprefix(initial)
     return pinyin

@@ -8,7 +8,6 @@ If a stake of unknown size could change the result, the result is unknown. The r
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
@@ -56,8 +55,11 @@ class Rule:
 
     def on(self, day: date) -> Interval | None:
         """The interval that a day lies in."""
-        matching = (i for i in self.intervals if i.start <= day and (i.until is None or day < i.until))
-        return next(matching, None)
+        for interval in self.intervals:
+            has_ended = interval.until is not None and interval.until <= day
+            if interval.start <= day and not has_ended:
+                return interval
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,21 +84,21 @@ class OwnershipResult:
 @cache
 def rules() -> Mapping[str, Rule]:
     """The shipped rules by id."""
-    return {rule.id: rule for rule in map(_rule, strict_yaml.loads(_FILE.read_bytes(), where=_FILE.name))}
+    documents = strict_yaml.loads(_FILE.read_bytes(), where=_FILE.name)
+    return {document["id"]: _rule(document) for document in documents}
 
 
 def _rule(document: dict[str, Any]) -> Rule:
-    intervals = tuple(
-        Interval(
-            date.fromisoformat(one["from"]),
-            None if one["to"] is None else date.fromisoformat(one["to"]),
-            one["checked"],
-            one["note"],
-        )
-        for one in document["intervals"]
+    intervals = tuple(map(_interval, document["intervals"]))
+    return Rule(
+        document["id"], Decimal(document["share"]), document["aggregate"], document["cite"], intervals
     )
-    share = Decimal(document["share"])
-    return Rule(document["id"], share, document["aggregate"], document["cite"], intervals)
+
+
+def _interval(document: dict[str, Any]) -> Interval:
+    start = date.fromisoformat(document["from"])
+    until = None if document["to"] is None else date.fromisoformat(document["to"])
+    return Interval(start, until, document["checked"], document["note"])
 
 
 def stake(document: Mapping[str, Any], *, where: str) -> Stake:
@@ -105,18 +107,25 @@ def stake(document: Mapping[str, Any], *, where: str) -> Stake:
     Raises:
         AccessError: anything else.
     """
-    owner, owned, share = (document.get(name) for name in ("owner", "owned", "share"))
-    if not (isinstance(owner, str) and owner and isinstance(owned, str) and owned) or owner == owned:
+    match document:
+        case {"owner": str(owner), "owned": str(owned)} if owner and owned and owner != owned:
+            return Stake(owner, owned, _share(document.get("share"), where))
+        case _:
+            raise AccessError(
+                f"{where} is not a valid stake", expected="owner and owned, two ids", found=str(document)[:80]
+            )
+
+
+def _share(value: Any, where: str) -> Decimal | None:
+    if value is None:
+        return None
+
+    is_decimal = isinstance(value, str) and _SHARE.fullmatch(value) is not None
+    if not is_decimal or Decimal(value) > 1:
         raise AccessError(
-            f"{where} is not a valid stake", expected="owner and owned, two ids", found=str(document)[:80]
+            f"{where}: share is invalid", expected='text from "0" to "1"', found=str(value)[:40]
         )
-    if share is None:
-        return Stake(owner, owned, None)
-    if not isinstance(share, str) or not _SHARE.fullmatch(share) or Decimal(share) > 1:
-        raise AccessError(
-            f"{where}: share is invalid", expected='text from "0" to "1"', found=str(share)[:40]
-        )
-    return Stake(owner, owned, Decimal(share))
+    return Decimal(value)
 
 
 def reach(
@@ -136,30 +145,47 @@ def reach(
     """
     if entity in listed:
         return OwnershipResult(True, Decimal(0), (), "it is on the list itself", ())
-    stakes_in: defaultdict[str, list[Stake]] = defaultdict(list)
-    pairs: set[tuple[str, str]] = set()
-    for one in stakes:
-        if (one.owner, one.owned) in pairs:
-            twice = f"{one.owner} in {one.owned}"[:80]
-            raise AccessError("a stake appears twice", expected="one line each", found=twice)
-        pairs.add((one.owner, one.owned))
-        stakes_in[one.owned].append(one)
-    certain = _restricted(stakes_in, listed, rule, Decimal(0))
-    possible = _restricted(stakes_in, listed, rule, Decimal(1))
-    holders = [one for one in stakes_in[entity] if one.owner in possible]
-    known = sum(
-        (Fraction(one.share) for one in holders if one.share is not None and one.owner in certain), Fraction()
-    )
-    share = Decimal(known.numerator) / known.denominator
-    owners = tuple((one.owner, one.share) for one in sorted(holders, key=lambda one: one.owner))
+
+    stakes_in = _by_owned(stakes)
+    certain = _restricted(stakes_in, listed, rule, unknown=Decimal(0))
+    possible = _restricted(stakes_in, listed, rule, unknown=Decimal(1))
+
+    direct_stakes = sorted(stakes_in.get(entity, []), key=lambda holding: holding.owner)
+    owners = tuple((holding.owner, holding.share) for holding in direct_stakes if holding.owner in possible)
+    share = _known_share(direct_stakes, certain)
+
     interval = rule.on(on)
     if interval is None:
         return OwnershipResult(False, share, owners, f"{rule.cite}: not in force on {on}", ())
-    restricted = True if entity in certain else None if entity in possible or not stakes_in[entity] else False
-    needs = _missing_stakes(entity, stakes_in, certain, possible) if restricted is None else []
-    if not interval.checked and restricted is not False:
+    if direct_stakes and entity not in possible:
+        return OwnershipResult(False, share, owners, rule.cite, ())
+
+    needs = () if entity in certain else tuple(_missing_stakes(entity, stakes_in, certain, possible))
+    if not interval.checked:
         return OwnershipResult(None, share, owners, f"{rule.cite}: {interval.note}", (*needs, rule.id))
-    return OwnershipResult(restricted, share, owners, rule.cite, tuple(needs))
+    return OwnershipResult(True if entity in certain else None, share, owners, rule.cite, needs)
+
+
+def _by_owned(stakes: Iterable[Stake]) -> dict[str, list[Stake]]:
+    stakes_in: dict[str, list[Stake]] = {}
+    pairs: set[tuple[str, str]] = set()
+    for holding in stakes:
+        pair = (holding.owner, holding.owned)
+        if pair in pairs:
+            raise AccessError("a stake appears twice", expected="one line each", found=" in ".join(pair)[:80])
+
+        pairs.add(pair)
+        stakes_in.setdefault(holding.owned, []).append(holding)
+    return stakes_in
+
+
+def _known_share(stakes: Iterable[Stake], restricted: Collection[str]) -> Decimal:
+    """Add up the stakes of restricted owners exactly, and round only the sum."""
+    total = Fraction()
+    for holding in stakes:
+        if holding.share is not None and holding.owner in restricted:
+            total += Fraction(holding.share)
+    return Decimal(total.numerator) / total.denominator
 
 
 def _missing_stakes(
@@ -168,17 +194,21 @@ def _missing_stakes(
     """The stakes of unknown size that could make an entity restricted, directly or indirectly."""
     if not stakes_in.get(entity):
         return [f"owners of {entity}"]
+
     missing: set[str] = set()
-    pending, seen = [entity], {entity}
+    pending = [entity]
+    visited = {entity}
     while pending:
-        for one in stakes_in.get(pending.pop(), ()):
-            if one.owner not in possible:
+        for holding in stakes_in.get(pending.pop(), ()):
+            if holding.owner not in possible:
                 continue
-            if one.share is None:
-                missing.add(f"{one.owner} in {one.owned}")
-            if one.owner not in certain and one.owner not in seen:
-                seen.add(one.owner)
-                pending.append(one.owner)
+
+            if holding.share is None:
+                missing.add(f"{holding.owner} in {holding.owned}")
+            if holding.owner not in certain and holding.owner not in visited:
+                visited.add(holding.owner)
+                pending.append(holding.owner)
+
     return sorted(missing)
 
 
@@ -186,18 +216,23 @@ def _restricted(
     stakes_in: Mapping[str, list[Stake]], listed: Collection[str], rule: Rule, unknown: Decimal
 ) -> set[str]:
     """All restricted ids, assuming that each stake of unknown size equals `unknown`."""
-    reached = set(listed)
+    restricted = set(listed)
     while True:
-        more = {
-            owned
-            for owned, stakes in stakes_in.items()
-            if owned not in reached and _enough(stakes, reached, rule, unknown)
+        others = stakes_in.keys() - restricted
+        newly_restricted = {
+            owned for owned in others if _is_enough(stakes_in[owned], restricted, rule, unknown)
         }
-        if not more:
-            return reached
-        reached |= more
+        if not newly_restricted:
+            return restricted
+        restricted |= newly_restricted
 
 
-def _enough(stakes: Iterable[Stake], reached: Collection[str], rule: Rule, unknown: Decimal) -> bool:
-    sizes = [Fraction(unknown if one.share is None else one.share) for one in stakes if one.owner in reached]
-    return bool(sizes) and (sum(sizes) if rule.aggregate else max(sizes)) >= rule.share
+def _is_enough(stakes: Iterable[Stake], restricted: Collection[str], rule: Rule, unknown: Decimal) -> bool:
+    """Whether restricted owners hold as much of an entity as the rule asks, together or alone."""
+    shares = [holding.share for holding in stakes if holding.owner in restricted]
+    if not shares:
+        return False
+
+    sizes = [Fraction(unknown if share is None else share) for share in shares]
+    held = sum(sizes) if rule.aggregate else max(sizes)
+    return held >= rule.share

@@ -67,29 +67,44 @@ def score(a: Form, b: Form, is_common: Callable[[Sequence[str]], bool], cutoff: 
     """
     if len(a.spelled) == 1 or len(b.spelled) == 1:  # a single letter is close to everything
         return (100 if a.spelled == b.spelled else 0), "spelled"
+
     short, long = sorted((a.spelled.split(), b.spelled.split()), key=len)
-    joined = ratio(a.folded.replace(" ", ""), b.folded.replace(" ", ""))
-    whole, method = _whole(a, b, joined)
-    if whole >= cutoff - 1 and joined < _RESPACED and not (a.unvowelled or b.unvowelled):
+    without_spaces = ratio(a.folded.replace(" ", ""), b.folded.replace(" ", ""))
+    nearly_enough = cutoff - 1  # the result is rounded
+
+    whole, method = _whole(a, b, without_spaces)
+    are_words_comparable = without_spaces < _RESPACED and not (a.unvowelled or b.unvowelled)
+    if whole >= nearly_enough and are_words_comparable:
         whole -= _mismatch(short, long, method)
     if a.rewritten or b.rewritten:
-        whole -= (100 - whole) * _CHANCE_COST
+        whole = _discounted(whole)
+
     partial = _partial(short, long)
-    if max(whole, partial) >= cutoff - 1 and is_common([fold(word) for word in short]):
-        whole -= (100 - whole) * _CHANCE_COST
+    if max(whole, partial) >= nearly_enough and is_common([fold(word) for word in short]):
+        whole = _discounted(whole)
         partial -= _COMMON_COST
-    return (round(partial), "folded") if partial > whole else (round(whole), method)
+
+    if partial > whole:
+        return round(partial), "folded"
+    return round(whole), method
 
 
-def _whole(a: Form, b: Form, joined: float) -> tuple[float, Method]:
-    scores: list[tuple[float, Method]] = [
-        (token_sort_ratio(a.spelled, b.spelled), "spelled"),
-        (max(token_sort_ratio(a.folded, b.folded), joined) - _FOLDING_COST, "folded"),
-    ]
-    count = min(len(a.consonants.replace(" ", "")), len(b.consonants.replace(" ", "")))
-    if count >= _MIN_CONSONANTS:
-        cost = _CONSONANTS_COST + 2 * max(0, _ENOUGH_CONSONANTS - count)
+def _discounted(value: float) -> float:
+    """Let the differences count more, for names that match by luck more often."""
+    return value - (100 - value) * _CHANCE_COST
+
+
+def _whole(a: Form, b: Form, without_spaces: float) -> tuple[float, Method]:
+    """The best score of the names as wholes: as spelled, folded, or by their consonants."""
+    spelled = token_sort_ratio(a.spelled, b.spelled)
+    folded = max(token_sort_ratio(a.folded, b.folded), without_spaces) - _FOLDING_COST
+    scores: list[tuple[float, Method]] = [(spelled, "spelled"), (folded, "folded")]
+
+    consonants = min(len(a.consonants.replace(" ", "")), len(b.consonants.replace(" ", "")))
+    if consonants >= _MIN_CONSONANTS:
+        cost = _CONSONANTS_COST + 2 * max(0, _ENOUGH_CONSONANTS - consonants)
         scores.append((token_sort_ratio(a.consonants, b.consonants) - cost, "consonants"))
+
     return max(scores)
 
 
@@ -102,33 +117,45 @@ def _mismatch(short: list[str], long: list[str], method: Method) -> float:
 
 
 def _partial(short: list[str], long: list[str]) -> float:
+    """The score of a name whose words are all in a longer one; 0 if they are not."""
     letters = sum(map(len, short))
     if not 2 <= len(short) < len(long) or letters < _MIN_LETTERS:
         return 0
-    if not all(any(_words(word, other) >= _SAME_WORD for other in long) for word in short):
-        return 0
+
+    # This quick test spares most candidates the alignment.
+    for word in short:
+        if not any(_word_score(word, other) >= _SAME_WORD for other in long):
+            return 0
+
     scores = _aligned(short, long)
     if min(scores) < _SAME_WORD:
         return 0
+
     # Differences weigh less in a long name, where chance agreement is unlikely.
     difference = sum(100 - value for value in scores) * 6 / letters
-    return _PARTIAL - _OMISSION_COST * (len(long) - len(short)) - difference
+    omitted_words = len(long) - len(short)
+    return _PARTIAL - _OMISSION_COST * omitted_words - difference
 
 
 def _aligned(short: list[str], long: list[str]) -> list[float]:
     """The score of each word of `short` with a word of `long` of its own, best pairs first."""
-    pairs = [(_words(a, b), i, j) for i, a in enumerate(short) for j, b in enumerate(long)]
+    pairs = [
+        (_word_score(word, other), in_short, in_long)
+        for in_short, word in enumerate(short)
+        for in_long, other in enumerate(long)
+    ]
+
     scores: dict[int, float] = {}
     taken: set[int] = set()
-    for value, i, j in sorted(pairs, reverse=True):
-        if i not in scores and j not in taken:
-            scores[i] = value
-            taken.add(j)
+    for value, in_short, in_long in sorted(pairs, reverse=True):
+        if in_short not in scores and in_long not in taken:
+            scores[in_short] = value
+            taken.add(in_long)
     return list(scores.values())
 
 
 @lru_cache(1 << 16)
-def _words(a: str, b: str) -> float:
+def _word_score(a: str, b: str) -> float:
     spelled = ratio(a, b)
     # Folding merges a lot ("Badi", "Pate"), so the spelling keeps some weight.
     return max(spelled, 0.8 * ratio(fold(a), fold(b)) + 0.2 * spelled)

@@ -73,9 +73,14 @@ def incomplete(where: str, sign: str) -> AccessError:
 
 def decode(data: bytes, where: str) -> str:
     """Decode UTF-8 or UTF-16, or a legacy encoding where the content shows which one it is."""
-    start, legacy = data[:4096], None
+    return tables.decode(data, where, _legacy_encoding(data[:4096]))
+
+
+def _legacy_encoding(start: bytes) -> str | None:
     if any(title.encode("cp932") in start for title in ("氏名", "企業名")):
-        legacy = "cp932"
-    elif b"-0-" in start or (b"Name 6" in start and b"non-latin" not in start.lower()):
-        legacy = "cp1252"  # OFAC's and OFSI's files with Latin names only
-    return tables.decode(data, where, legacy)
+        return "cp932"
+
+    # OFAC's and OFSI's files have Latin names only.
+    is_ofac = b"-0-" in start
+    is_ofsi = b"Name 6" in start and b"non-latin" not in start.lower()
+    return "cp1252" if is_ofac or is_ofsi else None

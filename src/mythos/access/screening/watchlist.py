@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from mythos.access.screening.csv_lists import doubts, ofac_comments, ofac_cut, ofac_part, read_csv
 from mythos.access.screening.json_lists import read_json
@@ -64,42 +64,77 @@ class Watchlist:
     counts: tuple[tuple[str, str, int], ...] = ()
 
 
+class _File(NamedTuple):
+    """A decoded file. `ofac_part` says which of OFAC's three CSV files it is, if it is one."""
+
+    name: str
+    text: str
+    ofac_part: str | None
+
+
 def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
     """Read files, given by name and content, as one list. Each format is recognised by its content.
 
     Raises:
         AccessError: a file is too large, empty, damaged, cut short or in no supported format.
     """
-    parts: dict[tuple[str, str], dict[Digest, Entry]] = {}
-    for where, data in files:
-        check_size(len(data), where)
-    texts = [(where, text := _text_of(data, where), ofac_part(text)) for where, data in files]
-    ofac = [part for _, _, part in texts]
-    comments: dict[str, str] = {}
-    for where, text, _ in (file for file in texts if file[2] == "comments"):
-        if "primary" not in ofac:
-            raise AccessError(
-                f"{where} continues a list that is missing", expected="OFAC's SDN.CSV beside it"
-            )
-        comments |= ofac_comments(text, where)
+    for name, data in files:
+        check_size(len(data), name)
+
+    decoded: list[_File] = []
+    for name, data in files:
+        text = _text_of(data, name)
+        decoded.append(_File(name, text, ofac_part(text)))
+    comments = _ofac_comments_in(decoded)
+
+    versions_by_key: dict[tuple[str, str], dict[Digest, Entry]] = {}
     warnings: list[str] = []
     counts: list[tuple[str, str, int]] = []
-    for where, text, part in texts:
+    for name, text, part in decoded:
+        # JSON and XML are known by their first character. Anything else is taken for CSV.
         read = _READERS.get(text[:4096].lstrip()[:1])
         sources = Counter[str]()
         if part != "comments":
-            sources = _add(read(text, where) if read else read_csv(text, where, comments), where, parts)
-        counts += [(where, source, count) for source, count in sources.items()]
-        warnings += () if read else doubts(text, where, sources)
-    if ofac.count("primary") != ofac.count("aliases"):
-        warnings.append("names are missing: OFAC's CSV needs both its files, such as SDN.CSV and ALT.CSV")
-    cut = set[str]().union(*(ofac_cut(text, where) for where, text, part in texts if part == "primary"))
-    if cut := cut - comments.keys():
-        warnings.append(
-            f"aliases may be missing: the remarks of {len(cut)} entries go on in SDN_COMMENTS.CSV"
-        )
-    entries = tuple(_merged(list(versions.values())) for versions in parts.values())
-    return Watchlist(entries, _combined(Digest.of(data) for _, data in files), tuple(warnings), tuple(counts))
+            records = read(text, name) if read else read_csv(text, name, comments)
+            sources = _add(records, name, versions_by_key)
+
+        counts += [(name, source, count) for source, count in sources.items()]
+        if read is None:
+            warnings += doubts(text, name, sources)
+    warnings += _missing_from_ofac(decoded, comments)
+
+    entries = tuple(_merged(list(versions.values())) for versions in versions_by_key.values())
+    digest = _combined(Digest.of(data) for _, data in files)
+    return Watchlist(entries, digest, tuple(warnings), tuple(counts))
+
+
+def _ofac_comments_in(files: Sequence[_File]) -> dict[str, str]:
+    has_primary = any(file.ofac_part == "primary" for file in files)
+
+    comments: dict[str, str] = {}
+    for file in files:
+        if file.ofac_part != "comments":
+            continue
+        if not has_primary:
+            raise AccessError(
+                f"{file.name} continues a list that is missing", expected="OFAC's SDN.CSV beside it"
+            )
+        comments |= ofac_comments(file.text, file.name)
+    return comments
+
+
+def _missing_from_ofac(files: Sequence[_File], comments: dict[str, str]) -> Iterator[str]:
+    """Warn if a CSV file of OFAC came without the files that continue it."""
+    primaries = [file for file in files if file.ofac_part == "primary"]
+    aliases = [file for file in files if file.ofac_part == "aliases"]
+    if len(primaries) != len(aliases):
+        yield "names are missing: OFAC's CSV needs both its files, such as SDN.CSV and ALT.CSV"
+
+    cut_short: set[str] = set()
+    for file in primaries:
+        cut_short |= ofac_cut(file.text, file.name) - comments.keys()
+    if cut_short:
+        yield f"aliases may be missing: the remarks of {len(cut_short)} entries go on in SDN_COMMENTS.CSV"
 
 
 def _text_of(data: bytes, where: str) -> str:
@@ -112,19 +147,24 @@ def _text_of(data: bytes, where: str) -> str:
 
 
 def _add(
-    records: Iterable[Record], where: str, parts: dict[tuple[str, str], dict[Digest, Entry]]
+    records: Iterable[Record], where: str, versions_by_key: dict[tuple[str, str], dict[Digest, Entry]]
 ) -> Counter[str]:
-    """Add a file's records to `parts`, and count its entries by source."""
+    """Add a file's records to `versions_by_key`, and count its entries by source."""
     keys: dict[tuple[str, str], None] = {}
     for number, record in enumerate(records, 1):
         if not record.id:
             raise AccessError(f"{where}: record {number} has no id")
+
         entry = _entry(record)
-        versions = parts.setdefault(entry.key, {})
-        versions[entry.version], keys[entry.key] = entry, None
+        keys[entry.key] = None
+        versions = versions_by_key.setdefault(entry.key, {})
+        versions[entry.version] = entry
+
         # The published Consolidated Screening List repeats some parties with small differences.
-        if not record.partial and next(iter(versions.values())).names[:1] != entry.names[:1]:
+        first_version = next(iter(versions.values()))
+        if not record.partial and first_version.names[:1] != entry.names[:1]:
             raise AccessError(f"{where}: two records are called {entry.id!r} in {entry.source!r}")
+
     if not keys:
         raise AccessError(f"{where} contains no records")
     return Counter(source for source, _ in keys)
@@ -138,8 +178,14 @@ def check_size(size: int, where: str) -> None:
 
 def _entry(record: Record) -> Entry:
     content = json.dumps(record.content, sort_keys=True, ensure_ascii=False).encode(errors="surrogatepass")
-    names, countries, born = map(_distinct, (record.names, record.countries, record.born))
-    return Entry(record.source, record.id, names, countries, born, Digest.of(content))
+    return Entry(
+        source=record.source,
+        id=record.id,
+        names=_distinct(record.names),
+        countries=_distinct(record.countries),
+        born=_distinct(record.born),
+        version=Digest.of(content),
+    )
 
 
 def _merged(parts: list[Entry]) -> Entry:
@@ -161,4 +207,6 @@ def _distinct(values: Iterable[object]) -> tuple[str, ...]:
 def _combined(digests: Iterable[Digest]) -> Digest:
     """One digest for several, whatever their order; a single one stays as it is."""
     ordered = sorted(set(digests), key=str)
-    return ordered[0] if len(ordered) == 1 else Digest.of(" ".join(map(str, ordered)).encode())
+    if len(ordered) == 1:
+        return ordered[0]
+    return Digest.of(" ".join(map(str, ordered)).encode())

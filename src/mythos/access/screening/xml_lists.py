@@ -17,31 +17,48 @@ def read_xml(text: str, where: str) -> Iterator[Record]:
         raise AccessError(
             f"{where} has a DOCTYPE, which no list has", advice="Check that it is not a web page."
         )
-    events = iterparse(io.StringIO(text.lstrip()), ("start", "end"))  # noqa: S314 (no DOCTYPE, so no entities)
+
     try:
-        root = next(events)[1].tag.rpartition("}")[2]
-        if root not in _READERS:
-            raise AccessError(
-                f"{where} is not in a supported list format",
-                expected="OFAC's SDN.XML (not the advanced or enhanced one), or the XML of the EU, UK or UN",
-                found=f"<{root[:60]}>",
-            )
-        announced, count = "", 0
-        for event, element in events:
-            if event == "start":
-                element.tag = element.tag.rpartition("}")[2]
-            elif read := _READERS[root].get(element.tag):
-                yield read(element)
-                element.clear()
-                count += 1
-            elif element.tag == "Record_Count":  # only OFAC's list has it
-                announced = clean(element.text)
-        if announced.isdecimal() and int(announced[:18]) > count:
-            raise incomplete(where, f"it has {count} of the {announced[:18]} entries that it announces")
+        yield from _records(text, where)
     except ParseError as error:
         raise AccessError(
             f"{where} is not well-formed XML", found=str(error), advice="Download it again."
         ) from error
+
+
+def _records(text: str, where: str) -> Iterator[Record]:
+    events = iterparse(io.StringIO(text.lstrip()), ("start", "end"))  # noqa: S314 (no DOCTYPE, so no entities)
+    _, root = next(events)
+    readers = _readers_for(_local_name(root), where)
+
+    announced = ""
+    count = 0
+    for event, element in events:
+        if event == "start":
+            element.tag = _local_name(element)
+        elif element.tag in readers:
+            yield readers[element.tag](element)
+            element.clear()
+            count += 1
+        elif element.tag == "Record_Count":  # only OFAC's list has it
+            announced = clean(element.text)
+
+    if announced.isdecimal() and int(announced[:18]) > count:
+        raise incomplete(where, f"it has {count} of the {announced[:18]} entries that it announces")
+
+
+def _readers_for(root: str, where: str) -> dict[str, Callable[[Element], Record]]:
+    if root not in _READERS:
+        raise AccessError(
+            f"{where} is not in a supported list format",
+            expected="OFAC's SDN.XML (not the advanced or enhanced one), or the XML of the EU, UK or UN",
+            found=f"<{root[:60]}>",
+        )
+    return _READERS[root]
+
+
+def _local_name(element: Element) -> str:
+    return element.tag.rpartition("}")[2]
 
 
 def _texts(element: Element, *paths: str) -> list[str]:
@@ -60,22 +77,25 @@ def _ofac(entry: Element) -> Record:
 
 
 def _eu(entry: Element) -> Record:
-    names = [
-        alias.get("wholeName")
-        or " ".join(alias.get(f"{part}Name", "") for part in ("first", "middle", "last"))
-        for alias in entry.iter("nameAlias")
-    ]
+    names = [_eu_name(alias) for alias in entry.iter("nameAlias")]
     codes = [citizenship.get("countryIso2Code") for citizenship in entry.iter("citizenship")]
     countries = [code for code in codes if code != "00"]  # 00 is "unknown"
     born = [date.get("birthdate") or date.get("year") for date in entry.iter("birthdate")]
     return Record("EU", clean(entry.get("logicalId")), names, countries, born, _content(entry), partial=True)
 
 
+def _eu_name(alias: Element) -> str:
+    parts = [alias.get(name, "") for name in ("firstName", "middleName", "lastName")]
+    return alias.get("wholeName") or " ".join(parts)
+
+
 def _uk(entry: Element) -> Record:
     parts = [f"Name{part}" for part in range(1, 7)]
     names = [" ".join(_texts(name, *parts)) for name in entry.iterfind("Names/Name")]
     names += _texts(entry, ".//NameNonLatinScript")
-    countries, born = _texts(entry, ".//Nationality"), _texts(entry, ".//DOB")
+
+    countries = _texts(entry, ".//Nationality")
+    born = _texts(entry, ".//DOB")
     return Record(
         "UK", clean(entry.findtext("UniqueID")), names, countries, born, _content(entry), partial=True
     )
