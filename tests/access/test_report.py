@@ -188,3 +188,13 @@ def test_a_single_decision_is_proven_against_the_log():
     lied = acts.log(*before, acts.sign(minute_root(invented), by=("host",)))
     with pytest.raises(EvidenceError, match="differs from its replay"):
         check_proof(lied, prove(invented, "r1"))
+
+
+def test_a_false_decision_does_not_escape_its_replay_by_naming_another_head():
+    before, records, _ = evening()
+    forged = [replace(records[1], decision=Decision("no_directive"), head=Digest(b"x" * 32))]
+    ledger = acts.log(*before, acts.sign(minute_root(forged), by=("host",)))
+
+    assert replay(ledger, forged)["same"] == 0
+    with pytest.raises(EvidenceError, match="differs from its replay"):
+        check_proof(ledger, prove(forged, "r1"))

@@ -117,6 +117,7 @@ def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
     different: list[dict[str, Any]] = []
     problems: list[str] = []
     total = 0
+    same = 0
 
     for record in records:
         total += 1
@@ -131,11 +132,13 @@ def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
             continue
 
         replayed = _decide_again(ledger, record)
-        if replayed != record.decision:
+        if replayed == record.decision:
+            same += 1
+        else:
             different.append(_difference(record, replayed))
 
     problems += _root_problems(ledger, by_minute)
-    return {"records": total, "same": total - len(different), "different": different, "problems": problems}
+    return {"records": total, "same": same, "different": different, "problems": problems}
 
 
 def _difference(record: Record, replayed: Decision) -> dict[str, Any]:
@@ -159,7 +162,7 @@ def check_proof(ledger: Ledger, proof: bytes) -> dict[str, Any]:
 
     record = open_proof(proof, root_of)
     result = replay(ledger, [record])
-    if result["different"] or record.size not in _heads(ledger):
+    if not result["same"]:  # a record that names a set which the log never held is not replayed at all
         raise EvidenceError("the decision differs from its replay", found=str(result["different"])[:400])
     return record.decision.to_dict(record.person.id)
 
