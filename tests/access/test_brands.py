@@ -28,6 +28,7 @@ from mythos.errors import AccessError
         ("Hangzhou Qorvanta Microwave Co., Ltd.", "Qorvanta Hong Kong Limited"),
         ("Qorvanta 360 Technology Co. Ltd", "Qorvanta 360"),
         ("Falcon Trading LLC", "Falcon Japan K.K."),
+        ("Falcon Microwave Amplifiers Ltd.", "Falcon Japan K.K."),
         ("Heron Memory Technologies Co., Ltd.", "Heron Memory Tech"),
         ("Blue Heron Foods", "Blue Heron Foods Regional Procurement and Support Office Ltd."),
         ("青鷺精密機械有限公司", "青鷺精密機械販売株式会社"),

@@ -129,8 +129,10 @@ class BrandIndex:
         if len(name.brand) > 1 or name.is_brand_and_place:
             yield from _hits(self._by_brand.get(name.brand, {}), name.brand, _SAME_BRAND)
 
-        if rare_words and _without_places(name.words) == (rare_words[0],):
-            entries = self._by_brand_word.get(rare_words[0], {})
+        # A name of one word, apart from places, may be short for any listed name that has this word.
+        is_one_word = len(name.brand) == 1 and _without_places(name.words) == name.brand
+        if is_one_word and (rare_words or name.is_brand_and_place):
+            entries = self._by_brand_word.get(name.brand[0], {})
             if len(entries) <= _MAX_ENTRIES:
                 yield from _hits(entries, name.brand, _SAME_BRAND)
 
