@@ -100,7 +100,11 @@ class Organisations:
         if arguments[:2] in (["grant", "approve"], ["trust", "sign"]):
             arguments.append("--yes")
 
-        done = CliRunner().invoke(cli, [*arguments, "--home", machine])
+        with pytest.MonkeyPatch.context() as patch:
+            if arguments[:2] == ["keys", "card"]:  # OpenSSL judges a certificate by the real clock
+                patch.setattr(self, "days_ahead", 0)
+            done = CliRunner().invoke(cli, [*arguments, "--home", machine])
+
         print(f"{machine}$ {line}", done.exception or "")
         return done
 
@@ -208,6 +212,8 @@ class Organisations:
             for key, warning in fresh.items():
                 if warning.code == "hub_stopped" and len(warned) > 1:
                     continue
+                if warning.code == "request_waiting" and "key_not_listed" in {w.code for w in warned}:
+                    continue  # a lost key is replaced first
                 if key not in followed and self.follow(warning):
                     followed.add(key)
                     deadline = time.monotonic() + PATIENCE

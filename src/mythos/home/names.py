@@ -147,6 +147,8 @@ def grant(
             named = list(newest.values())
         granted = {request.model for request in requests.values()}
         known = [(leaf, request.model if leaf in named else "") for leaf, request in requests.items()]
+        if sealed is not None:  # a folder knows only the name of the weights' file, which may differ
+            known += [(leaf, read_manifest(sealed).weights.name) for leaf in named]
         return [*known, *((digest, "" if model in granted else model) for digest, model in waiting)]
 
     return resolve(text, "grants", grants, notes=notes)
