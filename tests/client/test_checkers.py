@@ -38,8 +38,8 @@ from tests.hub.relayed import relayed
 
 from mythos.client.exchange import Observation
 from mythos.evidence.estate import policy_text, with_newest_rules
-from mythos.evidence.statement import Envelope
-from mythos.units import Instant
+from mythos.evidence.statement import Envelope, Subject
+from mythos.units import Digest, Instant
 
 FILE = json.loads(VECTORS.read_text())
 
@@ -205,6 +205,11 @@ def histories():
     everybody = list(trust.KEYS.values())
     for signers in (everybody, everybody[:-1]):
         yield [trust.FIRST, Envelope.sign(with_veto.statement(), *signers).to_bytes()]
+
+    statement = trust.step(trust.ROOT).statement()
+    for predecessor in (trust.TRUST.digest, Digest.of(b"another root")):
+        naming = replace(statement, subjects=(statement.subjects[0], Subject("previous", predecessor)))
+        yield [trust.FIRST, Envelope.sign(naming, *everybody).to_bytes()]
 
     entries, _ = trust.with_operator_in_root()
     entries.append(Envelope.sign(trust.removal().statement(), *trust.OTHERS).to_bytes())
