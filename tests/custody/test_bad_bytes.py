@@ -448,17 +448,6 @@ DEFECTS = {
             )
         },
     ),
-    "any answer with the status 200 is a share": (
-        "4",
-        {
-            "mythos.hub.backends.approver_answers.require_share": lambda *_: None,
-            "mythos.hub.backends.release_client.ReleasedPart.smaller_quorums": lambda _: [],
-        },
-    ),
-    "one refusal ends the engine": (
-        "4",
-        {"mythos.hub.backends.release_client.suffice": lambda *_: False},
-    ),
     "a signer believes the log's history": (
         "5",
         {

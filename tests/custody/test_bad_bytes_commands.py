@@ -148,6 +148,13 @@ class Deployment:
         self.relays[faulty].mend()
         self.estate.household.end("hub-serve")
         wait_until(lambda: self.type("developer", f"grant show {grant} {LOG}")["state"] == "revoked")
+        wait_until(lambda: self._last_lease_is_over(grant))
+
+    def _last_lease_is_over(self, grant):
+        """While it is not, this grant counts for the kind of the next sequence's revocation too."""
+        time.sleep(1)
+        result = self.type("ministry", f"grant revoke {grant} --as approver-b --reason ended {LOG}")
+        return Instant.parse(result["readableUntil"]) < Instant.now()
 
     def _serves_for_more_than_a_lease(self, engines):
         end = time.monotonic() + LEASE + 1
