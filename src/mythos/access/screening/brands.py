@@ -132,7 +132,7 @@ class BrandIndex:
         # A name of one word, apart from places, may be short for any listed name that has this word.
         is_one_word = len(name.brand) == 1 and _without_places(name.words) == name.brand
         if is_one_word and (rare_words or name.is_brand_and_place):
-            entries = self._by_brand_word.get(name.brand[0], {})
+            entries = self._by_brand_word.get(" ".join(name.brand), {})
             if len(entries) <= _MAX_ENTRIES:
                 yield from _hits(entries, name.brand, _SAME_BRAND)
 
