@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from markupsafe import Markup, escape
 
@@ -21,11 +21,14 @@ _ISOLATE: Final = ("\u2068", "\u2069")
 
 
 def _sentence(section: str, key: str, values: Mapping[str, object] | None = None) -> Phrase:
-    given = {
-        name: value if isinstance(value, Phrase | tuple) else str(value)
-        for name, value in (values or {}).items()
-    }
+    given = {name: _as_value(value) for name, value in (values or {}).items()}
     return phrase(f"dossier.{section}", key, **given)
+
+
+def _as_value(value: Any) -> Any:
+    """Keep phrases, which are translated later, and turn anything else into text."""
+    is_phrase: bool = isinstance(value, Phrase | tuple)
+    return value if is_phrase else str(value)
 
 
 def _translations(sentence: Phrase) -> dict[str, str]:

@@ -175,7 +175,9 @@ class ServerScorer(Scorer):
             tokens = self._tokenise({name: request[name] for name in _TEMPLATE_FIELDS if name in request})
         else:
             tokens = self._tokenise({"prompt": _PROBE})  # only the start token is added to a plain text
-        return (tokens and self._detokenise(tokens)) or ""
+
+        text = self._detokenise(tokens) if tokens else None
+        return text or ""
 
     def _tokenise(self, fields: dict[str, Any]) -> list[int]:
         return self._field("/tokenize", fields, "tokens") or []
