@@ -25,7 +25,7 @@ from mythos.synthesis.ask import Asker
 from mythos.synthesis.tables.catalog import parse_catalog, read_catalog
 from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Catalog
-from mythos.synthesis.text.documents import text_of
+from mythos.synthesis.text.documents import extract
 
 SEED = 21
 TOTAL = "What was the total order amount in FY2024?"
@@ -163,7 +163,7 @@ def test_a_quote_is_a_substring_by_its_bytes(
     (quote,) = found["parts"]
     source = found["refs"][quote["quote"]]
     document = next(d for d in catalog.documents if d.file == source["file"])
-    data = text_of(folder, document).encode()
+    data = extract(folder, document).text.encode()
     assert data[source["span"][0] : source["span"][1]].decode() == quote["shown"]
 
 

@@ -20,12 +20,12 @@ from mythos.errors import DataError
 from mythos.synthesis.layout import word
 from mythos.synthesis.terms import Document
 from mythos.synthesis.text import documents
-from mythos.synthesis.text.documents import passages, sentences, text_of
+from mythos.synthesis.text.documents import extract, passages, sentences
 
 
 def read(tmp_path: Path, name: str, data: bytes) -> str:
     (tmp_path / name).write_bytes(data)
-    return text_of(tmp_path, Document(name))
+    return extract(tmp_path, Document(name)).text
 
 
 def pdf(content: bytes) -> bytes:
@@ -180,7 +180,7 @@ def test_shift_jis_and_control_characters(tmp_path: Path) -> None:
 
 def test_a_document_that_is_gone(tmp_path: Path) -> None:
     with pytest.raises(DataError, match=r"gone\.md"):
-        text_of(tmp_path, Document("gone.md"))
+        extract(tmp_path, Document("gone.md"))
 
 
 @given(st.text(alphabet="ab 。.!?\n日本語é😀", max_size=3_000))
@@ -277,10 +277,10 @@ def test_a_text_is_parsed_once_and_for_one_person(tmp_path: Path, monkeypatch: p
 
     monkeypatch.setattr(documents, "_read", counted)
     for whose in ("a", "a", "b"):
-        assert text_of(tmp_path, Document("a.md"), tmp_path, whose) == "One."
+        assert extract(tmp_path, Document("a.md"), tmp_path, whose).text == "One."
     assert len(parsed) == 2
     (tmp_path / "a.md").write_text("Two.")
-    assert text_of(tmp_path, Document("a.md"), tmp_path, "a") == "Two."
+    assert extract(tmp_path, Document("a.md"), tmp_path, "a").text == "Two."
     assert all(path.stat().st_mode & 0o077 == 0 for path in tmp_path.glob("*.text"))
 
 
@@ -291,7 +291,7 @@ def test_a_pdf_is_read_unless_opening_it_needs_a_password(tmp_path: Path) -> Non
         writer = PdfWriter(clone_from=io.BytesIO(pdf(b"BT /F1 12 Tf (Sales grew.) Tj ET")))
         writer.encrypt(password, "owner", algorithm="AES-128")
         writer.write(tmp_path / "report.pdf")
-        return text_of(tmp_path, Document("report.pdf"))
+        return extract(tmp_path, Document("report.pdf")).text
 
     assert locked("") == "Sales grew."
     with pytest.raises(DataError, match="needs a password"):

@@ -20,7 +20,7 @@ from mythos.synthesis.output import opened as module
 from mythos.synthesis.output.opened import opened
 from mythos.synthesis.tables.catalog import read_catalog
 from mythos.synthesis.tables.view import view_for
-from mythos.synthesis.text.documents import text_of
+from mythos.synthesis.text.documents import extract
 from mythos.units import Digest
 
 SEED = 17
@@ -111,9 +111,9 @@ def test_a_quote_stands_in_its_document_and_a_changed_document_is_not_opened(
     [(ref, source)] = found["refs"].items()
     shown = behind(asker, found)[ref]
     assert shown["quote"] == found["parts"][0]["shown"]
-    text = text_of(
+    text = extract(
         asker._view.catalog.root, next(d for d in asker._view.documents if d.file == source["file"])
-    )
+    ).text
     assert shown["before"] + shown["quote"] + shown["after"] in text
     other = found | {"refs": {ref: source | {"capture": str(Digest.of(b"other"))}}}
     assert behind(asker, other) == {}

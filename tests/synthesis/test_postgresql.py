@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from decimal import Decimal
@@ -26,7 +27,8 @@ from mythos.synthesis.tables import postgresql
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.infer_catalog import dump
-from mythos.synthesis.tables.postgresql import read_postgresql, with_schema
+from mythos.synthesis.tables.postgresql import Snapshot, with_schema
+from mythos.synthesis.tables.sources import RawColumns
 from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Capture, Catalog, Column, ForeignKey, Person, Table
 
@@ -153,6 +155,12 @@ def taken_by(table: Table, tenant: str, cache: Path) -> Capture:
     people = (Person("p", tenant),)
     catalog = Catalog(cache, date(2026, 4, 15), (table,), (), people)
     return capture(view_for(catalog, "p"), cache / "c")
+
+
+def read_postgresql(table: Table, tenant: str) -> RawColumns:
+    catalog = Catalog(Path(), date(2026, 4, 15), (table,), (), (Person("p", tenant),))
+    with closing(Snapshot(view_for(catalog, "p"))) as snapshot:
+        return RawColumns(snapshot.rows(table.name))
 
 
 def captured(table: Table, tenant: str, cache: Path) -> tuple[list[tuple[Any, ...]], bytes]:

@@ -14,7 +14,7 @@ from mythos.operations.asking import DataQuery
 from mythos.synthesis.agents.server import serve_standard_input
 from mythos.synthesis.agents.sheets import Declarations
 from mythos.synthesis.agents.tools import Tools, open_to_models
-from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.on_demand import GrowingCapture
 from mythos.synthesis.tables.view import permitted
 
 _LOG: Final = logging.getLogger(__name__)
@@ -59,9 +59,13 @@ class AgentSession(ExitStack):
         declarations = Declarations(self._inquiry.declarations)
         view = self._inquiry.view_for_model(cells_to_model=self._cells_to_model)
         view = declarations.applied(permitted(view, decide), decide)
-        taken = capture(open_to_models(view), self._inquiry.cache)
-        if self._tools is None or (self._tools.view, self._tools.capture) != (view, taken):
+        rows = GrowingCapture(open_to_models(view), self._inquiry.cache)
+        if rows.capture.pending:  # each call sees a database as it is now, and leaves no transaction open
+            with Tools(view, rows, declarations, decide) as tools:
+                return tools.call(name, arguments)
+
+        if self._tools is None or (self._tools.view, self._tools.capture) != (view, rows.capture):
             self._open.close()
-            self._tools = self._open.enter_context(Tools(view, taken, declarations))
+            self._tools = self._open.enter_context(Tools(view, rows, declarations))
         self._tools.decide, self._tools.declarations = decide, declarations
         return self._tools.call(name, arguments)

@@ -8,7 +8,6 @@ the numbers come from the capture, a copy of the caller's rows that is made once
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import date, timedelta
@@ -29,9 +28,9 @@ from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.computed import compute, parsed
 from mythos.synthesis.sql.rewrites import rewrite
 from mythos.synthesis.sql.sandbox import QuerySandbox
-from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.on_demand import GrowingCapture
 from mythos.synthesis.tables.periods import Period, periods
-from mythos.synthesis.tables.sources import RawColumns
+from mythos.synthesis.tables.postgresql import Database
 from mythos.synthesis.tables.view import permitted
 from mythos.synthesis.terms import Capture, Document, Language, Step, UnreadPart, View, language_of
 from mythos.synthesis.text.passages import Decide, Passages
@@ -50,6 +49,12 @@ _ADVICE: Final[dict[Language, str]] = {
     " or let the hub serve one.",
     "ja": "数十億パラメータ以上の言語モデルなら読めます。--hub URL で指定するか、ハブで提供してください。",
 }
+_AFTER_MODEL: Final[dict[Language, str]] = {
+    "en": "Ask in other words. A model needs several billion parameters to write queries; without a model,"
+    " simple questions are answered.",
+    "ja": "別の言い方で質問してください。クエリを書くには数十億パラメータ以上のモデルが必要です。"
+    "簡単な質問はモデルなしでも答えられます。",
+}
 
 
 class Asker:
@@ -63,12 +68,12 @@ class Asker:
             the results. Otherwise it is asked once, and only if no other reader succeeds.
         decide: whether a document may be used for `retrieve` or `quote`.
         kept: the file that stores this person's confirmed questions, or None to store none.
-        fetched: the result of `capture.fetch` for this view, if it was called already.
+        database: gives the rows of tables in databases. By default this process connects to them.
     """
 
     def __init__(
         self, view: View, *, cache: Path, model: Complete | None = None, decide: Decide | None = None,
-        fetched: Mapping[str, RawColumns] | None = None, capable: bool = True,
+        database: Database | None = None, capable: bool = True,
         kept: Path | None = None,
     ) -> None:  # fmt: skip
         view = permitted(view, decide)
@@ -80,7 +85,8 @@ class Asker:
             if table.format == "document" or not table.totals
         )
         self._plain = replace(view, tables=tables)
-        self._cells = QuerySandbox(capture(view, cache, fetched))
+        self._rows = GrowingCapture(view, cache, database)
+        self._cells = QuerySandbox(self._rows)
         self._checks = Checks(view.tables, self._cells)
         catalog, texts = view.catalog, self._checks.texts
         self._shelf = ConfirmedQuestionStore(kept, catalog.questions, view.tables, texts, catalog.today)
@@ -97,6 +103,7 @@ class Asker:
 
     def __exit__(self, *_: object) -> None:
         self._cells.close()
+        self._rows.close()
 
     @property
     def capture(self) -> Capture:
@@ -112,6 +119,8 @@ class Asker:
             if error.code != "unread":
                 raise
             response = refusal("cannot_plan", language, error.message)
+        self._rows.raise_failure()
+
         unread = list(self._view.catalog.unread)
         quotes = ["span" in source for source in response["refs"].values()]
         from_documents = any(quotes) and (all(quotes) or response.get("read_by") == "model")
@@ -150,7 +159,7 @@ class Asker:
         why = f"{_NO_READING[language]}: {self._failed}"
         if (response := self._by_form(question, language)) is not None:
             return response | {"doubts": [*response.get("doubts", ()), why]}
-        return refusal("cannot_plan", language, why) | {"read_by": "model"}
+        return refusal("cannot_plan", language, why) | {"read_by": "model", "advice": _AFTER_MODEL[language]}
 
     def _by_rules(self, question: str, language: Language) -> dict[str, Any]:
         """Answer with the rule-based reader, but refuse if a table that it used may have been misread."""

@@ -278,6 +278,12 @@ class Document:
     limits: Mapping[str, str] = field(default_factory=dict[str, str])
     roles: frozenset[str] = frozenset()
 
+    def is_within_limits_of(self, person: Person) -> bool:
+        """Whether it is of the person's tenant, or of none, and has no value outside the person's limits."""
+        if self.tenant not in {None, person.tenant}:
+            return False
+        return all(value in person.limits.get(name, (value,)) for name, value in self.limits.items())
+
 
 @dataclass(frozen=True, slots=True)
 class Person:
@@ -370,6 +376,8 @@ class Catalog:
     """The owner of a folder without a catalogue lets a model see all cells of its files."""
     account: tuple[Entry, ...] = field(default=(), kw_only=True, compare=False)
     """Set on a newly drafted catalogue: which parts of each file were read, and which were not."""
+    skipped: tuple[Entry, ...] = field(default=(), kw_only=True, compare=False)
+    """In a folder without a catalogue, the parts of files that are in no table. They quote no cell."""
     spool: Any = field(default=None, kw_only=True, compare=False, repr=False)
     """Set on a newly drafted catalogue: its cells (`tables.staging.Spool`), which a capture reuses."""
 
@@ -435,6 +443,7 @@ class Capture:
         unread: the parts of the sources that are missing from the file, or blank in it.
         captions: by table, the title and the short notes that its file prints around it.
         doubts: by table, the doubts that arose while it was read.
+        pending: the tables that the file lacks, because they need rows that were not fetched from a database.
     """
 
     digest: Digest
@@ -444,6 +453,7 @@ class Capture:
     unread: tuple[UnreadPart, ...] = ()
     captions: Mapping[str, str] = field(default_factory=dict[str, str])
     doubts: Mapping[str, tuple[Doubt, ...]] = field(default_factory=dict[str, tuple[Doubt, ...]])
+    pending: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,8 +2,8 @@
 
 It reads one JSON line and writes one; in between it may request completions from the hub. Slow imports happen
 before the question arrives. `mythos.hub.asking.pool` kills it once the answer is finished or cancelled, and
-it dies with the hub. Given a question, it first fetches the person's rows from any database tables. After
-that it can access only the data folder and the person's captures (cached rows), and has no network.
+it dies with the hub. Given a question, it first starts a `fetcher` if any table is in a database. After that
+it can access only the data folder and the person's captures (cached rows), and has no network.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder
 from mythos.engines.landlock import alone, around, of_databases
 from mythos.errors import DataError, MythosError, NetworkError
+from mythos.hub.asking.fetcher import Fetcher
 from mythos.synthesis.agents.sheets import Declarations
 from mythos.synthesis.agents.tools import Tools, open_to_models
 from mythos.synthesis.ask import Asker
@@ -29,9 +30,8 @@ from mythos.synthesis.output.answers import refusal
 from mythos.synthesis.output.opened import opened
 from mythos.synthesis.readers.endpoint import Complete
 from mythos.synthesis.readers.prompt import MAX_TOKENS
-from mythos.synthesis.tables.capture import capture, fetch
 from mythos.synthesis.tables.catalog import NAME, read_catalog
-from mythos.synthesis.tables.sources import RawColumns
+from mythos.synthesis.tables.on_demand import GrowingCapture
 from mythos.synthesis.tables.view import permitted, view_for
 from mythos.synthesis.terms import Catalog, View, language_of
 from mythos.synthesis.text.passages import Decide
@@ -85,7 +85,7 @@ def _answer(request: dict[str, Any]) -> dict[str, Any]:
     rules = _rules_digest(folder)
     view = _view(_catalog(folder), request["person"])
     call = request.get("call")
-    fetched = _fetch_rows(open_to_models(view) if view and call else view, folder, cache)
+    database = _start_fetcher(view, folder, cache)
     around([cache], [folder])
     alone()
     if view is None:
@@ -100,18 +100,20 @@ def _answer(request: dict[str, Any]) -> dict[str, Any]:
             Declarations(captures / "declared" / "layouts.json"),
         )
         view = declarations.applied(permitted(view, decide), decide)
-        with Tools(view, capture(open_to_models(view), captures, fetched), declarations, decide) as tools:
+        with Tools(
+            view, GrowingCapture(open_to_models(view), captures, database), declarations, decide
+        ) as tools:
             document = tools.call(*call)
             _prune_cache(captures, tools.capture.file.stem)
     else:
-        document = _answer_question(request, view, captures, fetched)
+        document = _answer_question(request, view, captures, database)
     if _rules_digest(folder) != rules:
         raise DataError("who may see what changed while it was answered", advice="Ask again.", code="changed")
     return document
 
 
 def _answer_question(
-    request: dict[str, Any], view: View, captures: Path, fetched: dict[str, RawColumns]
+    request: dict[str, Any], view: View, captures: Path, database: Fetcher | None
 ) -> dict[str, Any]:
     question, decide = request["question"], _decide(request["rights"])
     model = None if request["model"] == "none" else _hub_model(request["model"])
@@ -121,7 +123,7 @@ def _answer_question(
         cache=captures,
         model=model,
         decide=decide,
-        fetched=fetched,
+        database=database,
         capable=capable,
         kept=captures.parent / _CONFIRMED,
     ) as asker:
@@ -135,23 +137,16 @@ def _answer_question(
     return document
 
 
-def _fetch_rows(view: View | None, folder: Path, cache: Path) -> dict[str, RawColumns]:
-    """Fetch the person's database rows with credentials from the hub, before any document is parsed.
-
-    Afterwards no server is contacted, and the credentials are gone from the environment.
-    """
-    remote = view is not None and any(table.format == "postgresql" for table in view.tables)
+def _start_fetcher(view: View | None, folder: Path, cache: Path) -> Fetcher | None:
+    """Hand the hub's database credentials to a process of their own, before any document is parsed."""
+    remote = view is not None and any(table.format == "postgresql" for table in view.catalog.tables)
     _send({"database": remote})
     environment = strict_json.loads(sys.stdin.readline())["environment"]
     if view is None or not remote:
-        return {}
+        return None
+
     around([cache], [folder, *of_databases()])
-    os.environ.update(environment)
-    try:
-        return fetch(view)
-    finally:
-        for name in environment:
-            del os.environ[name]
+    return Fetcher(view, environment)
 
 
 def _prune_cache(captures: Path, name: str) -> None:

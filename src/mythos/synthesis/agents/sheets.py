@@ -18,6 +18,7 @@ from typing import Final
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
 from mythos.errors import DataError
+from mythos.synthesis.tables.belonging import Belonging
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.grids import sheet_names
 from mythos.synthesis.tables.infer_catalog import format_of, table_lines
@@ -43,9 +44,11 @@ def _tables_of_file(view: View, file: str) -> list[Table]:
     return found
 
 
-def _is_open(table: Table) -> bool:
-    is_limited = table.tenant_column or table.limit_columns or any(c.roles for c in table.columns)
-    return table.cells_to_model and not is_limited
+def _is_open(view: View, table: Table) -> bool:
+    """Whether a model that serves this person may see every cell of a table."""
+    if table.limit_columns or any(column.roles for column in table.columns):
+        return False
+    return table.cells_to_model and not Belonging(view.catalog, view.person).is_restricted(table.name)
 
 
 def _require_open(view: View, decide: Decide | None, file: str) -> Format:
@@ -60,9 +63,11 @@ def _require_open(view: View, decide: Decide | None, file: str) -> Format:
     if kind == "document":
         document = next((one for one in view.documents if one.file == file), Document(file))
         may_use = decide is None or (decide(document, "retrieve") and decide(document, "quote"))
-        is_open = may_use and all(map(_is_open, tables))
+        is_open = may_use and all(_is_open(view, table) for table in tables)
     else:
-        is_open = catalog.every_sheet_to_model or any(table.layout and _is_open(table) for table in tables)
+        is_open = catalog.every_sheet_to_model or any(
+            table.layout and _is_open(view, table) for table in tables
+        )
     if kind is None or kind == "parquet" or not is_known or not is_open:
         raise DataError(_CLOSED, code="not_permitted")
     return kind
@@ -79,7 +84,7 @@ def open_sheets(view: View, decide: Decide | None, file: str) -> list[str | None
     if kind == "document" or catalog.every_sheet_to_model:
         return names
     # A table without a layout covers only some cells. Without a sheet name too, it may be in any sheet.
-    closed = [table for table in tables if not (table.layout and _is_open(table))]
+    closed = [table for table in tables if not (table.layout and _is_open(view, table))]
     barred = {table.sheet or names[0] for table in closed}
     if any(table.sheet is None and table.layout is None for table in closed):
         return []

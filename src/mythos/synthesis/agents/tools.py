@@ -26,10 +26,12 @@ from mythos.synthesis.readers.checked import Runner, cells_seen, for_person
 from mythos.synthesis.readers.prompt import calendar, described, glossary, read_reply
 from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.sandbox import QuerySandbox
+from mythos.synthesis.tables.account import named
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.declaring import as_declaration, declare
 from mythos.synthesis.tables.doubts import sentence
 from mythos.synthesis.tables.grids import grid_of, shown
+from mythos.synthesis.tables.on_demand import GrowingCapture
 from mythos.synthesis.tables.proposals import propose, sheet_name
 from mythos.synthesis.tables.sources import bounded_bytes, read_document
 from mythos.synthesis.terms import Capture, Citation, Document, Language, Table, View, language_of
@@ -40,6 +42,7 @@ Json = dict[str, Any]
 _MAX_DESCRIBED: Final = 60_000
 """The most characters of table descriptions. Beyond it, an agent gets the names and must choose tables."""
 _MAX_QUOTE: Final = 4_000
+_MAX_SKIPPED: Final = 200
 _PAGES: Final = "Tables were found on these pages. Every other page is a sheet too."
 _UNREVIEWED: Final = (
     "Some layouts are guesses that nobody has reviewed. Before you rely on such a table, compare it with"
@@ -67,10 +70,12 @@ class Tools:
     """
 
     def __init__(
-        self, view: View, taken: Capture, declarations: Declarations, decide: Decide | None = None
+        self, view: View, taken: GrowingCapture, declarations: Declarations, decide: Decide | None = None
     ) -> None:
         self.declarations = declarations
-        self.view, self.capture, self._open = view, taken, open_to_models(view)
+        self.view = view
+        self._open = open_to_models(view)
+        self._rows = taken
         self._cells = QuerySandbox(taken)
         self._checks = Checks(self._open.tables, self._cells)
         self.decide = decide
@@ -80,6 +85,12 @@ class Tools:
 
     def __exit__(self, *_: object) -> None:
         self._cells.close()
+        self._rows.close()
+
+    @property
+    def capture(self) -> Capture:
+        """The rows that have been read so far."""
+        return self._cells.capture
 
     def call(self, name: str, arguments: Mapping[str, Any]) -> Json:
         """Run a tool. A failure is returned as a result with `error`, so that the agent can react."""
@@ -94,9 +105,12 @@ class Tools:
         try:
             if name not in tools:
                 raise DataError("there is no such tool", expected=", ".join(tools), code="reply")
-            return tools[name](arguments)
+            result = tools[name](arguments)
         except DataError as error:
-            return {"error": {"code": error.code, "message": str(error)}}
+            result = {"error": {"code": error.code, "message": str(error)}}
+
+        self._rows.raise_failure()
+        return result
 
     def _describe(self, arguments: Mapping[str, Any]) -> Json:
         view, wanted = self.view, arguments.get("tables")
@@ -111,15 +125,18 @@ class Tools:
         notes += [_CLOSED.format(", ".join(closed))] if closed else []
         notes += [] if is_whole else ["Columns are left out: name the `tables` that you need."]
         unread = (*view.catalog.unread, *self.capture.unread)
+        documents = [document.file for document in view.documents if self._may(document, "retrieve")]
+        files = {*documents, *(table.file for table in tables)}
         return {
             "tables": texts if is_whole else [text.partition("\n")[0] for text in texts],
-            "documents": [document.file for document in view.documents if self._may(document, "retrieve")],
+            "documents": documents,
             "notes": notes,
             "sources": {
                 table.name: place_of(table)
                 for table in tables
                 if table.cells_to_model and table.format != "postgresql"
             },
+            "skipped": [named(entry) for entry in view.catalog.skipped if entry.file in files][:_MAX_SKIPPED],
             "not_permitted": sorted(view.closed),
             # Without the reason, which may quote a cell.
             "not_read": sorted(
@@ -136,8 +153,8 @@ class Tools:
         if not given["steps"]:
             raise DataError("`steps` is missing", expected="a list of {name, sql}", code="reply")
         reply = read_reply(json.dumps(given, ensure_ascii=False))
-        named = {table.name.lower() for step in reply.steps for table in parse(step.sql).find_all(exp.Table)}
-        if closed := [t.name for t in self.view.tables if t.name.lower() in named and not t.cells_to_model]:
+        used = {table.name.lower() for step in reply.steps for table in parse(step.sql).find_all(exp.Table)}
+        if closed := [t.name for t in self.view.tables if t.name.lower() in used and not t.cells_to_model]:
             raise DataError(_CLOSED.format(", ".join(closed)), code="not_permitted")
         read, hints = Runner(self._open, self._cells, self._checks, self._passages()).run(reply, question)
         answer = written(for_person(read, language), self._open, language, question)

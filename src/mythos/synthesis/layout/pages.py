@@ -5,16 +5,18 @@ from __future__ import annotations
 import contextlib
 import re
 from collections import Counter
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache
 from itertools import takewhile
 from typing import Any, Final
 
 from mythos.errors import DataError
 from mythos.synthesis.layout.headers import MAX_ROWS
 from mythos.synthesis.layout.sheets import Range, Sheet
+from mythos.synthesis.layout.styles import Styles
 
-MAX_STYLE: Final = 1 << 20
+MAX_STYLE: Final = 4 << 20
 MAX_HIDING: Final = 500
 """The most CSS rules that may hide text. Each one is matched against the whole page."""
 MAX_NESTED: Final = 500
@@ -22,8 +24,12 @@ MAX_NESTED: Final = 500
 MAX_ELEMENTS: Final = 1_000_000
 """The most elements in an HTML or Word document, and the most cells in one of its tables."""
 STRUCK, HIDDEN, PICTURES = "struck-out text", "hidden text", "pictures"
+_LINKED_STYLES: Final = "linked style sheets, so text that they hide is read"
+_UNKNOWN_SELECTORS: Final = "style rules that cannot be evaluated, so text that they hide is read"
+_NO_ELEMENT: Final = re.compile(r"::|:(?:before|after)\Z")
+"""Selectors of generated content, which is none of a page's text."""
 _HIDDEN_STYLE: Final = re.compile(
-    r"display\s*:\s*none|visibility\s*:\s*hidden|opacity\s*:\s*0(?:\.0+)?(?![.\d])"
+    r"display\s*:\s*none|visibility\s*:\s*(?:hidden|collapse)|opacity\s*:\s*0(?:\.0+)?(?![.\d])"
     r"|(?:left|right|top|text-indent)\s*:\s*-\d{3,}|font-size\s*:\s*0(?!\.\d*[1-9]\d*r?em)"
     r"|(?<!-)color\s*:\s*transparent\b",
     re.IGNORECASE,
@@ -55,11 +61,18 @@ Rows = Sequence[Sequence[Cell]]
 
 @dataclass(slots=True)
 class Reading:
-    """The visible content of a document. `left` counts what was left out, by reason."""
+    """The visible content of a document. `left` counts what was left out, by reason.
+
+    Attributes:
+        page_starts: for each page of a PDF that has text, the index of its first line, and its number.
+        stray_pages: the pages of a PDF that have rows of figures outside every table.
+    """
 
     lines: list[str] = field(default_factory=list[str])
     tables: list[Sheet] = field(default_factory=list[Sheet])
     left: Counter[str] = field(default_factory=Counter[str])
+    page_starts: list[tuple[int, int]] = field(default_factory=list[tuple[int, int]])
+    stray_pages: list[int] = field(default_factory=list[int])
     _last: tuple[list[list[str]], list[Range], int] | None = None
     """The cells of the last table, and the number of lines up to its end."""
 
@@ -90,6 +103,8 @@ class Reading:
             spans += [
                 ((a + len(earlier), left), (b + len(earlier), right)) for (a, left), (b, right) in merged
             ]
+            continued = (*self.tables[-1].continued, (len(earlier) + 1, page))
+            self.tables[-1] = replace(self.tables[-1], continued=continued)
             earlier += table
             self._last = earlier, spans, end
             return
@@ -247,16 +262,27 @@ def _cell(node: Any) -> Cell:
 
 
 def _drop_unseen(tree: Any, file: str, left: Counter[str]) -> None:
-    rules = list(_rules("\n".join(node.text() for node in tree.css("style"))[:MAX_STYLE]))
+    sheets = [(node.text(), node.attributes.get("media") or "") for node in tree.css("style")]
+    if sum(len(text) for text, _ in sheets) > MAX_STYLE:
+        raise DataError(f"{file} has too many styles", expected=f"at most {MAX_STYLE} characters")
+
+    styles = Styles(sheets)
+    inline = cache(styles.inline)
+    with_style = [(node, inline(node.attributes.get("style") or "")) for node in tree.css("[style]")]
+    left[_LINKED_STYLES] += len(tree.css("link[rel~=stylesheet i]"))
 
     def styled(style: re.Pattern[str], always: str = "") -> list[Any]:
-        selectors = [selector for selector, declared in rules if style.search(declared)]
+        selectors = [rule.selector for rule in styles.rules if style.search(rule.declared)]
+        selectors = [selector for selector in selectors if not _NO_ELEMENT.search(selector)]
         if len(selectors) > MAX_HIDING and style is not _BACKGROUND:
             raise DataError(f"{file} hides too much", expected=f"at most {MAX_HIDING} rules")
-        nodes = [node for node in tree.css("[style]") if style.search(node.attributes.get("style") or "")]
+
+        nodes = [node for node, declared in with_style if style.search(declared)]
         for selector in filter(None, [always, *selectors[:MAX_HIDING]]):
-            with contextlib.suppress(Exception):  # skip a selector that the parser does not support
+            try:
                 nodes += tree.css(selector)
+            except Exception:  # noqa: BLE001 (the parser's error for a selector that it does not support)
+                left[_UNKNOWN_SELECTORS] += style is _HIDDEN_STYLE
         return nodes
 
     def on_paper(node: Any) -> bool:
@@ -289,12 +315,3 @@ def _bounded(text: str, file: str) -> None:
             f"{file} has too many elements", expected=f"at most {MAX_ELEMENTS}, {MAX_NESTED} deep",
             found=f"{count}, {deepest} deep",
         )  # fmt: skip
-
-
-def _rules(styles: str) -> Iterator[tuple[str, str]]:
-    """List the selectors of a page's style sheets with their declarations, except those for print."""
-    for block in styles.split("}"):
-        head, _, declared = block.rpartition("{")
-        selector = head.rpartition("{")[2].strip()
-        if selector and "print" not in head:
-            yield selector, declared

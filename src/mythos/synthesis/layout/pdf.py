@@ -23,6 +23,8 @@ MAX_DEPTH: Final = 5
 """The deepest nesting of PDF form objects."""
 _MAX_SHAPES: Final = 10_000
 """A page with more lines and boxes than this is treated as a drawing."""
+_MIN_STRAY_ROWS: Final = 2
+_AMOUNT: Final = re.compile(r"[-△▲($€£¥ ]*\d+(?:[,.]\d+)+[)% ]*")
 _UNKNOWN: Final = "letters that their font does not name"
 _PLAIN: Final = {0xAD: "-"} | {
     code: unicodedata.normalize("NFKC", chr(code))
@@ -135,13 +137,22 @@ def _read_page(page: Any, reading: Reading, edges: list[float]) -> bool:
     if not letters:
         return False
     reading.lines += [""] if reading.lines else []
+    reading.page_starts.append((len(reading.lines), page.page_number))
     grids = list(ruled(letters, rules, edges))
     edges[:] = grids[-1].lefts if grids else []
     lines = lines_of([c for c in letters if not any(inside(c, grid.area) for grid in grids)], rules)
     grids += aligned(lines, rules, [grid.area for grid in grids])
     lines = [own for line in lines if (own := [p for p in line if p.get("is_prose") or not p.get("is_cell")])]
+    if sum(map(_is_row_of_figures, lines)) >= _MIN_STRAY_ROWS:
+        reading.stray_pages.append(page.page_number)
+
     _write(lines, sorted(grids, key=lambda grid: grid.area[1]), reading, page.page_number)
     return True
+
+
+def _is_row_of_figures(line: Sequence[Box]) -> bool:
+    """Whether a line ends in an amount that stands apart. A page number in a table of contents is none."""
+    return len(line) > 1 and _AMOUNT.fullmatch(line[-1]["text"].strip()) is not None
 
 
 def _write(lines: Sequence[list[Box]], grids: Sequence[Grid], reading: Reading, page: int) -> None:

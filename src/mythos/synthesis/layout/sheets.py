@@ -7,6 +7,7 @@ import re
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 from decimal import Decimal
 from itertools import pairwise
 from typing import Any, Final, Literal
@@ -24,6 +25,8 @@ HUNDREDTHS: Final = "0.25 = 25%"
 """Marks a percentage format, which shows 100 times the stored value."""
 THOUSANDS: Final = "1000 = 1"
 """Marks a number format that shows a thousandth of the stored value."""
+HOURS: Final = "hours"
+"""The unit in which a duration is read, and the mark of a format such as `[h]:mm`."""
 SAYS_THOUSANDS: Final = re.compile("(?i)thousand|千[円人]|[$€£']000")
 _AROUND: Final = 30
 _MAX_CELLS: Final = 3_000_000
@@ -106,6 +109,7 @@ class Sheet:
         delimited: whether a row of another length than its header is a fault.
         caption: what a document says above its table.
         is_cut: whether the next page seems to hold more of its rows.
+        continued: for each later page of its rows, the first row there and the page's number.
         last_rows: returns the last N rows with their numbers. Set only if the rows before are regular.
     """
 
@@ -117,6 +121,7 @@ class Sheet:
     look: SheetFormatting = field(default_factory=SheetFormatting)
     is_cut: bool = False
     last_rows: Callable[[int], Sequence[tuple[int, Sequence[Any]]]] | None = None
+    continued: tuple[tuple[int, int], ...] = ()
 
     def merges(self) -> dict[int, list[Range]]:
         """Group the merged cells by each row that they touch, counted from 1."""
@@ -303,9 +308,11 @@ def letters(column: int) -> str:
 
 
 def cell_text(value: object) -> str | None:
-    """Convert a stored value to text, with no exponent and no `.0` after an integer."""
+    """Convert a stored value to text, with no exponent and no `.0` after an integer. A duration is hours."""
     if isinstance(value, str):
         return value or None
+    if isinstance(value, timedelta):
+        value = round(value / timedelta(hours=1), 9)
     if isinstance(value, float) and math.isfinite(value):
         text = repr(value)
         return text.removesuffix(".0") if "e" not in text else format(Decimal(text), "f")

@@ -14,6 +14,7 @@ from sqlglot import exp
 
 from mythos.synthesis.gate import parse
 from mythos.synthesis.output.answers import rendered
+from mythos.synthesis.output.limits import limit_of
 from mythos.synthesis.sql.reach import columns_used, label_filters, reaches_rows
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.sql.trees import COMPARISONS, excludes, folds, looks_up, resolve, text_filters
@@ -33,6 +34,9 @@ _LEADS: Final[dict[Remark, Words]] = {
 _INEXACT: Final = Words("数値でないセルは含みません: ", "It leaves out what is no exact number: ")
 _APPLIED: Final = Words(
     "「{column}」はすでに{scale}倍してあります", "“{column}” is already multiplied by {scale}"
+)
+_IN_NO_TABLE: Final = Words(
+    "{file} {page}ページの、どの表にも入っていない数値", "{file}: figures on page {page} that are in no table"
 )
 _SECTIONS: Final = frozenset({"section", "区分"})
 
@@ -212,9 +216,14 @@ def with_caveats(
     answer = _with_line(answer, capture, "captions", captions, captions)
     answer = _with_line(answer, capture, "layout", guessed, guessed)
     described = [describe(one, language) for one in left]
-    answer = _with_line(answer, capture, "left_out", described, _by_file(left, language))
+    beside = [] if all(map(looks_up, queries)) else _skipped_beside(tables, view, language)
+    answer = _with_line(answer, capture, "left_out", described + beside, _by_file(left, language) + beside)
     # An agent gets the names alone, because a reason may quote a cell of a table that is closed to it.
     answer = _with_line(answer, capture, "not_read", [one.file for one in files], [one.why for one in files])
+    if limit := limit_of(tables, view, language):
+        words = f"（{limit}）" if language == "ja" else f" ({limit})"
+        answer = answer | {"read_as": answer["read_as"] + words, "limit": limit}
+
     if (zone := _zone(queries, view)) is None:
         return answer
     words = f"（日付は {zone} 基準）" if language == "ja" else f" (days as in {zone})"
@@ -225,6 +234,17 @@ def remarks(answer: Mapping[str, Any]) -> dict[str, list[str]]:
     """List the remarks of an answer by their kind."""
     found = {source["remark"]: source["items"] for source in answer["refs"].values() if "remark" in source}
     return {kind: found.get(kind, []) for kind in _LEADS}
+
+
+def _skipped_beside(tables: Sequence[Table], view: View, language: Language) -> list[str]:
+    """Name the figures on a table's page, or on the next, that are in no table and may be its rows."""
+    pages = {(table.file, table.page + step) for table in tables if table.page for step in (0, 1)}
+    skipped = {(entry.file, entry.sheet) for entry in view.catalog.skipped}
+    return [
+        _IN_NO_TABLE.of(language).format(file=file, page=page)
+        for file, page in sorted(pages)
+        if (file, f"page {page}") in skipped
+    ]
 
 
 def _is_unreviewed(table: Table, view: View) -> bool:

@@ -70,7 +70,7 @@ def _are_all(result: Mapping[str, Any], counted: Any) -> bool:
 
 def _passage(source: Mapping[str, Any], view: View, cache: Path) -> dict[str, Any]:
     document = next(d for d in view.documents if d.file == source["file"])
-    data = kept_text(view, cache, document).encode()
+    data = kept_text(view, cache, document).text.encode()
     if str(Digest.of(data)) != source["capture"]:
         raise DataError(f"{document.file} changed since it was quoted", code="recheck")
     start, end = source["span"]

@@ -115,6 +115,9 @@ def run(
     trees: dict[str, exp.Query] = {}
     kept: list[Step] = []
     cuts_tie = False
+    if cells.capture.pending:
+        cells.load(parse(step.sql) for step in steps)
+
     for step in steps:
         own = _filled(parsed(step.sql, today), results)
         tree = _with_steps(own, trees)

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from sqlglot import exp
 
+from mythos.synthesis.layout.sheets import HOURS
 from mythos.synthesis.numerals import numerals
 from mythos.synthesis.output.answers import Answer, quotient, rendered
 from mythos.synthesis.output.answers import Row as Labelled
@@ -215,7 +216,10 @@ class OutputColumn:
             value = value.date()
         if isinstance(value, int) and self._plain:
             return str(value)
-        value = short(value) if self._divides else value
+        is_duration = (
+            self._unit == HOURS and isinstance(value, Decimal) and int(value.as_tuple().exponent) < -6
+        )
+        value = short(value) if self._divides or is_duration else value
         unit = self._unit if scaled or not _SCALE.search(self._unit or "") else None
         return rendered(value, unit, self._language)
 

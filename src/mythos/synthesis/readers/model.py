@@ -33,6 +33,7 @@ _UNSURE: Final[dict[Language, str]] = {
 _LOOKED: Final = (
     "It has no quote yet. The passages found for it now stand first: give steps and quote together."
 )
+_ONLY_SEARCHED: Final = "The reply only asks for a search of the documents, and answers nothing yet"
 _CLOSED: Final = re.compile(r"\bclosed: ?(\S+)")
 
 
@@ -112,7 +113,7 @@ class ModelReader:
                         tried.append((text, _LOOKED))
                         continue
                     if not reply.steps or attempt < TRIES - 1:  # else answer without a quote
-                        raise DataError(f"No passage holds {reply.look[:80]!r}", code="reply")
+                        raise DataError(_ONLY_SEARCHED, code="reply")
                 read, hints = runner.run(
                     reply, question, passages, [one["sql"] for one in self.like(question)]
                 )

@@ -54,7 +54,17 @@ _SIZES: Final[dict[str, int]] = {
     for unit in units.split()
 }  # fmt: skip
 """The size of each unit in its kind's base unit: minutes, grams or metres."""
-
+_SPELLINGS: Final = tuple(
+    frozenset(units.split())
+    for units in (
+        "個 unit units piece pieces pcs pc 台 本 枚 冊 item items", "箱 box boxes", "ケース case cases",
+        "pallet pallets パレット", "lot lots ロット", "人 名 people persons person", "か月 months",
+        "年 years", "ha hectare hectares ヘクタール", "m2 ㎡ 平方メートル 平米 sqm", "kilometres kilometers",
+        "kw キロワット", "l リットル litres liters", "m3 立方メートル", "% percent パーセント",
+        "点 point points", "歳 age", "床 bed beds", "件 回 便 社 店 店舗 通",
+    )
+)  # fmt: skip
+"""The ways to write one unit. Units that are not listed together differ by an unknown factor."""
 
 _MONEY: Final[dict[str, tuple[str, int]]] = {
     **dict.fromkeys(("jpy", "yen", "¥", "円"), ("yen", 1)), "千円": ("yen", 1000), "万円": ("yen", 10**4),
@@ -77,7 +87,7 @@ def unit_ratio(unit: str | None, other: str) -> Decimal | None:
         return (
             Decimal(worth) / _MONEY.get(said, (said, 1))[1] if of == _MONEY.get(said, (said, 1))[0] else None
         )
-    if own == said or (unit_kind(own) == unit_kind(said) != "time" and not {own, said} & set(_SIZES)):
+    if own == said or any({own, said} <= spellings for spellings in _SPELLINGS):
         return Decimal(1)
     if unit_kind(own) == unit_kind(said) and own in _SIZES and said in _SIZES:
         return Decimal(_SIZES[own]) / _SIZES[said]

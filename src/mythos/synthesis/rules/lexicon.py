@@ -321,20 +321,28 @@ def vocabulary(cells: QuerySandbox, tables: Iterable[Table]) -> dict[Place, list
     path = cells.capture.file.with_suffix(".words.json")
     unread = {one.table for one in cells.capture.unread if one.what == "file"}
     tables = [table for table in tables if table.name not in unread]
-    places = [Place(t.name, c.name) for t in tables for c in t.columns if c.type in {"text", "code"}]
+    columns = [(table, column) for table in tables for column in table.columns if column.is_text]
+    if cells.capture.pending:  # the digest says nothing about tables that are still in their database
+        return {Place(table.name, column.name): _values(cells, table, column) for table, column in columns}
+
     try:
         kept: list[Any] = strict_json.loads(path.read_bytes())
     except (OSError, ValueError):
-        kept = []
-        for place in places:
-            column = quote(place.column)
-            short = f"length({column}) <= {_MAX_PHRASE}"  # a longer one is never sought
-            sql = f"SELECT DISTINCT {column} FROM {quote(place.table)} WHERE {short} ORDER BY 1"
-            result = cells.run(sql, limit=MAX_VALUES)
-            values = [str(row[0]) for row in result.rows]
-            kept.append([place.table, place.column, values if result.complete else None])
+        kept = [[table.name, column.name, _values(cells, table, column)] for table, column in columns]
         write_private(path, json.dumps(kept, ensure_ascii=False).encode())
     return {Place(table, column): values for table, column, values in kept}
+
+
+def _values(cells: QuerySandbox, table: Table, column: Column) -> list[str] | None:
+    """List the texts of a column that are short enough to be sought; None if they are too many."""
+    if cells.server_lists(table, column):
+        values = cells.server_values(table, column)
+        return values and [value for value in values if len(value) <= _MAX_PHRASE]
+
+    name = quote(column.name)
+    sql = f"SELECT DISTINCT {name} FROM {quote(table.name)} WHERE length({name}) <= {_MAX_PHRASE} ORDER BY 1"
+    result = cells.run(sql, limit=MAX_VALUES)
+    return [str(row[0]) for row in result.rows] if result.complete else None
 
 
 def _is_generic(head: str) -> bool:

@@ -21,7 +21,7 @@ from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.computed import parsed
 from mythos.synthesis.sql.omissions import PLAIN, called, clause, near, vocabulary
 from mythos.synthesis.sql.sandbox import QuerySandbox
-from mythos.synthesis.sql.trees import column_of
+from mythos.synthesis.sql.trees import column_of, resolve
 from mythos.synthesis.tables.columns import bare, described, spoken
 from mythos.synthesis.terms import Language, Table, View
 from mythos.synthesis.values import fold
@@ -36,6 +36,15 @@ _BOUND: Final = re.compile(
 )
 _EACH: Final = re.compile(r"ごと|(?<![特個区])別の?|\bfor each\b|\bper (?!cent|order)")
 _WHICH: Final = re.compile(r"\s*(?:which|list|what are)\b|どの|どれ|一覧")
+_SUBJECT: Final = re.compile(
+    r"\b(?:which|what|top|each|per|by)(?: \d+)? ([a-z]{3,})|どの([一-鿿ァ-ヺー]+)"
+    r"|([一-鿿ァ-ヺー]+?)(?:は(?:どれ|どこ|誰|だれ|\W*\Z)|別|ごと)"
+)
+"""The word for the things that a question wants to be named."""
+_WHO: Final = re.compile(r"\Awho\b|誰|だれ")
+_PERSONS: Final = re.compile(
+    r"employee|staff|person|people|worker|customer|client|user|member|patient|student|driver|[員者客人]"
+)
 _LASTS: Final = re.compile(
     r"\bhow (?:many (?:days|hours|weeks|months|years)|long)\b|何(?:日|時間|週間|か月|年)(?:間|かか)"
 )
@@ -61,7 +70,12 @@ _WHY: Final[dict[str, tuple[str, str]]] = {
     "loose": ("{!r} may not be a value here", "{!r}は値ではないかもしれません"),
     "both": ("{!r} is a name of two things", "{!r}は二つのものの名前です"),
     "fault": ("{}", "足し合わせられない数があります ({})"),
+    "text": ("numbers that are stored as text would be ranked", "文字列の数値を比べることになります"),
     "finer": ("rows would be counted more than once", "同じ行が何度も数えられます"),
+    "subject": (
+        "it asks for {0!r}, and no key leads from these rows to that",
+        "{0!r}が問われていますが、これらの行からたどれるキーがありません",
+    ),
     "unsaid": ("{!r} would be left out", "{!r}が抜け落ちます"),
 }
 """The reasons for a refusal, in English and Japanese."""
@@ -124,6 +138,7 @@ def misread(
     found = [*_doubted(question, trees, checks), *_value_mismatches(asked, trees, known, checks)]
     found += [
         *_kind_mismatches(asked, trees, known),
+        *_unreached_subjects(asked, trees, known),
         *(("unsaid", word) for word in unused(trees, question, known)),
     ]
     return "" if not found else _WHY[found[0][0]][int(language == "ja")].format(found[0][1])
@@ -139,6 +154,8 @@ def _doubted(question: str, trees: Sequence[exp.Query], checks: Checks) -> Itera
     for doubt in doubts[0]:
         if "a value of" in doubt and all(doubt in others for others in doubts):
             yield "unsaid", doubt.split("'")[1]
+        elif "ranked alphabetically" in doubt:
+            yield "text", ""
         elif doubt.startswith("Each row") and not once:
             yield "finer", ""
 
@@ -212,6 +229,37 @@ def _kind_mismatches(asked: str, trees: Sequence[exp.Query], known: dict[str, Ta
             name = re.escape(bare(column.name))
             if column.type in {"integer", "decimal"} and re.search(_ADDED.format(name), asked):
                 yield "unsaid", bare(column.name)
+
+
+def _unreached_subjects(asked: str, trees: Sequence[exp.Query], known: dict[str, Table]) -> Iterator[Amiss]:
+    """Yield each table whose rows the question asks to name, if the queries reach nothing of that name."""
+    reached = " ".join(vocabulary(tree, tree, known) for tree in trees)
+    used = {table.name.lower() for tree in trees for table in tree.find_all(exp.Table)}
+    columns = {column.name.lower() for tree in trees for column in tree.find_all(exp.Column)}
+    keys = (key for name in used & known.keys() for key in known[name].foreign_keys)
+    used |= {key.table.lower() for key in keys if key.column.lower() in columns}
+
+    for match in _SUBJECT.finditer(asked):
+        subject = next(filter(None, match.groups()))
+        named = {name for name, table in known.items() if _is_called(table, subject)}
+        if named and named.isdisjoint(used) and not near(subject, reached):
+            yield "subject", subject
+
+    if (who := _WHO.search(asked)) and not _PERSONS.search(reached):
+        shown = (resolve(output.unalias(), known) for tree in trees for output in tree.selects)
+        if any(
+            place and (place[1].name,) == place[0].primary_key and place[1].type == "code" for place in shown
+        ):
+            yield "subject", who[0]  # the number of an order names nobody
+
+
+def _is_called(table: Table, word: str) -> bool:
+    names = (spoken(table.name), clause(table.description.en), clause(table.description.ja), *table.also)
+    return _singular(word) in {_singular(name.lower()) for name in names}
+
+
+def _singular(word: str) -> str:
+    return re.sub(r"ies\Z", "y", word).removesuffix("s")
 
 
 def unused(trees: Sequence[exp.Query], question: str, tables: dict[str, Table]) -> Iterator[str]:

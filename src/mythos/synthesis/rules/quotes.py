@@ -20,7 +20,7 @@ from mythos.synthesis.output.answers import Answer
 from mythos.synthesis.rules.matching import Asked, asked, bears, borne, cut
 from mythos.synthesis.rules.sought import Amount, amounts, answers, beyond, wanted
 from mythos.synthesis.terms import Document, Passage, View, language_of
-from mythos.synthesis.text.documents import sentences, text_of, whole_sentences
+from mythos.synthesis.text.documents import Extracted, extract, sentences, whole_sentences
 from mythos.synthesis.text.search import Decide, Index
 from mythos.synthesis.values import fold
 from mythos.units import Digest
@@ -114,13 +114,13 @@ def quoted(question: str, view: View, index: PassageKeys, may_quote: Decide) -> 
         return None
     at = passage.start + len(passage.text[: best.start].encode())
     span = [at, at + len(best.text.encode())]
-    _check(view, document, passage.document, span, best.text)
+    page = _check(view, document, passage.document, span, best.text).page_at(at)
     language = language_of(question)
     read_as = f"文書 {passage.file} からの引用" if language == "ja" else f"a quote from {passage.file}"
     made = Answer(language, read_as=read_as)
     made.quote(
         best.text,
-        {"file": passage.file, "capture": str(passage.document), "span": span, "title": passage.title},
+        {"file": passage.file, "capture": str(passage.document), "span": span, "title": passage.title} | page,
     )
     return made.document()
 
@@ -272,12 +272,14 @@ def is_sentence(text: str) -> bool:
     return not bare.startswith("#") and bare.endswith(("。", ".", "!", "?", "！", "？"))
 
 
-def _check(view: View, document: Document, digest: Digest, span: list[int], shown: str) -> None:
+def _check(view: View, document: Document, digest: Digest, span: list[int], shown: str) -> Extracted:
     """Verify a quote by reading the document again and comparing the bytes.
 
     Raises:
         DataError: the document changed since it was indexed, or the quote is not in it.
     """
-    data = text_of(view.catalog.root, document).encode()
+    extracted = extract(view.catalog.root, document)
+    data = extracted.text.encode()
     if Digest.of(data) != digest or data[span[0] : span[1]] != shown.encode():
         raise DataError(f"{document.file} changed while it was read", advice="Ask again.", code="recheck")
+    return extracted

@@ -106,6 +106,7 @@ class Checks:
             doubts += keyless or self._multiplied(scope, source, grains, question)
             losses += () if keyless else self._joins.losses(scope)
             doubts += self._pitfalls.of_filters(scope, source)
+            doubts += self._pitfalls.of_orders(scope)
             doubts += unlike_total(self._cells, scope, source, self._tables)
             doubts += ambiguous_labels(self._cells, scope, source, asked)
             miscounts = [(fault, True) for fault in self._pitfalls.of_counts(scope, source, grains)]
@@ -289,6 +290,14 @@ class Checks:
     def sample(self, table: Table, column: Column) -> list[str]:
         """List the first texts of a column. If it has others, the last entry says how many."""
         place = table.name.lower(), column.name.lower()
+        if place not in self._samples and self._cells.server_lists(table, column):
+            values = self._cells.server_values(table, column)
+            if values is None or len(values) > MAX_VALUES:
+                self._samples[place] = [f"… and over {MAX_VALUES} more"]
+            else:
+                more = [f"… and {len(values) - _MAX_SAMPLE} more"] * (len(values) > _MAX_SAMPLE)
+                self._samples[place] = values[:_MAX_SAMPLE] + more
+
         if place not in self._samples:
             name, self._samples[place] = quote(column.name), []
             sql = f"SELECT {name}, COUNT(*) OVER () FROM {quote(table.name)} WHERE {name} IS NOT NULL"
@@ -302,6 +311,12 @@ class Checks:
     def texts(self, table: Table, column: Column) -> frozenset[str]:
         """A column's distinct strings, or a date's months as `2024-04`; empty if there are too many."""
         place = table.name.lower(), column.name.lower()
+        if place not in self._texts and self._cells.server_lists(table, column):
+            is_key = column.type == "code" and table.primary_key == (column.name,)
+            values = self._cells.server_values(table, column) or ()
+            sought = [text for text in values if 2 <= len(text) <= 60 or (is_key and text.isdecimal())]
+            self._texts[place] = frozenset(sought if len(sought) <= MAX_VALUES else ())
+
         if place not in self._texts:
             name = quote(column.name)
             name = f"strftime({name}, '%Y-%m')" if column.type in {"date", "timestamp"} else name

@@ -6,6 +6,7 @@ time BETWEEN … AND '2024-01-31'      ends at the midnight that begins that day
 region <> 'SP'                       drops the rows without a region
 SUM(population)                      counts twice where a row is 全国 or All
 YEAR(day) = 2019                     counts 0 where the data begins later
+ORDER BY overtime                    puts 8:00 above 45:30, where the column is text
 status = 'paid'                      where an export writes it on an order's first line alone
 """
 
@@ -22,7 +23,17 @@ from sqlglot.optimizer.scope import Scope
 
 from mythos.errors import DataError
 from mythos.synthesis.sql.sandbox import QuerySandbox
-from mythos.synthesis.sql.trees import Tables, aggregates, column_of, group_keys, inputs
+from mythos.synthesis.sql.trees import (
+    COMPARISONS,
+    Tables,
+    aggregates,
+    column_of,
+    group_keys,
+    inputs,
+    origin,
+    resolve,
+    selected,
+)
 from mythos.synthesis.tables.columns import QUANTITIES, bare, spoken
 from mythos.synthesis.terms import ROW_ID, Column, Finding, Table, Texts, literal, quote
 
@@ -36,6 +47,7 @@ _WORTH: Final = re.compile(r"(?i)\b(?:total value|value of|worth|(?:stock|invent
 _AVERAGED: Final = r"(?:average|mean) {0} (?:value|size|total|amount)|平均{0}(?:金額|額|単価)"
 _SHARE: Final = re.compile(r"\b(?:share|percent(?:age)?|ratio)\b|割合|構成比|比率")
 _LINES: Final = re.compile(r"(?i)\b(?:rows?|lines?|line ?items?|items?)\b|行|明細")
+_DURATION_OR_NUMBER: Final = r"[0-9]+(\.[0-9]+|(:[0-9][0-9]){1,2}| ?(時間|分|h|min).*)?"
 _MAX_PROBED: Final = 80
 """The most columns in one probe query, which must stay within the size limit of `gate`."""
 
@@ -233,6 +245,27 @@ class Pitfalls:
                         f"No row of {table} has its {column.name} in that period.",
                         f"{table} には {column.name} がその期間の行がありません。",
                     )
+
+    def of_orders(self, scope: Scope) -> Iterator[str]:
+        """Report durations and numbers that are stored as text, and so are ranked alphabetically."""
+        for node in scope.find_all(exp.Ordered, exp.Min, exp.Max, exp.ArgMin, exp.ArgMax, *COMPARISONS):
+            ranked = node.expression if isinstance(node, exp.ArgMin | exp.ArgMax) else node.this
+            if isinstance(scope.expression, exp.Select) and isinstance(node, exp.Ordered):
+                ranked = selected(ranked, scope.expression)
+
+            place = resolve(origin(ranked), self._tables)
+            if place is None or place[1].type != "text":
+                continue
+
+            table, column = place
+            name = quote(column.name)
+            are_numbers = f"BOOL_AND(REGEXP_FULL_MATCH({name}, '{_DURATION_OR_NUMBER}'))"
+            widths = f"COUNT(DISTINCT LENGTH(REGEXP_EXTRACT({name}, '[0-9]+')))"
+            if self._finds(f"SELECT COUNT(*) FROM {quote(table.name)} HAVING {are_numbers} AND {widths} > 1"):
+                yield Finding(
+                    f"{table.name}.{column.name} is text, so it is ranked alphabetically: 8 comes after 45.",
+                    f"{table.name}.{column.name} は文字列のため、辞書順に比べられます（8 は 45 より後）。",
+                )
 
     def _holds(self, total: exp.Expr, condition: str) -> bool:
         return in_any_group(self._cells, total, condition, in_doubt=False)

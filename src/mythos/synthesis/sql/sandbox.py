@@ -1,6 +1,6 @@
 """Run allow-listed queries in a sandboxed subprocess, over a capture (a private copy of one person's rows).
 
-    with Cells(taken) as cells:
+    with QuerySandbox(taken) as cells:
         result = cells.run("SELECT sum(amount) FROM orders")
 
 The process opens the capture read-only, locks DuckDB's settings, and loads a system-call filter that forbids
@@ -15,16 +15,20 @@ import json
 import os
 import select
 import subprocess
+from collections.abc import Iterable
 from datetime import date, datetime
 from decimal import Decimal
 from typing import IO, Any, Final, Self, cast
 
+from sqlglot import exp
+
 from mythos._base import child, strict_json
 from mythos.errors import DataError
-from mythos.synthesis.gate import check
+from mythos.synthesis.gate import check, parse
 from mythos.synthesis.sql.unread import require_read
 from mythos.synthesis.tables.capture import tables_of
-from mythos.synthesis.terms import ROW_ID, Capture, Result, Value
+from mythos.synthesis.tables.on_demand import GrowingCapture
+from mythos.synthesis.terms import ROW_ID, Capture, Column, Result, Table, Value
 
 SECONDS: Final = 20.0
 MEMORY_MB: Final = 1_024
@@ -42,11 +46,14 @@ _TYPES: Final = {
 class QuerySandbox:
     """A confined database process for one capture; a context manager."""
 
-    def __init__(self, taken: Capture, *, seconds: float = SECONDS, memory_mb: int = MEMORY_MB) -> None:
-        self.capture = taken
+    def __init__(
+        self, taken: Capture | GrowingCapture, *, seconds: float = SECONDS, memory_mb: int = MEMORY_MB
+    ) -> None:
+        self._growing = taken if isinstance(taken, GrowingCapture) else None
+        self.capture = taken.capture if isinstance(taken, GrowingCapture) else taken
         self._seconds = seconds
         self._memory = memory_mb
-        self._tables = tuple(tables_of(taken))
+        self._tables = tuple(tables_of(self.capture))
         self._process: subprocess.Popen[bytes] | None = None
         self._buffer = b""
 
@@ -68,6 +75,8 @@ class QuerySandbox:
                 memory, or overflows; see `code`.
         """
         text = self.allowed(sql)
+        if self.capture.pending:
+            self.load([parse(text)])
         require_read(text, self.capture)
         limit = min(limit, MAX_ROWS)
         answer = self._ask({"sql": text, "limit": limit, "seconds": self._seconds})
@@ -77,6 +86,31 @@ class QuerySandbox:
             )
         rows = [tuple(cell and _TYPES[cell[0]](cell[1]) for cell in row) for row in answer["rows"]]
         return _result(text, self.capture, answer["columns"], rows, complete=answer["complete"])
+
+    def load(self, queries: Iterable[exp.Expr]) -> None:
+        """Fetch the tables of these queries that are still in their database.
+
+        Raises:
+            DataError: the database cannot be read; `code` is `unread`.
+        """
+        named = {table.name.lower() for query in queries for table in query.find_all(exp.Table)}
+        pending = sorted(name for name in self.capture.pending if name.lower() in named)
+        if not pending:
+            return
+        if self._growing is None:
+            raise DataError(f"{pending[0]} was not fetched from its database", code="unread")
+
+        self._growing.load(pending)
+        self.capture = self._growing.capture
+        self.close()
+
+    def server_lists(self, table: Table, column: Column) -> bool:
+        """Whether `server_values` can give a column's texts, so that a query need not fetch its table."""
+        return self._growing is not None and self._growing.lists_values(table, column)
+
+    def server_values(self, table: Table, column: Column) -> list[str] | None:
+        """List the sorted short texts of a column that the server lists; None if they are too many."""
+        return self._growing and self._growing.values(table, column)
 
     def allowed(self, sql: str) -> str:
         """The canonical text of a query that may run.

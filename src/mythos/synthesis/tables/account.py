@@ -23,6 +23,7 @@ from mythos.synthesis.tables.workbook import workbook
 from mythos.synthesis.terms import Column, Doubt, Entry, Format, Table, UnreadPart, Words
 
 _MAX_LISTED: Final = 200
+_STRAY_ROWS: Final = "rows of figures that are in no table: declare their layout to compute with them"
 _PRINTED_FIGURE: Final = re.compile(r"(?:\A| )[-△▲($]?\d{1,3}(?:,\d{3})+\)?\Z")
 
 
@@ -61,7 +62,9 @@ def survey(path: Path, file: str, kind: Format) -> Iterator[UntypedTable | Entry
         yield from _workbook(data, whole)
     elif kind == "document":
         yield Entry(file, "text")
-        left = read_document(data, file).left
+        reading = read_document(data, file)
+        left = reading.left
+        yield from (Entry(file, "text", f"page {page}", text=_STRAY_ROWS) for page in reading.stray_pages)
         yield from (Entry(file, "left out", text=f"{what}: {count}") for what, count in left.items() if count)
         cuts = cut_of(data, file, kind)
         for cut in (cut for cut in cuts if not cut.blocks):
@@ -238,6 +241,18 @@ def _area(lines: Sequence[Line], right: int | None = None) -> str:
     last = max(columns) if right is None else right
     corners = f"{letters(min(columns))}{lines[0].number}", f"{letters(last)}{lines[-1].number}"
     return ":".join(dict.fromkeys(corners))
+
+
+def skipped_parts(account: Iterable[Entry]) -> tuple[Entry, ...]:
+    """Keep the entries about what is in no table, with their reasons but without any cell."""
+    outside = (entry for entry in account if entry.what in {"left out", "text"} and not entry.table)
+    reasons = (replace(entry, text=entry.text.partition(": ")[0]) for entry in outside if entry.text)
+    return tuple(dict.fromkeys(reasons))
+
+
+def named(entry: Entry) -> str:
+    """Say in one line where a skipped part is, and what."""
+    return f"{', '.join(filter(None, (entry.file, entry.sheet, entry.cells)))}: {entry.text}"
 
 
 def written(entries: Iterable[Entry]) -> list[str]:

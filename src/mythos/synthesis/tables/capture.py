@@ -13,9 +13,10 @@ import contextlib
 import json
 import re
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, astuple, replace
 from decimal import Decimal
+from functools import partial
 from importlib import import_module
 from itertools import starmap
 from pathlib import Path
@@ -25,12 +26,21 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
 from mythos.errors import DataError
 from mythos.synthesis.layout.addresses import write_rows
+from mythos.synthesis.tables.belonging import Belonging, is_wholly_hidden
 from mythos.synthesis.tables.capture_parts import Notes, copy_file, copy_tables, earlier_captures
 from mythos.synthesis.tables.columns import adds_up
 from mythos.synthesis.tables.conventions import PLAIN, needs_checking, settled
 from mythos.synthesis.tables.declared import layouts_beside
 from mythos.synthesis.tables.digests import UNREAD, Digests, digest_of, together, used
-from mythos.synthesis.tables.postgresql import read_postgresql
+from mythos.synthesis.tables.hidden_rows import (
+    IS_FOREIGN,
+    IS_HIDDEN,
+    KEYS,
+    HiddenRows,
+    keys_table,
+    unknown_owner,
+)
+from mythos.synthesis.tables.postgresql import Snapshot, fetch
 from mythos.synthesis.tables.sources import RawColumns, failure
 from mythos.synthesis.tables.staging import SPAN, StagedTable, files_of, stage
 from mythos.synthesis.tables.view import rows_of
@@ -54,7 +64,7 @@ from mythos.units import Digest
 if TYPE_CHECKING:
     import duckdb
 
-FORMAT: Final = "capture/20"
+FORMAT: Final = "capture/21"
 MEMORY: Final = "400MB"
 _MAX_COMPARED: Final = 20_000_000
 _MAX_CAPTION: Final = 1_000
@@ -66,19 +76,8 @@ _KINDS: Final[dict[ColumnType, str]] = {
     "text": "VARCHAR", "code": "VARCHAR", "date": "DATE", "timestamp": "TIMESTAMP", "integer": "BIGINT",
     "decimal": "DECIMAL(38,2)",
 }  # fmt: skip
-
-
-def fetch(view: View) -> dict[str, RawColumns]:
-    """Fetch the person's rows of the tables in a database. This is the only step that needs a network.
-
-    Raises:
-        DataError: a server does not answer, or a table cannot be read from it.
-    """
-    originals = {table.name: table for table in view.catalog.tables}
-    remote = [table.name for table in view.tables if table.format == "postgresql"]
-    return {
-        name: read_postgresql(originals[name], view.person.tenant, view.catalog.time_zone) for name in remote
-    }
+_Source = tuple[Digest, RawColumns | None]
+"""The digest of a table's source, and its rows if they come from a database."""
 
 
 def capture(view: View, cache: Path, fetched: Mapping[str, RawColumns] | None = None) -> Capture:
@@ -89,26 +88,42 @@ def capture(view: View, cache: Path, fetched: Mapping[str, RawColumns] | None = 
     Args:
         view: the person and their tables.
         cache: a private folder for captures, made when missing.
-        fetched: what `fetch` gave for this view. Default: it is fetched now.
+        fetched: rows from databases. A table that needs others is `pending`. Default: all are fetched now.
 
     Raises:
-        DataError: a file changed while it was read.
+        DataError: a file changed while it was read, or a database cannot be read.
     """
     private_folder(cache)
-    originals = {table.name: table for table in view.catalog.tables}
-    fetched = fetch(view) if fetched is None else fetched
-    root = view.catalog.root
-    with Digests(cache / "digests.json") as digests:
-        sources = {t.name: (t.file, digests.of(root, t, fetched.get(t.name))) for t in view.tables}
-    keys = {
-        table.name: _key(originals[table.name], table, view, sources[table.name][1]) for table in view.tables
-    }
+    belonging = Belonging(view.catalog, view.person)
+    if fetched is None:
+        with contextlib.closing(Snapshot(view)) as snapshot:
+            fetched = fetch(snapshot, belonging, [table.name for table in view.tables], {})
+
+    needs = {table.name: belonging.needed_for(table.name) for table in view.tables}
+    pending = frozenset(name for name, tables in needs.items() if _lacks_rows(tables, fetched))
+    present = [table for table in view.tables if table.name not in pending]
+    needed = {table.name: table for seen in present for table in needs[seen.name]}
+
+    with Digests(cache / "digests.json") as known:
+        digests = {
+            name: known.of(view.catalog.root, table, fetched.get(name)) for name, table in needed.items()
+        }
+
+    keys: dict[str, str] = {}
+    for seen in present:
+        ancestors = [
+            [_key(table, table, view, digests[table.name]), _foreign_digest(fetched.get(table.name))]
+            for table in belonging.ancestors(seen.name)
+        ]
+        keys[seen.name] = _key(needed[seen.name], seen, view, digests[seen.name], ancestors)
+
     digest = Digest.of(json.dumps([FORMAT, *keys.values()]).encode())
     path = cache / f"{digest.hex}.duckdb"
-    taken = Capture(digest, path, view.tables, sources)
+    sources = {table.name: (table.file, digests[table.name]) for table in present}
+    taken = Capture(digest, path, view.tables, sources, pending=pending)
     beside = path.with_suffix(UNREAD)
     if not path.exists() or not beside.exists():
-        _build(view, taken, keys, fetched)
+        _build(view, path, keys, {name: (digests[name], fetched.get(name)) for name in needed})
     used(path)
     drafted = tuple(one for one in view.catalog.unread if one.what == "column")
     stored: dict[str, Notes] = strict_json.loads(beside.read_bytes())["tables"]
@@ -121,11 +136,28 @@ def capture(view: View, cache: Path, fetched: Mapping[str, RawColumns] | None = 
     )
 
 
+def _lacks_rows(tables: Sequence[Table], fetched: Mapping[str, RawColumns]) -> bool:
+    """Whether a table and its ancestors need rows or keys from a database that were not fetched."""
+    parents = {key.table for table in tables for key in table.foreign_keys}
+    for table in tables:
+        if table.format != "postgresql":
+            continue
+        if table.name not in fetched:
+            return True
+        if table.tenant_column and table.name in parents and tables[0].name not in fetched[table.name].serves:
+            return True
+    return False
+
+
+def _foreign_digest(fetched: RawColumns | None) -> str:
+    return Digest.of(json.dumps(fetched and fetched.foreign).encode()).hex
+
+
 def _doubt(kind: DoubtKind, rows: str, columns: list[str], text: str) -> Doubt:
     return Doubt(kind, rows, tuple(columns), text)
 
 
-def _key(whole: Table, seen: Table, view: View, source: Digest) -> str:
+def _key(whole: Table, seen: Table, view: View, source: Digest, ancestors: Sequence[Any] = ()) -> str:
     """Digest a table's source and every rule for reading it. Equal keys mean equal cells and notes."""
     catalog = view.catalog
     tenants = {*catalog.tenants, *(person.tenant or "" for person in catalog.people)}
@@ -137,6 +169,9 @@ def _key(whole: Table, seen: Table, view: View, source: Digest) -> str:
         _layouts(whole, catalog.tables) if whole.layout else None,
         sorted(tenants) if whole.tenant_column else None,
         catalog.time_zone,
+        ancestors,
+        repr(whole.foreign_keys),
+        [whole.tenant_column, is_wholly_hidden(whole, catalog, view.person)],
     ]
     return Digest.of(json.dumps(named).encode()).hex
 
@@ -182,19 +217,17 @@ def _layouts(table: Table, tables: Sequence[Table]) -> str:
     )
 
 
-def _build(view: View, taken: Capture, keys: Mapping[str, str], fetched: Mapping[str, RawColumns]) -> None:
+def _build(view: View, file: Path, keys: Mapping[str, str], sources: Mapping[str, _Source]) -> None:
     import duckdb  # slow to import, and a cached capture needs none
 
     with contextlib.ExitStack() as stack:
         # Named after the capture, so that another question which finishes meanwhile does not prune it.
-        working = stack.enter_context(
-            tempfile.TemporaryDirectory(dir=taken.file.parent, prefix=taken.file.stem)
-        )
+        working = stack.enter_context(tempfile.TemporaryDirectory(dir=file.parent, prefix=file.stem))
         # Beside its final name: the first Landlock (before Linux 5.19) lets no file move to another folder.
         path = Path(f"{working}.partial")
         stack.callback(path.unlink, missing_ok=True)
 
-        earlier = earlier_captures(taken.file.parent, keys)
+        earlier = earlier_captures(file.parent, keys)
         notes = copy_file(earlier, path)
         with contextlib.closing(duckdb.connect(str(path))) as database:
             database.execute(f"SET memory_limit='{MEMORY}'; SET temp_directory='{working}/spill'")
@@ -202,32 +235,58 @@ def _build(view: View, taken: Capture, keys: Mapping[str, str], fetched: Mapping
             database.execute(f"SET TimeZone={literal(view.catalog.time_zone or 'UTC')}")
 
             copy_tables(database, earlier, notes)
+            belonging = Belonging(view.catalog, view.person)
+            hidden = HiddenRows(database, belonging, partial(_load_keys, database, view, sources))
             for seen in view.tables:
-                if seen.name not in notes:
-                    read = taken.sources[seen.name][1], fetched.get(seen.name)
-                    notes[seen.name] = _add_table(database, seen, view, read, keys[seen.name])
+                if seen.name in keys and seen.name not in notes:
+                    notes[seen.name] = _add_table(
+                        database, seen, view, sources[seen.name], hidden, keys[seen.name]
+                    )
             database.execute("CHECKPOINT")
 
-        write_private(
-            taken.file.with_suffix(UNREAD), json.dumps({"tables": notes}, ensure_ascii=False).encode()
-        )
+        write_private(file.with_suffix(UNREAD), json.dumps({"tables": notes}, ensure_ascii=False).encode())
         if path.stat().st_mode & 0o077:
             path.chmod(0o600)  # only if needed: a sandboxed process may not call chmod
-        path.replace(taken.file)
+        path.replace(file)
+
+
+def _load_keys(
+    database: duckdb.DuckDBPyConnection, view: View, sources: Mapping[str, _Source], table: Table
+) -> bool:
+    """Make the temporary table of a table's keys, and tell whether it has those of every row."""
+    digest, fetched = sources[table.name]
+    if fetched is not None and fetched.foreign is not None:
+        fetched = RawColumns(
+            [own + foreign for own, foreign in zip(fetched.columns, fetched.foreign, strict=True)]
+        )
+
+    keys = (key for child in view.catalog.tables for key in child.foreign_keys)
+    referenced = {key.references for key in keys if key.table == table.name}
+    builder = _Builder(database, table, view, (digest, fetched))
+    try:
+        builder.build_keys(
+            view.person, referenced, is_hidden=is_wholly_hidden(table, view.catalog, view.person)
+        )
+    except DataError as error:
+        raise error if error.code == CHANGED else unknown_owner(table) from None
+    finally:
+        builder.clear()
+    return not builder.staged.ragged
 
 
 def _add_table(
     database: duckdb.DuckDBPyConnection,
     seen: Table,
     view: View,
-    read: tuple[Digest, RawColumns | None],
+    read: _Source,
+    hidden: HiddenRows,
     key: str,
 ) -> Notes:
     """Read a table into the capture, or leave it empty there if it cannot be read. Return its notes."""
     whole = next(table for table in view.catalog.tables if table.name == seen.name)
     builder = _Builder(database, whole, view, read)
     try:
-        unread = builder.build(seen, view.person)
+        unread = builder.build(seen, view.person, hidden.condition(whole))
     except Exception as error:  # a table that cannot be read must cost only itself
         if getattr(error, "code", "") == CHANGED:
             raise
@@ -268,7 +327,7 @@ class _Builder:
         database: duckdb.DuckDBPyConnection,
         table: Table,
         view: View,
-        read: tuple[Digest, RawColumns | None],
+        read: _Source,
     ) -> None:
         self._database = database
         self._table = table
@@ -281,12 +340,17 @@ class _Builder:
         self._left: list[tuple[Column, str, str, str]] = []
         self._bracketed: dict[str, str] = {}
         self._deciding: set[str | None] = set()
+        self._skips_bad_cells = False
         self.staged, self.caption = StagedTable("raw"), ""
 
-    def build(self, seen: Table, person: Person) -> list[UnreadPart]:
+    def build(self, seen: Table, person: Person, has_visible_parents: str | None) -> list[UnreadPart]:
+        """Create the table with the person's rows, and return what could not be read of them."""
         run = self._database.execute
         open_names = {column.name for column in seen.columns}
         limits = [column for column, _ in rows_of(self._table, person)]
+        if has_visible_parents is not None:
+            limits += [key.column for key in self._table.foreign_keys]
+
         unread = self._load(person)
         if limits or len(open_names) < len(self._table.columns):  # a note may be somebody else's row
             unread = [replace(one, found="") for one in unread]
@@ -323,19 +387,10 @@ class _Builder:
         )
         run(f"CREATE TEMP VIEW typed AS SELECT mine.rid AS {ROW_ID}, {columns} FROM mine {' '.join(joins)}")
         kept = self._deduplicated()
-        conditions: list[str] = []
-        values: list[str] = []
-        for column, allowed in rows_of(self._table, person):
-            marks = ", ".join("?" for _ in allowed)
-            conditions.append(f"CAST({quote(column)} AS VARCHAR) IN ({marks})" if allowed else "false")
-            values += allowed
-        where = f" WHERE {' AND '.join(conditions)}" if conditions else ""
+        where = f" WHERE {self._is_allowed(person)} AND {has_visible_parents or 'true'}"
         shown = ", ".join(quote(column.name) for column in seen.columns)
-        order = f" ORDER BY {ROW_ID}" if joins or "QUALIFY" in kept else ""
-        run(
-            f"CREATE TABLE {quote(seen.name)} AS SELECT {ROW_ID}, {shown} FROM ({kept}){where}{order}",
-            values,
-        )
+        order = f" ORDER BY {ROW_ID}" if joins or has_visible_parents or "QUALIFY" in kept else ""
+        run(f"CREATE TABLE {quote(seen.name)} AS SELECT {ROW_ID}, {shown} FROM ({kept}){where}{order}")
         if self._table.format != "parquet":
             apart = deciding | {key.column for key in self._table.foreign_keys}
             for column in seen.columns:
@@ -347,6 +402,63 @@ class _Builder:
         self.staged.doubts += self._bracket_doubts(seen)
         self.clear()
         return unread
+
+    def _is_allowed(self, person: Person) -> str:
+        """Write the condition that a typed row is of the person's tenant, and within the person's limits."""
+        conditions = ["true"]
+        for column, allowed in rows_of(self._table, person):
+            listed = ", ".join(map(literal, allowed))
+            conditions.append(f"CAST({quote(column)} AS VARCHAR) IN ({listed})" if allowed else "false")
+        return " AND ".join(conditions)
+
+    def build_keys(self, person: Person, referenced: Collection[str], *, is_hidden: bool) -> None:
+        """Create the temporary table of all rows' keys, and mark the rows that its own rules hide."""
+        table = self._table
+        self._load(person)
+        of_tenant = self._of_tenant(person)
+
+        keys = {*referenced, *(key.column for key in table.foreign_keys)}
+        self._deciding = {*keys, *(column for column, _ in rows_of(table, person))}
+        rows = "SELECT * FROM typed"
+        if table.duplicates is not None and table.duplicates.by is not None:
+            self._deciding |= {*table.primary_key, table.duplicates.by}
+            self._type_columns(self._deciding)
+            rows = self._deduplicated()
+        else:
+            self._type_columns(self._deciding)
+
+        hides = "true" if is_hidden else f"NOT coalesce({self._is_allowed(person)}, false)"
+        self._database.execute(
+            f"CREATE TEMP TABLE {keys_table(table)} AS SELECT {hides} AS {IS_HIDDEN}, false AS {IS_FOREIGN}, "
+            f"{_as_texts(keys)} FROM ({rows})"
+        )
+
+        if table.tenant_column is not None:
+            self._skips_bad_cells = True  # another tenant's mistake must not close a table to this one
+            self._database.execute(
+                f"CREATE OR REPLACE TEMP VIEW mine AS SELECT * FROM raw WHERE ({of_tenant}) IS NOT TRUE"
+            )
+            self._type_columns(referenced)
+            self._database.execute(
+                f"INSERT INTO {keys_table(table)} BY NAME "
+                f"SELECT true AS {IS_HIDDEN}, true AS {IS_FOREIGN}, {_as_texts(referenced)} FROM typed"
+            )
+
+        if table.format == "parquet":
+            self._require_unchanged(digest_of(self._root, table))
+
+    def _type_columns(self, names: Collection[str | None]) -> None:
+        """Create the view `typed` with some columns of the rows in `mine`."""
+        joins: list[str] = []
+        columns = [
+            f"{self._typed(index, column, joins)} AS {quote(column.name)}"
+            for index, column in enumerate(self._table.columns)
+            if column.name in names
+        ]
+        self._database.execute(
+            f"CREATE OR REPLACE TEMP VIEW typed AS SELECT mine.rid AS {ROW_ID}, {', '.join(columns)} "
+            f"FROM mine {' '.join(joins)}"
+        )
 
     def _one_spelling(self, table: str, cell: str) -> None:
         """Normalise case variants to the most frequent spelling: `usa` becomes `USA`."""
@@ -391,16 +503,16 @@ class _Builder:
                 yield Doubt("brackets", listed, (column.name,), fold(first))
 
     def clear(self) -> None:
-        """Drop all intermediate data."""
+        """Drop all intermediate data, except the keys that `HiddenRows` keeps."""
         made = self._database.execute(
             "SELECT table_name, table_type FROM information_schema.tables WHERE table_catalog = 'temp' "
-            "ORDER BY table_type = 'VIEW' DESC, table_name = 'mine'"
+            f"AND NOT starts_with(table_name, '{KEYS}') ORDER BY table_type = 'VIEW' DESC, table_name = 'mine'"
         )
         for name, kind in made.fetchall():  # dependent views first
             self._database.execute(f"DROP {'VIEW' if kind == 'VIEW' else 'TABLE'} temp.{quote(name)}")
 
-    def _of_tenant(self, person: Person) -> None:
-        """Keep only the rows of the person's tenant, so that no error can quote another's."""
+    def _of_tenant(self, person: Person) -> str:
+        """Keep only the tenant's rows, so that no error quotes another's, and return that condition."""
         condition = "true"
         if self._table.tenant_column is not None:
             names = [column.name for column in self._table.columns]
@@ -411,6 +523,7 @@ class _Builder:
             own = ", ".join(literal(text) for (text,) in texts if fold(text) == person.tenant)
             condition = f"{cell} IN ({own})" if own else "false"
         self._database.execute(f"CREATE TEMP VIEW mine AS SELECT * FROM raw WHERE {condition}")
+        return condition
 
     def _load(self, person: Person) -> list[UnreadPart]:
         """Load the raw rows. Raise an error if a row that may be the person's does not fit the header."""
@@ -516,6 +629,8 @@ class _Builder:
         try:
             return read_cell(in_zone(text, self._zone) if column.type == "timestamp" else text, column)
         except DataError as error:
+            if self._skips_bad_cells:
+                return None
             folded, place = fold(text), (column, text.strip(), f"{name} = {literal(text)}")
             spared = column.is_figure and column.name not in self._deciding and len(self._left) < _MAX_UNREAD
             # In a formatted sheet, words among figures are marks or headings.
@@ -630,6 +745,10 @@ class _Builder:
 
     def _row(self, sql: str, values: Sequence[Any] = ()) -> Sequence[Any]:
         return next(iter(self._database.execute(sql, list(values)).fetchall()), ())
+
+
+def _as_texts(columns: Collection[str]) -> str:
+    return ", ".join(f"CAST({quote(name)} AS VARCHAR) AS {quote(name)}" for name in sorted(columns))
 
 
 def _column_type(column: Column, values: Sequence[Any]) -> tuple[str, list[str | None]]:

@@ -10,12 +10,20 @@ from importlib import import_module
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from mythos.synthesis.layout.sheets import HEAD, HUNDREDTHS, LABELS, THOUSANDS, SheetFormatting, letters
+from mythos.synthesis.layout.sheets import (
+    HEAD,
+    HOURS,
+    HUNDREDTHS,
+    LABELS,
+    THOUSANDS,
+    SheetFormatting,
+    letters,
+)
 from mythos.synthesis.tables.conventions import MONEY, UNITS_OF_SIGNS
 from mythos.synthesis.values import UNIT, fold
 
 _STYLES: Final = "xl/styles.xml"
-_BUILT_IN: Final = {"9": "0%", "10": "0.00%"}
+_BUILT_IN: Final = {"9": "0%", "10": "0.00%", "46": "[h]:mm:ss"}
 """Built-in formats (ECMA-376, 18.8.30). Currency formats vary by country, so workbooks spell them out."""
 _FORMAT: Final = re.compile(r'<numFmt(?=[^<>]*\snumFmtId="(\d+)")[^<>]*\sformatCode="([^"]{0,255})"')
 _STYLE: Final = re.compile(r'<xf\b(?:[^<>]*?\snumFmtId="(\d+)")?')
@@ -71,7 +79,7 @@ def looks_of_binary(data: bytes) -> dict[str, SheetFormatting]:
             figures: list[tuple[int, str]] = [
                 (row, signs[int(cell.xf_index)])
                 for row, cell in enumerate(cells, 1)
-                if cell.ctype == xlrd.XL_CELL_NUMBER
+                if cell.ctype == xlrd.XL_CELL_NUMBER or signs[int(cell.xf_index)] == HOURS
             ]
             runs = (list(run) for _, run in groupby(figures, lambda figure: figure[1]))
             look.signs[letters(at)] = [(run[0][0], *run[-1]) for run in runs]
@@ -80,6 +88,9 @@ def looks_of_binary(data: bytes) -> dict[str, SheetFormatting]:
 
 def _sign(code: str) -> str:
     positive = code.partition(";")[0]
+    if re.search(r"(?i)\[(?:h+|m+|s+)\]", positive):
+        return HOURS
+
     digits = _TEXT.sub("", positive)
     if "%" in digits:
         return HUNDREDTHS

@@ -28,7 +28,7 @@ from mythos.errors import DataError
 from mythos.synthesis.layout.addresses import row_ranges
 from mythos.synthesis.layout.outlines import PART_OF
 from mythos.synthesis.layout.sheets import HEAD
-from mythos.synthesis.tables.account import UntypedTable, survey, written
+from mythos.synthesis.tables.account import UntypedTable, skipped_parts, survey, written
 from mythos.synthesis.tables.capture import MEMORY
 from mythos.synthesis.tables.catalog import MAX_TABLES, NAME, parse_catalog, read_catalog
 from mythos.synthesis.tables.column_types import judge, one_mark
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     import duckdb
 
 PACKAGE: Final = "datapackage.json"
-FORMAT: Final = "draft/23"
+FORMAT: Final = "draft/24"
 _TABLES: Final[dict[str, Format]] = {
     ".csv": "csv", ".tsv": "csv", ".parquet": "parquet", ".xlsx": "xlsx", ".xlsm": "xlsx", ".xls": "xlsx",
 }  # fmt: skip
@@ -160,12 +160,18 @@ def draft(folder: Path, *, today: date, cache: Path | None = None) -> Catalog:
             return Catalog(
                 folder, today, tables, documents, everybody_sees_all=True,
                 unread=(*refused, *(UnreadPart(**entry) for entry in unread)),
+                skipped=tuple(Entry(**entry) for entry in cached["skipped"]),
             )  # fmt: skip
 
         spool = Spool(cache)
         tables, left, account = _tables(folder, digests, spool, parts)
         catalog = Catalog(folder, today, tables, documents, everybody_sees_all=True, unread=(*refused, *left))
-        cached = {"catalog": dump(replace(catalog, documents=())), "unread": [asdict(part) for part in left]}
+        catalog = replace(catalog, skipped=skipped_parts(account))
+        cached = {
+            "catalog": dump(replace(catalog, documents=())),
+            "unread": [asdict(part) for part in left],
+            "skipped": [asdict(entry) for entry in catalog.skipped],
+        }
         write_private(kept, json.dumps(cached, ensure_ascii=False).encode())
         parts.drop_unused()
 

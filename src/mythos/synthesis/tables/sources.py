@@ -71,9 +71,16 @@ HEAD: Final = 60
 
 @dataclass(frozen=True, slots=True)
 class RawColumns:
-    """The cell texts fetched from one database table, by column in the catalogue's order."""
+    """The cell texts fetched from one database table, by column in the catalogue's order.
+
+    Attributes:
+        foreign: rows of other tenants, which hold nothing but the keys that other tables refer to.
+        serves: the tables for which `foreign` has all the keys that decide about their rows.
+    """
 
     columns: list[list[str | None]]
+    foreign: list[list[str | None]] | None = None
+    serves: frozenset[str] = frozenset()
 
 
 class RowsBelowHeader:

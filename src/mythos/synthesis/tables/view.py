@@ -1,9 +1,9 @@
 """Computes a person's *view*: what they may see, decided before anything is read, planned or searched.
 
 Columns and documents that need roles the person lacks are not in the view. Rows are filtered when they are
-captured, by the person's tenant and by the values allowed in each limit column. `closed` holds the names that
-the person may know to exist but may not read. Only these lead to "not permitted"; anything else that is
-hidden gets the same answer as something that does not exist.
+captured: by the person's tenant, by the values allowed in each limit column, and by the rows that they belong
+to (`belonging`). `closed` holds the names that the person may know to exist but may not read. Only these lead
+to "not permitted"; anything else that is hidden gets the same answer as something that does not exist.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Literal
 
 from mythos.errors import InputError
+from mythos.synthesis.tables.belonging import Belonging
 from mythos.synthesis.terms import Catalog, Column, Document, Person, Table, View
 
 
@@ -25,12 +26,17 @@ def view_for(catalog: Catalog, person: str | None) -> View:
         person: an id of the catalogue; none is needed only where one person may see all.
 
     Raises:
-        InputError: the id is unknown, or is missing although the catalogue lists people.
+        InputError: the id is unknown, or is missing although the folder has a catalogue.
     """
     known = {listed.id: listed for listed in catalog.people}
     if catalog.everybody_sees_all and person is None:
         everybody = Person("everybody")
         return View(catalog, everybody, catalog.tables, catalog.documents, frozenset())
+    if not known and not catalog.everybody_sees_all:
+        raise InputError(
+            "the catalogue lists no people, so nobody may ask",
+            advice="Add `people: [{id: NAME}]` to catalog.yaml, and ask with --as NAME.",
+        )
     if person is None or person not in known:
         raise InputError(
             "nobody of that id is in the catalogue" if person else "the catalogue lists people: who asks?",
@@ -46,7 +52,12 @@ def _restricted_view(catalog: Catalog, person: Person) -> View:
     barred = {
         os.path.normpath(document.file) for document in catalog.documents if not _may_read(person, document)
     }
+    belonging = Belonging(catalog, person)
+    thinned = {_place(table) for table in catalog.tables if belonging.references(table)}
+
     for table in catalog.tables:
+        if table.totals and _place(table) in thinned:
+            continue  # the printed totals include rows that the person may not see
         if table.format == "document" and os.path.normpath(table.file) in barred:
             continue  # a forbidden document's tables are forbidden too
         open_columns = tuple(column for column in table.columns if column.roles <= person.roles)
@@ -64,6 +75,11 @@ def _restricted_view(catalog: Catalog, person: Person) -> View:
         if document not in documents and document.tenant in {None, person.tenant}
     }
     return View(catalog, person, tuple(tables), tuple(documents), frozenset(closed))
+
+
+def _place(table: Table) -> tuple[object, ...]:
+    """Return what a table has in common with the table of its totals."""
+    return table.file, table.sheet, table.block, table.layout and table.layout.range
 
 
 def permitted(view: View, decide: Callable[[Document, Literal["retrieve", "quote"]], bool] | None) -> View:
@@ -90,11 +106,7 @@ def _reduced(table: Table, columns: tuple[Column, ...]) -> Table:
 
 
 def _may_read(person: Person, document: Document) -> bool:
-    return (
-        document.tenant in {None, person.tenant}
-        and document.roles <= person.roles
-        and all(value in person.limits.get(name, (value,)) for name, value in document.limits.items())
-    )
+    return document.is_within_limits_of(person) and document.roles <= person.roles
 
 
 def rows_of(table: Table, person: Person) -> Iterable[tuple[str, tuple[str, ...]]]:

@@ -26,7 +26,7 @@ from typing import IO, Any, Final
 from mythos._base import child, strict_json
 from mythos.errors import DataError
 from mythos.synthesis.layout.pages import raised
-from mythos.synthesis.layout.sheets import HEAD, Range, Sheet, SheetFormatting
+from mythos.synthesis.layout.sheets import HEAD, Range, Sheet, SheetFormatting, cell_text
 from mythos.synthesis.tables.formats import Styles, looks_of_binary, observe, styles_of
 from mythos.synthesis.values import NO_VALUE
 
@@ -165,7 +165,7 @@ def main() -> None:
     with suppress(Exception):  # xlrd is stricter and may raise anything; the account notes the loss
         looks = {name: asdict(look) for name, look in looks_of_binary(data).items()}
     merged = {name: book.sheet(name).merged for name in rows}
-    json.dump([rows, merged, book.others, book.hidden, looks], sys.stdout, default=str)
+    json.dump([rows, merged, book.others, book.hidden, looks], sys.stdout, default=cell_text)
 
 
 def _spread(

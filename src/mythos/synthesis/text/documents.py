@@ -9,10 +9,14 @@ import contextlib
 import json
 import os
 import re
+from bisect import bisect
 from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
+from mythos._base import strict_json
 from mythos._base.files import write_private
 from mythos.errors import DataError
 from mythos.synthesis.tables.sources import bounded_bytes, read_document
@@ -20,7 +24,7 @@ from mythos.synthesis.terms import Document, Passage, language_of
 from mythos.units import Digest
 
 MAX_TEXT: Final = 16 << 20
-FORMAT: Final = "text/8"
+FORMAT: Final = "text/9"
 """The version of the cached texts. Raise it when the extraction changes."""
 LONGEST: Final = 700
 """The usual limit of a passage in characters. A longer paragraph is cut at the end of a sentence."""
@@ -35,8 +39,21 @@ _FARTHEST: Final = 2 * LONGEST
 _SENTENCE: Final = re.compile(rf"{_STOP.pattern}|\n")
 
 
-def text_of(root: Path, document: Document, kept: Path | None = None, whose: str = "") -> str:
-    """The text of a document of a catalogue.
+@dataclass(frozen=True, slots=True)
+class Extracted:
+    """A document's text and, of a PDF, the byte at which each page begins, with the page's number."""
+
+    text: str
+    page_starts: list[tuple[int, int]]
+
+    def page_at(self, offset: int) -> dict[str, int]:
+        """Give the entry `page` for the source of a quote that begins at this byte; none without pages."""
+        before = bisect(self.page_starts, offset, key=lambda start: start[0])
+        return {"page": self.page_starts[before - 1][1]} if before else {}
+
+
+def extract(root: Path, document: Document, kept: Path | None = None, whose: str = "") -> Extracted:
+    """Read the text of a document of a catalogue.
 
     Args:
         root: the catalogue's folder.
@@ -52,22 +69,30 @@ def text_of(root: Path, document: Document, kept: Path | None = None, whose: str
     named = [FORMAT, whose, path.suffix.lower(), Digest.of(data).hex]
     place = None if kept is None else kept / f"{Digest.of(json.dumps(named).encode()).hex}.text"
     if place is not None:
-        with contextlib.suppress(OSError, UnicodeDecodeError):
-            text = place.read_bytes().decode()
+        with contextlib.suppress(OSError, ValueError):
+            page_starts, _, text = place.read_bytes().decode().partition("\n")
             os.utime(place)
-            return text
-    text = _read(data, document)
+            return Extracted(text, [(offset, page) for offset, page in strict_json.loads(page_starts)])
+
+    extracted = _read(data, document)
     if place is not None:
-        write_private(place, text.encode())
-    return text
+        write_private(place, f"{json.dumps(extracted.page_starts)}\n{extracted.text}".encode())
+    return extracted
 
 
-def _read(data: bytes, document: Document) -> str:
-    text = "\n".join(read_document(data, document.file).lines)
-    if len(text) > MAX_TEXT:
+def _read(data: bytes, document: Document) -> Extracted:
+    reading = read_document(data, document.file)
+    if sum(len(line) + 1 for line in reading.lines) - 1 > MAX_TEXT:
         raise DataError(f"{document.file} has too much text", expected=f"at most {MAX_TEXT} characters")
-    # Non-breaking and wide spaces become ordinary spaces.
-    return "".join(c if c in "\n\t" or c.isprintable() else " " * (c in _SPACES) for c in text)
+
+    lines = list(map(_printable, reading.lines))
+    offsets = list(accumulate((len(line.encode()) + 1 for line in lines), initial=0))
+    return Extracted("\n".join(lines), [(offsets[line], page) for line, page in reading.page_starts])
+
+
+def _printable(line: str) -> str:
+    """Drop control characters. Non-breaking and wide spaces become ordinary spaces."""
+    return "".join(c if c in "\n\t" or c.isprintable() else " " * (c in _SPACES) for c in line)
 
 
 def passages(document: Document, text: str) -> Iterator[Passage]:

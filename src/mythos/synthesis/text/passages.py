@@ -84,7 +84,8 @@ class Passages:
             raise DataError(f"{document.file} may not be quoted", code="not_permitted")
         start = passage.start + len(passage.text[:at].encode())
         span = [start, start + len(text.encode())]
-        whole = kept_text(self._view, self._cache, document)
+        extracted = kept_text(self._view, self._cache, document)
+        whole = extracted.text
         data = whole.encode()
         if Digest.of(data) != passage.document or data[span[0] : span[1]] != text.encode():
             raise DataError(f"{document.file} changed while it was read", advice="Ask again.", code="recheck")
@@ -93,10 +94,13 @@ class Passages:
         first = _with_header(whole, first)
         text, start = whole[first:last], len(whole[:first].encode())
         span = [start, start + len(text.encode())]
-        return VerifiedQuote(
-            text,
-            {"file": passage.file, "capture": str(passage.document), "span": span, "title": passage.title},
-        )
+        source = {
+            "file": passage.file,
+            "capture": str(passage.document),
+            "span": span,
+            "title": passage.title,
+        }
+        return VerifiedQuote(text, source | extracted.page_at(start))
 
 
 def _with_header(text: str, start: int) -> int:

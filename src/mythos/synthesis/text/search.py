@@ -23,7 +23,7 @@ from mythos._base.files import private_folder, write_private
 from mythos.errors import DataError
 from mythos.synthesis.tables.digests import prune, used
 from mythos.synthesis.terms import Document, Hit, Passage, UnreadPart, View
-from mythos.synthesis.text.documents import passages, text_of
+from mythos.synthesis.text.documents import Extracted, extract, passages
 from mythos.synthesis.values import fold
 from mythos.units import Digest
 
@@ -207,11 +207,10 @@ class Index:
         return Query.boolean_query([(Occur.Should, field) for field in fields])
 
 
-def kept_text(view: View, cache: Path, document: Document) -> str:
+def kept_text(view: View, cache: Path, document: Document) -> Extracted:
     """A document's text; the same bytes are parsed once for each person."""
-    return text_of(
-        view.catalog.root, document, private_folder(private_folder(cache) / "texts"), view.person.id
-    )
+    folder = private_folder(private_folder(cache) / "texts")
+    return extract(view.catalog.root, document, folder, view.person.id)
 
 
 def read_documents(
@@ -223,7 +222,7 @@ def read_documents(
     kept = private_folder(private_folder(cache) / "texts")
     for document in filter(may_retrieve, view.documents):
         try:
-            texts.append((document, kept_text(view, cache, document)))
+            texts.append((document, kept_text(view, cache, document).text))
         except DataError as error:
             unread.append(UnreadPart("file", document.file, why=error.message))
     prune(kept, ".text", MAX_TEXTS)

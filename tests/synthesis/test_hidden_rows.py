@@ -1,0 +1,202 @@
+"""A row that belongs to a hidden row is hidden, every other row stays, and an answer states its limit."""
+
+import json
+import random
+from datetime import date
+from pathlib import Path
+
+import pytest
+
+pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
+import duckdb
+from tests.synthesis.asked import answer
+
+from mythos.errors import InputError
+from mythos.synthesis.agents.sheets import open_sheets
+from mythos.synthesis.tables.capture import capture
+from mythos.synthesis.tables.catalog import parse_catalog
+from mythos.synthesis.tables.view import view_for
+
+PEOPLE = [
+    {"id": "all", "tenant": "a"},
+    {"id": "east", "tenant": "a", "limits": {"region": ["E"]}},
+    {"id": "other", "tenant": "b", "limits": {"region": ["E", "W"]}},
+    {"id": "outsider"},
+]
+SHOP = """
+people: [{id: east, limits: {region: [East]}}, {id: boss}]
+cells_to_model: yes
+tables:
+- name: orders
+  file: orders.csv
+  primary_key: [id]
+  limit_columns: {region: region}
+  columns: [{name: id, type: integer}, {name: region, type: code}]
+- name: lines
+  file: lines.csv
+  foreign_keys: [{column: order_id, references: orders.id}]
+  columns: [{name: order_id, type: code}, {name: amount, type: integer}]
+"""
+
+
+def view_of(folder, text, person, **files):
+    for name, content in files.items():
+        (folder / f"{name}.csv").write_text(content, encoding="utf-8")
+    return view_for(parse_catalog(text, folder, today=date(2025, 1, 1)), person)
+
+
+def cells_of(taken, table, column):
+    with duckdb.connect(str(taken.file), read_only=True) as database:
+        return [cell for (cell,) in database.execute(f'SELECT "{column}" FROM "{table}"').fetchall()]
+
+
+def generated(draw):
+    """Make tables whose keys form chains, diamonds and cycles, with blank keys and keys that match no row."""
+    names = [f"t{number}" for number in range(4)]
+    tables = []
+    rows = {}
+    for name in names:
+        parents = draw.choices(names, k=draw.choice([0, 1, 1, 2]))
+        columns = [{"name": column, "type": "code"} for column in ("tenant", "region")]
+        columns += [{"name": key, "type": draw.choice(["code", "integer"])} for key in ("id", "k0", "k1")]
+        table = {"name": name, "file": f"{name}.csv", "primary_key": ["id"], "columns": columns}
+        table["foreign_keys"] = [
+            {"column": f"k{at}", "references": f"{p}.id"} for at, p in enumerate(parents)
+        ]
+        if draw.random() < 0.35:
+            table["tenant_column"] = "tenant"
+        if name == "t0" or draw.random() < 0.2:
+            table["limit_columns"] = {"region": "region"}
+        tables.append(table)
+
+        keys = ["", "", "", "99", *map(str, range(1, 9))]
+        rows[name] = [
+            {"tenant": draw.choice("aaaab"), "region": draw.choice([*"EEEEW", ""]), "id": str(number)}
+            | {"k0": draw.choice(keys), "k1": draw.choice(keys)}
+            for number in range(1, 9)
+        ]
+    return tables, rows
+
+
+def hidden_from(person, tables, rows):
+    def is_hidden(table, row):
+        regions = person.get("limits", {}).get("region")
+        if "tenant_column" in table and row["tenant"] != person.get("tenant"):
+            return True
+        if "limit_columns" in table and regions is not None and row["region"] not in regions:
+            return True
+        return any((key["references"][:2], row[key["column"]]) in hidden for key in table["foreign_keys"])
+
+    hidden = set()
+    while True:
+        now = {(t["name"], row["id"]) for t in tables for row in rows[t["name"]] if is_hidden(t, row)}
+        if now == hidden:
+            return hidden
+        hidden = now
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.soak) for seed in range(40)],
+)
+def test_generated_catalogues_show_exactly_the_rows_without_a_hidden_parent(tmp_path, seed):
+    tables, rows = generated(random.Random(seed))
+    files = {
+        name: "\n".join(",".join(line) for line in [own[0], *(row.values() for row in own)])
+        for name, own in rows.items()
+    }
+    for person in PEOPLE:
+        view = view_of(tmp_path, json.dumps({"people": PEOPLE, "tables": tables}), person["id"], **files)
+        taken = capture(view, tmp_path / "cache")
+        hidden = hidden_from(person, tables, rows)
+
+        assert not taken.unread
+        for table in view.tables:
+            expected = [row["id"] for row in rows[table.name] if (table.name, row["id"]) not in hidden]
+            assert list(map(str, cells_of(taken, table.name, "id"))) == expected
+
+
+@pytest.fixture
+def shop(tmp_path):
+    (tmp_path / "orders.csv").write_text("id,region\n1,East\n2,West\n")
+    (tmp_path / "lines.csv").write_text("order_id,amount\n1,100\n002,700\n,30\n3,4\n")
+    return tmp_path
+
+
+@pytest.mark.slow
+def test_an_answer_states_the_limit_that_reaches_its_table(shop):
+    limited = answer("total amount", view_of(shop, SHOP, "east"), cache=shop / "cache")
+    assert limited["parts"][-1]["shown"] == "134"
+    assert limited["read_as"].endswith("(limited to the rows of region: East)")
+
+    whole = answer("total amount", view_of(shop, SHOP, "boss"), cache=shop / "cache")
+    assert whole["parts"][-1]["shown"] == "834"
+    assert "limit" not in whole
+
+
+def test_a_change_of_the_parent_alone_changes_the_rows(shop):
+    capture(view_of(shop, SHOP, "east"), shop / "cache")
+    view = view_of(shop, SHOP, "east", orders="id,region\n1,West\n2,East\n")
+    assert cells_of(capture(view, shop / "cache"), "lines", "amount") == [700, 30, 4]
+
+
+def test_rows_are_closed_while_their_parent_cannot_be_read(shop):
+    taken = capture(view_of(shop, SHOP, "east", orders="id,region\n1,East\n2,West,CANARY\n"), shop / "cache")
+    assert cells_of(taken, "lines", "amount") == []
+    assert "unknown who may see" in next(part.why for part in taken.unread if part.table == "lines")
+
+
+def test_a_key_that_the_person_may_not_read_still_hides_rows(shop):
+    closed = SHOP.replace("{name: order_id, type: code}", "{name: order_id, type: code, roles: [clerk]}")
+    assert cells_of(capture(view_of(shop, closed, "east"), shop / "cache"), "lines", "amount") == [100, 30, 4]
+
+
+def test_tenants_may_number_their_rows_alike(shop):
+    catalog = """
+people: [{id: p, tenant: a}]
+tables:
+- {name: orders, file: orders.csv, tenant_column: tenant, columns: [{name: id, type: integer}, {name: tenant}]}
+- name: lines
+  file: lines.csv
+  tenant_column: tenant
+  foreign_keys: [{column: id, references: orders.id}]
+  columns: [{name: id, type: integer}, {name: tenant}]
+- name: notes
+  file: lines.csv
+  foreign_keys: [{column: id, references: orders.id}]
+  columns: [{name: id, type: integer}]
+"""
+    files = {"orders": "id,tenant\n1,a\n1,b\n2,b\n3,a\nbad,b\n", "lines": "id,tenant\n1,a\n2,a\n3,a\n"}
+    taken = capture(view_of(shop, catalog, "p", **files), shop / "cache")
+    assert cells_of(taken, "lines", "id") == [1, 3]
+    assert cells_of(taken, "notes", "id") == [3]  # order 1 may be the other tenant's
+
+
+def test_a_key_of_several_columns_is_compared_as_one(shop):
+    catalog = SHOP.replace("primary_key: [id]", "primary_key: [id, region]").replace(
+        "references: orders.id}]", "references: orders.id}, {column: amount, references: orders.region}]"
+    )
+    catalog = catalog.replace("{name: amount, type: integer}", "{name: amount, type: code}")
+    files = {"orders": "id,region\n1,East\n1,West\n", "lines": "order_id,amount\n1,East\n1,West\n"}
+    assert cells_of(capture(view_of(shop, catalog, "east", **files), shop / "c"), "lines", "amount") == [
+        "East"
+    ]
+
+
+def test_neither_totals_nor_a_grid_show_the_hidden_rows_of_a_layout(shop):
+    catalog = SHOP.replace(
+        "columns: [{name: order_id, type: code}, {name: amount, type: integer}]",
+        "layout: {headings: 'A1:B1', range: 'A2:B4', labels: A, totals: {4: 2-3}}\n"
+        "  columns: [{name: order_id, type: code, from: A}, {name: amount, type: integer, from: B}]",
+    )
+    lines = "order_id,amount\n1,100\n2,700\nTotal,800\n"
+    assert open_sheets(view_of(shop, catalog, "boss", lines=lines), None, "lines.csv") == [None]
+
+    view = view_of(shop, catalog, "east")
+    assert [table.name for table in view.tables] == ["orders", "lines"]
+    assert open_sheets(view, None, "lines.csv") == []
+
+
+def test_a_catalogue_without_people_says_so():
+    with pytest.raises(InputError, match=r"lists no people.*Add `people"):
+        view_of(Path(), "tables: []", None)
