@@ -5,7 +5,7 @@
 Each folder in FOLDER holds `data/` with a catalogue, `questions.jsonl` (question, right answer, the SQL that computes it) and
 `model.jsonl`, what a capable language model replied in one pass. Those replies go through the same loop as any
 model's: an endpoint that knows one reply for each question. Then the right replies are broken on purpose, and what
-is let through unnoticed is counted. The right SQL itself shows what the way from a query to an answer can carry.
+is let through unnoticed is counted, also after each query is split into two steps in three ways. The right SQL itself shows what the way from a query to an answer can carry.
 `asking_steps.jsonl` has ten questions of several steps and sources to the made-up group of the tests, with what is
 right (worked out in Python from its records) and a capable model's replies, written from the requests alone. Four rows
 of CSV are asked ten plain questions without a catalogue or a model. With `--model` the questions of the folders are
@@ -25,6 +25,7 @@ import sys
 import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from datetime import date
 from pathlib import Path
 from typing import Any
@@ -37,6 +38,7 @@ from tests.synthesis.group import records
 
 from mythos.errors import MythosError
 from mythos.synthesis.ask import Asker
+from mythos.synthesis.gate import qualified
 from mythos.synthesis.output.steps import run, written
 from mythos.synthesis.readers.endpoint import endpoint
 from mythos.synthesis.sql.checks import Checks
@@ -288,19 +290,80 @@ BREAKS = {
 }
 
 
+def result_first(tree: exp.Query) -> tuple[exp.Query, exp.Query] | None:
+    """The whole query is the first step, and the second shows its result."""
+    return tree, exp.select("*").from_("first_step")
+
+
+def rows_first(tree: exp.Query) -> tuple[exp.Query, exp.Query] | None:
+    """The first step joins and selects the rows, and the second computes with them."""
+    if not isinstance(tree, exp.Select) or tree.ctes or not tree.args.get("from_"):
+        return None
+
+    first = exp.Select(**{key: tree.args.pop(key, None) for key in ("from_", "joins", "where")})
+    if any(node is not tree for node in tree.find_all(exp.Select)):
+        return None
+
+    names: dict[tuple[str, str], str] = {}
+    for column in [column for column in tree.find_all(exp.Column) if column.table]:
+        place = (column.table, column.name)
+        if place not in names:
+            names[place] = column.name + "_" * sum(name == column.name for _, name in names)
+            first = first.select(exp.alias_(column.copy(), names[place], quoted=True))
+        column.replace(exp.column(names[place], "first_step", quoted=True))
+    return first if names else first.select("*"), tree.from_("first_step")
+
+
+def table_first(tree: exp.Query) -> tuple[exp.Query, exp.Query] | None:
+    """The first step is one of the tables, with a DISTINCT that keeps it from being merged into the second."""
+    table = next(iter(tree.find_all(exp.Table)), None)
+    if table is None or tree.ctes:
+        return None
+
+    first = exp.select("*").distinct().from_(exp.Table(this=table.this.copy()))
+    table.set("this", exp.to_identifier("first_step"))
+    return first, tree
+
+
+SPLITS = {"result first": result_first, "rows first": rows_first, "one table first": table_first}
+
+
+def is_noticed(tree: exp.Query, question: str, checks: Checks) -> bool:
+    findings = checks.of(tree.copy(), question)
+    return bool(findings.faults or findings.doubts or findings.hints)
+
+
+def in_two_steps(tree: exp.Query, question: str, view: View, checks: Checks) -> Iterator[tuple[str, bool]]:
+    """Split a query in each way that fits it, and tell whether the checks then notice something."""
+    for name, split in SPLITS.items():
+        with suppress(MythosError):
+            if (steps := split(qualified(tree, view.tables))) is not None:
+                first, second = (parsed(step.sql("duckdb"), view.catalog.today) for step in steps)
+                yield name, is_noticed(second.with_("first_step", as_=first), question, checks)
+
+
 def broken(view: View, cells: QuerySandbox, right: Sequence[tuple[str, str]]) -> Counter[tuple[str, str]]:
     """Right queries broken on purpose: what is noticed, by a fault, a doubt, a hint or an empty result."""
     checks, found = Checks(view.tables, cells), Counter[tuple[str, str]]()
     for question, sql in right:
         tree = parsed(sql, view.catalog.today)
         good = [row.values for row in compute(tree, cells).rows]
+        if not is_noticed(tree, question, checks):
+            for split, alarms in in_two_steps(tree, question, view, checks):
+                found[split, "right"] += 1
+                found[split, "false alarm"] += alarms
+
         for name, breaks in BREAKS.items():
             bad = breaks(tree, random.Random(question), view.tables)
             if bad is None:
                 continue
-            told = checks.of(bad.copy(), question)
-            noticed = bool(told.faults or told.doubts or told.hints)
-            if not noticed:
+
+            noticed = is_noticed(bad, question, checks)
+            if noticed:
+                for split, is_still_noticed in in_two_steps(bad, question, view, checks):
+                    found[split, "in one step"] += 1
+                    found[split, "in two steps"] += is_still_noticed
+            else:
                 try:
                     rows = [row.values for row in compute(bad, cells).rows]
                 except MythosError:
@@ -430,6 +493,22 @@ def shares(outcomes: Counter[str]) -> str:
     return " / ".join(f"{one} of {of} ({one / of:.0%})" if of else "–" for one, of in parts)
 
 
+def print_breaks(breaks: Counter[tuple[str, str]]) -> None:
+    through = sum(breaks[name, "let through"] for name in BREAKS)
+    count = through + sum(breaks[name, "noticed"] for name in BREAKS)
+    share = f"{through} of {count} ({through / max(count, 1):.0%})"
+    print(f"| right queries broken on purpose: let through unnoticed | {share} |")
+    for name in BREAKS:
+        print(
+            f"| – {name} | {breaks[name, 'let through']} of {breaks[name, 'let through'] + breaks[name, 'noticed']} |"
+        )
+
+    for name in SPLITS:
+        still = f"{breaks[name, 'in two steps']} of {breaks[name, 'in one step']}"
+        alarms = f"{breaks[name, 'false alarm']} of {breaks[name, 'right']}"
+        print(f"| in two steps, {name}: still noticed / right queries newly doubted | {still} / {alarms} |")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -505,14 +584,7 @@ def main() -> int:
         print(
             f"| – with a warning: right / wrong | {outcomes['right, warned']} / {outcomes['wrong, warned']} |"
         )
-    through, count = sum(n for (_, how), n in breaks.items() if how == "let through"), breaks.total()
-    print(
-        f"| right queries broken on purpose: let through unnoticed | {through} of {count} ({through / max(count, 1):.0%}) |"
-    )
-    for name in BREAKS:
-        print(
-            f"| – {name} | {breaks[name, 'let through']} of {breaks[name, 'let through'] + breaks[name, 'noticed']} |"
-        )
+    print_breaks(breaks)
     differing = " / ".join(f"{twice[f'{kind} differs']} of {twice[kind]}" for kind in ("wrong", "right"))
     print(f"| a right second reading differs from a wrong first / from a right one | {differing} |")
     print(f"| the right SQL through gate, cell, binding and rendering | {sql['right']} of {sql['all']} |")

@@ -20,6 +20,7 @@ from mythos.synthesis.sql.trees import (
     definition,
     group_keys,
     inputs,
+    is_hundred,
     is_join,
     origin,
     resolve,
@@ -363,7 +364,15 @@ class Readings(Phrases):
         """Describe an expression, or give its alias if an earlier step computed it."""
         earlier = defined(one)
         name = "" if earlier is None else self._name(earlier)
-        return f"“{name}”" if name else super().of(one)
+        if not name or earlier is None:
+            return super().of(one)
+
+        # Two steps may give their columns one name, as nine months and six months of one figure.
+        beside = (one.parent_select or one).find_all(exp.Column)
+        is_ambiguous = any(other.name == one.name and other.table != one.table for other in beside)
+        if is_ambiguous and earlier.parent_select is not None:
+            return self._either("“{0}” of {1}", "{1}の“{0}”").format(name, self._step(earlier.parent_select))
+        return f"“{name}”"
 
     def _name(self, output: exp.Expr) -> str:
         is_computed = not isinstance(origin(output.unalias()), exp.Column)
@@ -382,11 +391,6 @@ class Readings(Phrases):
     def _counted(self, count: exp.Expr) -> str:
         counted = super()._counted(count)
         return re.sub(r"\Astep \d+\Z", r"rows of \g<0>", counted)
-
-
-def is_hundred(one: exp.Expr) -> bool:
-    """Whether this is the literal 100, which turns a share into a percentage."""
-    return isinstance(one, exp.Literal) and one.is_number and float(one.name) == 100
 
 
 def _which_row(column: exp.Column) -> str:

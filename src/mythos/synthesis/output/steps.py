@@ -21,11 +21,11 @@ from mythos.errors import DataError
 from mythos.synthesis.gate import parse
 from mythos.synthesis.output.answers import Answer
 from mythos.synthesis.output.phrases import Readings
-from mythos.synthesis.output.writing import MAX_SHOWN, write
+from mythos.synthesis.output.writing import MAX_SHOWN, cell_facts, write
 from mythos.synthesis.sql.computed import MAX_TIED, TracedResult, compute, parsed, tied
 from mythos.synthesis.sql.rewrites import rewrite
 from mythos.synthesis.sql.sandbox import QuerySandbox
-from mythos.synthesis.terms import Language, Step, Value, View
+from mythos.synthesis.terms import Language, Step, Table, Value, View
 from mythos.synthesis.text.passages import VerifiedQuote
 from mythos.synthesis.values import fold
 
@@ -119,7 +119,7 @@ def run(
         cells.load(parse(step.sql) for step in steps)
 
     for step in steps:
-        own = _filled(parsed(step.sql, today), results)
+        own = _filled(parsed(step.sql, today), results, cells.capture.tables)
         tree = _with_steps(own, trees)
         rewrite(tree, cells)
         trees[step.name] = own
@@ -154,19 +154,27 @@ def fill(text: str, results: Mapping[str, TracedResult]) -> str:
 
 
 def _cell(match: re.Match[str], results: Mapping[str, TracedResult]) -> Value:
+    result, at = _column(match, results)
+    return result.rows[0].values[at]
+
+
+def _column(match: re.Match[str], results: Mapping[str, TracedResult]) -> tuple[TracedResult, int]:
     result = results.get(match[1])
     names = [] if result is None else [name.lower() for name in result.columns]
     if result is None or match[2].lower() not in names or not result.rows:
         raise DataError(f"{match[0]} is no cell of an earlier step", code="reply")
-    return result.rows[0].values[names.index(match[2].lower())]
+    return result, names.index(match[2].lower())
 
 
-def _filled(tree: exp.Query, results: Mapping[str, TracedResult]) -> exp.Query:
+def _filled(tree: exp.Query, results: Mapping[str, TracedResult], tables: Sequence[Table]) -> exp.Query:
     for text in [one for one in tree.find_all(exp.Literal) if "{{" in one.name]:
         match = _PLACEHOLDER.fullmatch(text.name)
         value = fill(text.name, results) if match is None else _cell(match, results)
         cell = exp.Literal(this=str(value), is_string=not isinstance(value, int | Decimal))
         cell.meta["placeholder"] = text.name
+        if match is not None and not cell.is_string:
+            result, at = _column(match, results)
+            cell.meta.update(cell_facts(result.outputs[at].unalias(), tables))
         text.replace(exp.null() if value is None else cell if cell.is_string else exp.paren(cell))
     return tree
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, Final
@@ -16,16 +16,14 @@ from mythos.synthesis.output.answers import Answer, quotient, rendered
 from mythos.synthesis.output.answers import Row as Labelled
 from mythos.synthesis.output.labels import bucket_label
 from mythos.synthesis.output.names import checked_name
-from mythos.synthesis.output.phrases import Phrases, is_hundred
-from mythos.synthesis.scales import are_alike, is_scaled
+from mythos.synthesis.output.phrases import Phrases
 from mythos.synthesis.sql.computed import Row, TracedResult
-from mythos.synthesis.sql.trees import Tables, column_of, inputs, is_mixed, origin, resolve
-from mythos.synthesis.sql.units import rescales
+from mythos.synthesis.sql.quantities import shown_column, unit_of
+from mythos.synthesis.sql.trees import column_of, inputs, is_mixed, origin, origins, resolve
 from mythos.synthesis.tables.columns import spoken
-from mythos.synthesis.terms import Column, Language, Table, Value
+from mythos.synthesis.terms import Language, Table, Value
 
 MAX_SHOWN: Final = 200
-_MONEY: Final = frozenset("JPY USD EUR GBP CNY 円 千円 百万円 ドル $ € ¥ £".split())
 _INEXACT: Final = (
     exp.Div,
     exp.Avg,
@@ -48,15 +46,12 @@ _PLAIN: Final = re.compile(
 
 def write(answer: Answer, result: TracedResult, tables: Sequence[Table], question: str = "") -> None:
     """Add a result to an answer as a table. If `question` is given, the model's column names are used."""
-    outputs = result.tree.selects
-    if result.tree.is_star:
-        outputs = result.tree.select(*map(exp.column, result.columns), append=False).selects
     by_name = {table.name.lower(): table for table in tables}
     columns = [
         OutputColumn(
             output.unalias(), tables, answer.language, question and checked_name(output, question, by_name)
         )
-        for output in outputs
+        for output in result.outputs
     ]
     complete = result.complete and len(result.rows) <= MAX_SHOWN
     with answer.table([(column.title, column.is_number) for column in columns], complete=complete):
@@ -105,61 +100,20 @@ def provenance(row: Row, at: int, text: str) -> dict[str, Any]:
     return source
 
 
-def _column(node: exp.Expr, tables: Tables) -> Column | None:
-    """The catalogue column whose values an expression shows unchanged."""
-    node = origin(node)
-    if isinstance(
-        node, exp.Paren | exp.Cast | exp.Min | exp.Max | exp.AnyValue | exp.Trim | exp.ArgMax | exp.ArgMin
-    ):
-        return _column(node.this, tables)
-    return column_of(node, tables)
-
-
-def _unit(node: exp.Expr, tables: Tables) -> str | None:
-    """The unit of a computed number, if it is certain."""
-    node = origin(node)
-    if column := _column(node, tables):
-        return column.unit
-    if isinstance(node, exp.Count | exp.CountIf | exp.Predicate | exp.Corr | exp.Variance | exp.IntDiv):
-        return None
-    if isinstance(node, exp.Div):
-        over, under = _unit(node.this, tables), _unit(node.expression, tables)
-        if any(map(is_hundred, node.this.find_all(exp.Literal))):
-            sides = node.this.iter_expressions() if isinstance(node.this, exp.Mul) else [node.this]
-            parts = [_unit(side, tables) for side in sides if not is_hundred(side)]
-            is_share = over == under or parts == [under] or (len(parts) == 1 and _common([*parts, under]))
-            return "%" if is_share else None
-        converts = (
-            node.expression.find(exp.Column, exp.Star) is None
-        )  # milliseconds / 1000 are not milliseconds
-        return over if under is None and not converts else None
-    if isinstance(node, exp.Filter | exp.Window):
-        return _unit(node.this, tables)
-    units = {unit for part in node.iter_expressions() if (unit := _unit(part, tables))}
-    if isinstance(node, exp.Mul):
-        if not units and _is_percent(node):
-            return "%"
-        if any(map(is_scaled, units)) and (len(units) > 1 or rescales(node)):
-            return None
-        if units & _MONEY or node.this.is_number or node.expression.is_number:
-            units &= _MONEY
-    return _common(units)
-
-
-def _common(units: Collection[str | None]) -> str | None:
-    """The fullest spelling of units that are all alike, such as `million` and `million USD`."""
-    fullest = max(sorted(filter(None, units)), key=len, default="")
-    return fullest if fullest and all(unit and are_alike(unit, fullest) for unit in units) else None
-
-
 def _exact(value: Value) -> str | None:
     """A value as the database has it."""
     return format(value, "f") if isinstance(value, Decimal) else None if value is None else str(value)
 
 
-def _is_percent(one: exp.Mul) -> bool:
-    sides = (one.this, one.expression)
-    return any(map(is_hundred, sides)) and one.find(exp.Div, exp.Avg) is not None
+def _is_inexact(value: exp.Expr) -> bool:
+    """Whether a value is a quotient or the like, or is computed from one in any earlier step."""
+    for part in (part for own in origins(value) for part in own.walk()):
+        is_earlier = isinstance(part, exp.Column) and origin(part) is not part
+        if isinstance(part, _INEXACT) or (is_earlier and _is_inexact(part)):
+            return True
+        if isinstance(part, exp.Literal) and part.meta.get("is_inexact"):
+            return True
+    return False
 
 
 class OutputColumn:
@@ -167,7 +121,8 @@ class OutputColumn:
 
     def __init__(self, output: exp.Expr, tables: Sequence[Table], language: Language, named: str) -> None:
         bare, by_name = origin(output), {table.name.lower(): table for table in tables}
-        self._column, self._unit = _column(bare, by_name), _unit(bare, by_name)
+        self._column = shown_column(bare, by_name)
+        self._unit = unit_of(output, by_name)
         self._language: Language = language
         phrases = Phrases(tables, language)
         self.name = phrases.heading(output)
@@ -176,14 +131,15 @@ class OutputColumn:
             named = ""  # the catalogue has the reader's language
         unnamed = "結果" if language == "ja" else "Result"
         own = (self.name, phrases.outline(output))
-        if is_mixed(bare):  # the first part's name and unit do not hold for the whole UNION
-            own, is_plain, self._unit = (unnamed,), False, None
+        if is_mixed(bare):  # the first part's name does not hold for the whole UNION
+            own = (unnamed,)
+            is_plain = False
         self.title = named or own[0]
         headings = (*own[:1], named, *own[1:]) if is_plain else (named, *own)
         headings = (re.sub(r"(?i)\bid\b", "identifier", heading) for heading in headings)
         self.heading = next((heading for heading in headings if heading and not numerals(heading)), unnamed)
         folds = any(origin(part).find(exp.AggFunc) for part in bare.walk())
-        self._divides = any(origin(part).find(*_INEXACT) for part in bare.walk())
+        self._divides = _is_inexact(output)
         self._divides &= not isinstance(bare, exp.Round)  # it has the places that were asked for
         name = self.name if self._column is None else phrases.named(self._column)
         dated = bare.find(exp.Year, exp.Extract) is not None and not folds
@@ -191,7 +147,9 @@ class OutputColumn:
         if (place := resolve(bare, by_name)) and place[0].is_laid_out and place[1].is_figure:
             self._plain = False  # `Men Number` is a count
         self._plain |= self._column is not None and self._column.type == "code"
-        self._plain |= isinstance(bare, exp.Literal)  # a label, such as the year of each part of a union
+        self._plain |= (
+            isinstance(bare, exp.Literal) and not self._unit
+        )  # a label, such as the year of each part of a union
         numeric = self._column is not None and self._column.type in {"integer", "decimal"}
         if isinstance(bare, exp.Add | exp.Sub | exp.Mul | exp.Div):
             figures = [column for column in inputs(bare, by_name) if column.is_figure]
@@ -230,6 +188,12 @@ class OutputColumn:
         if not isinstance(value, date) or self._bucket not in _MONTHS:
             return None
         return (value.year * 12 + value.month - 1) // _MONTHS[self._bucket]
+
+
+def cell_facts(output: exp.Expr, tables: Sequence[Table]) -> dict[str, Any]:
+    """Describe a result's column, so that a cell of it keeps its unit when it is put into a later step."""
+    by_name = {table.name.lower(): table for table in tables}
+    return {"unit": unit_of(output, by_name), "is_inexact": _is_inexact(output)}
 
 
 def short(value: Value) -> Value:

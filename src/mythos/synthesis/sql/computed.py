@@ -79,6 +79,13 @@ class TracedResult:
     """How many rows the query gives in all, if `rows` holds only the first of them."""
 
     @property
+    def outputs(self) -> list[exp.Expr]:
+        """The expression of each column, also where the query has a star."""
+        if not self.tree.is_star:
+            return self.tree.selects
+        return self.tree.select(*map(exp.column, self.columns), append=False).selects
+
+    @property
     def sql(self) -> str:
         """The query's text."""
         return self.tree.sql(dialect="duckdb", comments=False)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 
@@ -20,10 +20,19 @@ Place = tuple[str, str]
 
 
 class Joins:
-    """Judges joins between one person's tables."""
+    """Judges joins between one person's tables.
 
-    def __init__(self, tables: Tables, cells: QuerySandbox) -> None:
+    Args:
+        tables: the tables, and the steps of one query.
+        cells: runs queries over them.
+        origins: for each column of a step, the table's column that it passes on; None if it is computed.
+    """
+
+    def __init__(
+        self, tables: Tables, cells: QuerySandbox, origins: Mapping[Place, Place | None] | None = None
+    ) -> None:
         self._tables, self._cells = tables, cells
+        self._origins = origins or {}
         self._keys: dict[Place, Place] = {
             (name, key.column.lower()): (key.table.lower(), key.references.lower())
             for name, table in tables.items()
@@ -43,14 +52,21 @@ class Joins:
         doubts: list[str] = []
         for (left, right), equalities in pairs.items():
             # If one equality follows a key, the others are only filters.
-            if not any(self._related(*equality) for equality in equalities):
-                doubts.append(self._no_key(*equalities[0]))
+            traced = [self._traced(*equality) for equality in equalities]
+            if all(pair is not None and not self._related(*pair) for pair in traced):
+                doubts.append(self._no_key(*next(filter(None, traced))))
                 continue
             for child, parent, side in ((left, right, 1), (right, left, 0)):
                 if self.is_unique([equality[side] for equality in equalities]):
                     for aliases in (aliases for aliases in reached.values() if child in aliases):
                         aliases.update(reached[parent])
         return [alias for alias in source if len(reached[alias]) == len(source)], doubts
+
+    def _traced(self, one: Place, other: Place) -> tuple[Place, Place] | None:
+        """Follow two columns through steps to their tables. No key says what a computed column may match."""
+        left = self._origins.get(one, one)
+        right = self._origins.get(other, other)
+        return None if left is None or right is None else (left, right)
 
     def losses(self, scope: Scope) -> Iterator[str]:
         """Report joins that drop rows with a misspelt or unknown key, even rows that were grouped first."""

@@ -15,7 +15,7 @@ from typing import Final
 
 from sqlglot import exp
 
-from mythos.synthesis.sql.trees import column_of
+from mythos.synthesis.sql.trees import source_of
 from mythos.synthesis.tables.columns import spoken
 from mythos.synthesis.terms import Column, Finding, Table, Texts
 from mythos.synthesis.values import era_year, fold
@@ -179,8 +179,8 @@ def _open_ranges(tree: exp.Query, question: str, tables: dict[str, Table]) -> It
         return
     ends: dict[str, set[str]] = defaultdict(set)
     for test in tree.find_all(exp.GT, exp.GTE, exp.LT, exp.LTE):
-        known = column_of(test.this, tables)
-        dated = known is not None and known.type in {"date", "timestamp"}
+        place = source_of(test.this, tables)
+        dated = place is not None and place[1].type in {"date", "timestamp"}
         if dated and not isinstance(test.expression, exp.Column):
             ends[test.this.name].add("start" if isinstance(test, exp.GT | exp.GTE) else "end")
     for name, bounds in ends.items():

@@ -7,7 +7,7 @@ import re
 from sqlglot import exp
 
 from mythos.synthesis.sql.sandbox import QuerySandbox
-from mythos.synthesis.sql.trees import Tables, group_keys, inputs, resolve, selected
+from mythos.synthesis.sql.trees import Tables, group_keys, inputs, resolve, selected, source_of
 from mythos.synthesis.terms import quote
 
 
@@ -17,7 +17,7 @@ def rewrite(tree: exp.Query, cells: QuerySandbox) -> None:
     for select in list(tree.find_all(exp.Select)):
         _complete_group(select, tables)
     for column in list(filter(_is_used_as_number, tree.find_all(exp.Column))):
-        place = resolve(column, tables)
+        place = source_of(column, tables)
         if place is not None and place[1].type == "code":
             table, name = quote(place[0].name), quote(place[1].name)
             other = f"CAST(TRY_CAST({name} AS BIGINT) AS VARCHAR) IS DISTINCT FROM {name}"
@@ -26,7 +26,7 @@ def rewrite(tree: exp.Query, cells: QuerySandbox) -> None:
     for middle in list(tree.find_all(exp.Median, exp.PercentileCont)):
         _keep_places(middle, tables)
     for column in list(tree.find_all(exp.Column)):
-        if (place := resolve(column, tables)) is None:
+        if (place := source_of(column, tables)) is None:
             continue
         if place[1].type in {"date", "timestamp"}:
             _date_as_text(column)

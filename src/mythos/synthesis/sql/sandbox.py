@@ -15,7 +15,8 @@ import json
 import os
 import select
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable, Sequence
+from contextlib import contextmanager
 from datetime import date, datetime
 from decimal import Decimal
 from typing import IO, Any, Final, Self, cast
@@ -56,6 +57,7 @@ class QuerySandbox:
         self._tables = tuple(tables_of(self.capture))
         self._process: subprocess.Popen[bytes] | None = None
         self._buffer = b""
+        self._steps: Sequence[exp.CTE] = ()
 
     def __enter__(self) -> Self:
         return self
@@ -74,7 +76,7 @@ class QuerySandbox:
             DataError: the query is not allowed, needs an unreadable file or column, exceeds its time or
                 memory, or overflows; see `code`.
         """
-        text = self.allowed(sql)
+        text = self.allowed(self._with_steps(sql) if self._steps else sql)
         if self.capture.pending:
             self.load([parse(text)])
         require_read(text, self.capture)
@@ -86,6 +88,29 @@ class QuerySandbox:
             )
         rows = [tuple(cell and _TYPES[cell[0]](cell[1]) for cell in row) for row in answer["rows"]]
         return _result(text, self.capture, answer["columns"], rows, complete=answer["complete"])
+
+    @contextmanager
+    def defining(self, steps: Sequence[exp.CTE]) -> Generator[None]:
+        """Let the queries that run in the `with` block read these steps by their names, as tables."""
+        self._steps = steps
+        try:
+            yield
+        finally:
+            self._steps = ()
+
+    def _with_steps(self, sql: str) -> str:
+        query = parse(sql)
+        query.set("with_", None)
+        needed = {table.name.lower() for table in query.find_all(exp.Table)}
+
+        steps: list[exp.CTE] = []
+        for step in reversed(self._steps):
+            if step.alias in needed:
+                steps.insert(0, step.copy())
+                needed |= {table.name.lower() for table in step.find_all(exp.Table)}
+
+        query.set("with_", exp.With(expressions=steps) if steps else None)
+        return query.sql(dialect="duckdb")
 
     def load(self, queries: Iterable[exp.Expr]) -> None:
         """Fetch the tables of these queries that are still in their database.

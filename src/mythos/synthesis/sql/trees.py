@@ -62,14 +62,56 @@ def defined(node: exp.Expr) -> exp.Expr | None:
 
 def origin(node: exp.Expr) -> exp.Expr:
     """Follow a column through subqueries and earlier steps to the expression that computes it."""
+    earlier = _one_step_back(node)
+    return node if earlier is None else origin(earlier)
+
+
+def _one_step_back(node: exp.Expr) -> exp.Expr | None:
     if (output := defined(node)) is not None:
-        return origin(output.unalias())
+        return output.unalias()
     for query in filter(None, map(definition, _candidates(node))):
         if isinstance(query, exp.Select) and query.is_star and len(_candidates(node)) == 1:
             passed_on = exp.column(node.name)
             passed_on.parent = query
-            return origin(passed_on)
-    return node
+            return passed_on
+    return None
+
+
+def origins(node: exp.Expr) -> list[exp.Expr]:
+    """Like `origin`, but list an expression for each part of every union that the column passes."""
+    expressions: list[exp.Expr] = []
+    for part in _counterparts(node):
+        earlier = _one_step_back(part)
+        expressions += [part] if earlier is None else origins(earlier)
+    return expressions
+
+
+def _counterparts(output: exp.Expr) -> list[exp.Expr]:
+    """List the outputs that stand in this one's place in all parts of its union; only itself if in none."""
+    select = output.parent_select
+    whole: exp.Expr | None = select
+    while whole is not None and isinstance(whole.parent, exp.Union | exp.Subquery):
+        whole = whole.parent
+    whole = whole and whole.unnest()
+    if select is None or not isinstance(whole, exp.Union):
+        return [output]
+
+    at = next((at for at, own in enumerate(select.selects) if own.unalias() is output), None)
+    nodes = whole.dfs(lambda node: not isinstance(node, exp.Union | exp.Subquery))
+    parts = [node for node in nodes if isinstance(node, exp.Select)]
+    if at is None or any(at >= len(part.selects) for part in parts):
+        return [output]
+    return [part.selects[at].unalias() for part in parts]
+
+
+def source_of(node: exp.Expr, tables: Tables) -> tuple[Table, Column] | None:
+    """Like `resolve`, but also through the steps that pass a column on, if all its values come from there."""
+    if place := resolve(node, tables):
+        return place
+    if not isinstance(node, exp.Column) or (earlier := _one_step_back(node)) is None:
+        return None
+    first, *others = origins(earlier)
+    return None if others else resolve(first, tables)
 
 
 def selected(key: exp.Expr, select: exp.Select) -> exp.Expr:
@@ -138,24 +180,16 @@ def inputs(node: exp.Expr, tables: Tables) -> Iterator[Column]:
 
 def is_mixed(output: exp.Expr) -> bool:
     """Whether an output column of a UNION is made of other columns in its other parts."""
-    select = output.parent_select
-    whole: exp.Expr | None = select
-    while whole is not None and isinstance(whole.parent, exp.Union):
-        whole = whole.parent
-    if select is None or not isinstance(whole, exp.Union):
-        return False
-    at = next((at for at, one in enumerate(select.selects) if one.unalias() is output), None)
-    parts = [
-        part
-        for part in whole.dfs(lambda node: not isinstance(node, exp.Union))
-        if isinstance(part, exp.Select)
-    ]
-    made = {
-        frozenset(one.name.lower() for one in operands(part.selects[at]) if isinstance(one, exp.Column))
-        for part in parts
-        if at is not None and at < len(part.selects)
+    names = {
+        frozenset(node.name.lower() for node in operands(part) if isinstance(node, exp.Column))
+        for part in _counterparts(output)
     }
-    return len(made) > 1
+    return len(names) > 1
+
+
+def is_hundred(node: exp.Expr) -> bool:
+    """Whether this is the literal 100, which turns a share into a percentage."""
+    return isinstance(node, exp.Literal) and node.is_number and float(node.name) == 100
 
 
 def text_filters(tree: exp.Expr, tables: Tables) -> Iterator[tuple[Table, Column, list[exp.Literal]]]:
@@ -165,7 +199,7 @@ def text_filters(tree: exp.Expr, tables: Tables) -> Iterator[tuple[Table, Column
             one for one in test.iter_expressions() if isinstance(one, exp.Literal) and one.is_string
         ]
         subject = test.this.this if isinstance(test.this, exp.Lower | exp.Upper | exp.Trim) else test.this
-        if texts and (place := resolve(subject, tables)) and place[1].is_text:
+        if texts and (place := source_of(subject, tables)) and place[1].is_text:
             yield place[0], place[1], texts
 
 

@@ -83,8 +83,10 @@ def _combined(tree: exp.Query) -> Iterator[tuple[exp.Expr, exp.Expr]]:
 def _units(node: exp.Expr, tables: Tables) -> set[str]:
     """The units of the columns whose scale a value still has."""
     node = origin(node)
-    if column := column_of(node, tables):
-        return {column.unit} if column.unit and column.unit != "%" else set()
+    column = column_of(node, tables)
+    if column or isinstance(node, exp.Literal):  # a literal has a unit if it is a cell of an earlier step
+        unit = column.unit if column else node.meta.get("unit")
+        return {unit} if unit and unit != "%" else set()
     if isinstance(node, exp.Query):
         return _units(node.selects[0], tables) if node.selects else set()
     if isinstance(node, exp.Count | exp.Predicate | exp.Where) or rescales(node):

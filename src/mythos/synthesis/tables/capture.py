@@ -506,7 +506,8 @@ class _Builder:
         """Drop all intermediate data, except the keys that `HiddenRows` keeps."""
         made = self._database.execute(
             "SELECT table_name, table_type FROM information_schema.tables WHERE table_catalog = 'temp' "
-            f"AND NOT starts_with(table_name, '{KEYS}') ORDER BY table_type = 'VIEW' DESC, table_name = 'mine'"
+            f"AND NOT starts_with(table_name, '{KEYS}') "
+            "ORDER BY table_type = 'VIEW' DESC, table_name = 'mine'"
         )
         for name, kind in made.fetchall():  # dependent views first
             self._database.execute(f"DROP {'VIEW' if kind == 'VIEW' else 'TABLE'} temp.{quote(name)}")
