@@ -1,5 +1,6 @@
 """`mythos report` as a person types it."""
 
+import asyncio
 import json
 from pathlib import Path
 
@@ -11,6 +12,8 @@ from tests.synthesis.conftest import CATALOG, ORDERS
 
 from mythos.cli import cli
 from mythos.errors import MythosError
+from mythos.home.layout import Home
+from mythos.operations.asking import DataQuery
 
 ASKED = (
     "# Orders\n- What is the total amount of orders in Kanto?\n- 月別の受注金額の合計は？\n- the weather\n"
@@ -68,6 +71,34 @@ def test_the_report_holds_what_the_person_may_see(folder: Path, tmp_path: Path) 
         "not_in_hub",
     ]
     assert "1,280,000" not in (tmp_path / "r.md").read_text(encoding="utf-8")
+
+
+def test_prose_may_use_the_tables_that_an_agent_declared(tmp_path: Path) -> None:
+    pytest.importorskip("mcp", reason="extra missing: pip install 'mythos-hub[mcp]'")
+    from mythos.operations.agents import AgentSession
+
+    folder = tmp_path / "data"
+    folder.mkdir()
+    (folder / "books.csv").write_text("Harbor Tools\nItem,2024\nTools,412\nParts,263\n", encoding="utf-8")
+    inquiry = DataQuery(Home(tmp_path / "home"), folder)
+    sheet = {"name": "income", "title": "A1", "headings": "A2:B2", "range": "A3:B4", "labels": "A"}
+    with AgentSession(inquiry, cells_to_model=True) as agent:
+        assert "error" not in asyncio.run(agent.call("declare", {"file": "books.csv", "tables": [sheet]}))[0]
+
+    prose = '<!-- mythos: prose -->\nIt was {{all}}.\n```sql all\nSELECT SUM("2024") FROM income\n```\n'
+    (tmp_path / "questions.md").write_text(prose, encoding="utf-8")
+    run(folder, tmp_path / "r.md")
+    assert "It was 675" in (tmp_path / "r.md").read_text(encoding="utf-8")
+
+
+def test_a_confirmed_question_needs_no_model_in_a_report(folder: Path, tmp_path: Path) -> None:
+    question = "What is the total amount of orders in Kanto?"
+    inquiry = DataQuery(Home(tmp_path / "home"), folder, "boss")
+    inquiry.answer(question)
+    inquiry.answer(question, confirm=1)
+
+    body = json.loads(run(folder, tmp_path / "r.md", "--as", "boss", "--json").stdout)
+    assert body["answers"][0]["answer"]["read_by"] == "reviewed"
 
 
 def test_the_questions_are_not_replaced(folder: Path) -> None:

@@ -17,8 +17,10 @@ from tests.synthesis import shop
 from mythos.errors import InputError
 from mythos.synthesis.ask import Asker
 from mythos.synthesis.output.layout import escaped
-from mythos.synthesis.reports.pages import html, markdown
-from mythos.synthesis.reports.report import MAX_QUESTIONS, Heading, Report, planned, questions, report
+from mythos.synthesis.reports.html import html
+from mythos.synthesis.reports.markdown import markdown
+from mythos.synthesis.reports.questions import MAX_QUESTIONS, Heading, planned, questions
+from mythos.synthesis.reports.report import Report, report
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.infer_catalog import load_catalog
 from mythos.synthesis.tables.view import view_for
@@ -98,31 +100,29 @@ def test_a_report_needs_questions_but_not_too_many(text: str) -> None:
         questions(text)
 
 
-def test_every_answer_has_its_sources_once_and_folded(made: Report) -> None:
-    for asked in made.asked:
-        places = {source.get("sql") or source.get("file") for source in asked.found["refs"].values()} - {None}
-        assert sorted(note.source.get("sql") or note.source["file"] for note in asked.notes) == sorted(places)
-    body, _, notes = markdown(made).partition("## Sources")
-    used = re.findall(r"(?<!\\)\[\^(\d+)\]", body)
-    assert used == re.findall(r"(?m)^\[\^(\d+)\]: ", notes) == [str(n + 1) for n in range(len(made.notes))]
+def test_every_answer_has_its_working_once_and_folded(made: Report) -> None:
+    numbers = [str(number + 1) for number in range(5)]
+    body, _, appendix = markdown(made).partition("## Workings")
+    assert re.findall(r"Working \\\[(\d+)", body) == re.findall(r"(?m)^### \\\[(\d+)", appendix) == numbers
+
     unfolded = re.sub(r"(?s)<details class.*?</details>", "", html(made))
     assert not re.search("SELECT|sha256", unfolded)
     assert "<li>average amount <b>amount (average): 2,865</b></li>" in unfolded
 
 
-def test_a_note_names_bytes_and_digest_or_how_a_cell_is_computed(made: Report) -> None:
-    (note,) = [note for note in made.notes if "file" in note.source]
+def test_a_working_names_bytes_and_digest_or_how_a_cell_is_computed(made: Report) -> None:
+    (source,) = made.asked[3].found["refs"].values()
     total = sum(n * 1000 - 500 for n in range(len(HOSTILE))) + 15
     for text in (markdown(made), Page(html(made)).text):
-        assert f"Document memo.md: bytes 0–61, of its text {note.source['capture']}" in text
-        assert f"Computed: 2,865 = {total} / 11" in text
+        assert f"Quotation: memo.md, bytes 0–61 of its text {source['capture']}" in text
+        assert f"{total} / 11" in text
 
 
 def test_the_capture_and_its_files_are_named(made: Report) -> None:
     assert [(name, file) for name, file, _ in made.sources] == [("sales", "sales.csv")]
     text = markdown(made)
     assert f"`{made.capture}`" in text
-    assert f"`{made.sources[0][2]}`" in text
+    assert made.sources[0][2] in text
 
 
 def test_a_refusal_says_so_with_its_reason_in_the_questions_language(made: Report) -> None:
@@ -139,6 +139,9 @@ def test_nothing_from_data_is_markup_in_html(made: Report) -> None:
     page = Page(text)
     structure = {
         "html",
+        "main",
+        "header",
+        "figcaption",
         "head",
         "meta",
         "title",
@@ -153,6 +156,9 @@ def test_nothing_from_data_is_markup_in_html(made: Report) -> None:
     }
     words = {
         "p",
+        "a",
+        "cite",
+        "thead",
         "br",
         "b",
         "code",
@@ -173,7 +179,7 @@ def test_nothing_from_data_is_markup_in_html(made: Report) -> None:
         assert not [
             name for name in attributes if name.startswith("on") or name in {"src", "style", "xlink:href"}
         ]
-        assert "href" not in attributes, tag
+        assert re.fullmatch(r"#working-\d+", attributes.get("href") or "#working-1"), tag
     assert sum(tag == "h1" for tag, _ in page.tags) == 1
     assert "<i>Sales</i> *review*" in page.text
     for hostile in HOSTILE:
@@ -192,8 +198,9 @@ def test_nothing_from_data_is_markup_in_markdown(made: Report) -> None:
         joined = "".join(plain)
         assert hostile.replace("\u202e", "\\u202e") in joined
     headings = [tokens[n + 1].content for n, t in enumerate(tokens) if t.type == "heading_open"]
-    assert len(headings) == 1 + 1 + 2 + 6 + 2
-    assert sum(t.type == "table_open" for t in tokens) == 4
+    assert len(headings) == 1 + 1 + 2 + 6 + 2 + 5
+    tables_of_workings = sum(1 + len(step.inputs) for working in made.workings for step in working.steps)
+    assert sum(t.type == "table_open" for t in tokens) == 4 + tables_of_workings
 
 
 @pytest.mark.parametrize(
@@ -251,7 +258,7 @@ def test_a_japanese_report_speaks_japanese(tmp_path: Path) -> None:
     text = markdown(made)
     assert text.startswith("# 報告\n")
     assert "> 倉庫の鍵は30日間保管する。" in text
-    assert "## 出典" in text
+    assert "## 計算過程" in text
     assert "表は読み取っていません。" in text
     assert '<html lang="ja">' in html(made)
 
@@ -278,7 +285,7 @@ def test_an_expression_says_how_to_come_from_its_operands_to_the_cell(
     view = view_for(load_catalog(folder, today=date(2024, 4, 1)), None)
     with Asker(view, cache=tmp_path / "cache") as asker:
         made = report([question], asker, view, lambda _: None)
-    (computed,) = [line for note in made.notes for line in note.computed]
+    (computed,) = [line.partition(": ")[2] for line in made.workings[0].lines]
     assert computed.startswith(f"{shown} = {expression}, a = ")
     assert made.asked[0].found["parts"][-1]["shown"] == shown
     a, b = (Decimal(operand.replace(",", "")) for operand in re.split(", [ab] = ", computed)[1:])

@@ -32,12 +32,14 @@ from mythos.cli.ask.options import data_options
 def command(file: str, kind: str | None, out: Path, **inquiry: Any) -> None:
     r"""Answer every question of QUESTIONS.md in one report: Markdown, or one HTML page with charts.
 
-    The file has one question per line, in English or Japanese; lines with `#` are headings. Instead of a
-    file, you can give one sentence that says what the report is for, and a model (--hub) then plans the
-    questions.
+    The file has one question per line, in English or Japanese; lines with `#` are headings. If its first
+    line is `<!-- mythos: prose -->`, it holds your own text with named queries, whose figures you cite as
+    `{{name.column}}`. Instead of a file, you can give one sentence that says what the report is for, and a
+    model (--hub) then plans the questions.
 
-    Every answer names its sources. A question that cannot be answered is shown with the reason. The report
-    may contain data that only PERSON may see, so only the file's owner can read it (mode 0600).
+    An appendix leads from each figure to its cells. A question that cannot be answered is shown with the
+    reason. The report may contain data that only PERSON may see, so only the file's owner can read it
+    (mode 0600).
 
     \b
     mythos report questions.md --data company --as aoi --out report.html
@@ -51,5 +53,5 @@ def command(file: str, kind: str | None, out: Path, **inquiry: Any) -> None:
     answers = [{"question": a.question, "answer": a.found, "chart": a.chart} for a in made.asked]
     refused = sum(a.found["kind"] == "refusal" for a in made.asked)
     body = {"out": str(out), "format": kind, "asked": len(answers), "refused": refused, "answers": answers}
-    line = f"{out}: {len(answers)} questions, {refused} refused, {len(made.notes)} sources"
+    line = f"{out}: {len(answers)} questions, {refused} refused, {len(made.workings)} sources"
     emit(body, line)

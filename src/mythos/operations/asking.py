@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import logging
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 from importlib.util import find_spec
@@ -18,12 +19,15 @@ from mythos.synthesis.ask import Asker
 from mythos.synthesis.output.layout import visible
 from mythos.synthesis.readers.endpoint import Complete, endpoint
 from mythos.synthesis.readers.prompt import MAX_TOKENS
-from mythos.synthesis.reports import pages
-from mythos.synthesis.reports.report import Heading, Report, planned, questions, report
+from mythos.synthesis.reports.html import html as as_html
+from mythos.synthesis.reports.markdown import markdown
+from mythos.synthesis.reports.prose import Entry, has_prose, read_prose
+from mythos.synthesis.reports.questions import Heading, planned, questions
+from mythos.synthesis.reports.report import Report, report
 from mythos.synthesis.tables.catalog import NAME
 from mythos.synthesis.tables.infer_catalog import draft, format_of, load_catalog
 from mythos.synthesis.tables.sources import bounded_bytes
-from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.tables.view import permitted, view_for
 from mythos.synthesis.terms import Catalog, Person, View
 from mythos.synthesis.text.passages import Decide
 
@@ -52,14 +56,12 @@ class DataQuery:
     def answer(self, question: str, *, confirm: int | None = None) -> dict[str, Any]:
         """Answer a question. `confirm` saves that interpretation, so that no model is needed next time."""
         view = view_for(self.catalog(), self.person)
-        decide, kept = self.rights(), self.home.party("asked") / f"{self._key}.jsonl"
-        with Asker(
-            view, cache=self.cache, model=_model(self.hub, self.model), decide=decide, kept=kept
-        ) as asker:
+        model = _model(self.hub, self.model)
+        with Asker(view, cache=self.cache, model=model, decide=self.rights(), kept=self._confirmed) as asker:
             return asker.answer(question) if confirm is None else asker.confirm(question, confirm)
 
     def report(self, file: str, out: Path, *, html: bool) -> Report:
-        """Answer a file of questions, or those that a model plans from one sentence, in one document."""
+        """Write the report of a file of questions or prose, or the one that a model plans from a sentence."""
         catalog = self.catalog()
         if out.exists() and Path(file).exists() and out.samefile(file):
             raise InputError("the report would replace its questions", found=str(out))
@@ -67,12 +69,36 @@ class DataQuery:
             raise InputError("the report would become one of the folder's documents", found=str(out))
         view, reader = view_for(catalog, self.person), _model(self.hub, self.model)
         entries = _entries(file, view, reader)
-        with Asker(view, cache=self.cache, model=reader, decide=self.rights()) as asker:
+        decide = self.rights()
+        if not any(isinstance(entry, str) for entry in entries):
+            view = self._with_declared_tables(permitted(view, decide), decide)
+
+        with Asker(view, cache=self.cache, model=reader, decide=decide, kept=self._confirmed) as asker:
             made = report(entries, asker, view, _LOG.info)
-        write_private(out, (pages.html(made) if html else pages.markdown(made)).encode())
+        write_private(out, (as_html(made) if html else markdown(made)).encode())
         if html and any(asked.chart for asked in made.asked) and find_spec("vl_convert") is None:
             _LOG.warning("charts are left out; to have them: %s", install_command("synthesis"))
         return made
+
+    def _with_declared_tables(self, view: View, decide: Decide | None) -> View:
+        """Apply the layouts that this person's agent declared, since it may have written the queries."""
+        from mythos.synthesis.agents.sheets import Declarations
+
+        declarations = Declarations(self.declarations)
+        if not view.catalog.everybody_sees_all:
+            return declarations.applied(view, decide)
+
+        # Without a catalogue, an agent can have declared layouts only under --cells-to-model.
+        opened = declarations.applied(replace(view, catalog=_with_cells_shown(view.catalog)), decide)
+        tables = (
+            table if table in view.tables else replace(table, cells_to_model=False) for table in opened.tables
+        )
+        return replace(opened, tables=tuple(tables))
+
+    @property
+    def _confirmed(self) -> Path:
+        """The file of the questions whose reading this person confirmed."""
+        return self.home.party("asked") / f"{self._key}.jsonl"
 
     @property
     def _key(self) -> str:
@@ -189,13 +215,15 @@ def _today() -> date:
     return date.today()  # noqa: DTZ011 (the asker's own day)
 
 
-def _entries(file: str, view: View, complete: Complete | None) -> list[Heading | str]:
-    """The questions of a file, or of a report that one sentence asks for."""
+def _entries(file: str, view: View, complete: Complete | None) -> Sequence[Heading | str | Entry]:
+    """The questions or the prose of a file, or the questions that one sentence asks for."""
     if Path(file).is_file():
         try:
-            return questions(bounded_bytes(Path(file)).decode())
+            text = bounded_bytes(Path(file)).decode()
         except UnicodeDecodeError as error:
             raise InputError("the questions are not UTF-8", found=file) from error
+        return read_prose(text) if has_prose(text) else questions(text)
+
     if " " not in file.strip() and file.isascii():
         raise InputError("there is no such file of questions", found=file)
     if complete is None:

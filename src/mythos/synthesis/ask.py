@@ -8,6 +8,8 @@ the numbers come from the capture, a copy of the caller's rows that is made once
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import date, timedelta
@@ -18,11 +20,13 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self
 from mythos.errors import DataError
 from mythos.synthesis.output.answers import Answer, refusal, rendered
 from mythos.synthesis.output.caveats import all_doubts, with_caveats
-from mythos.synthesis.output.steps import is_empty, run, written
+from mythos.synthesis.output.steps import PlanResult, is_empty, run, written
 from mythos.synthesis.output.writing import short
+from mythos.synthesis.readers.checked import Runner, for_person
 from mythos.synthesis.readers.endpoint import Complete
 from mythos.synthesis.readers.form import is_only, sql_of
 from mythos.synthesis.readers.model import ModelReader, Refused
+from mythos.synthesis.readers.prompt import Reply
 from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
 from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.computed import compute, parsed
@@ -32,7 +36,7 @@ from mythos.synthesis.tables.on_demand import GrowingCapture
 from mythos.synthesis.tables.periods import Period, periods
 from mythos.synthesis.tables.postgresql import Database
 from mythos.synthesis.tables.view import permitted
-from mythos.synthesis.terms import Capture, Document, Language, Step, UnreadPart, View, language_of
+from mythos.synthesis.terms import Capture, Citation, Document, Language, Step, UnreadPart, View, language_of
 from mythos.synthesis.text.passages import Decide, Passages
 from mythos.synthesis.text.search import read_documents
 
@@ -92,10 +96,10 @@ class Asker:
         self._shelf = ConfirmedQuestionStore(kept, catalog.questions, view.tables, texts, catalog.today)
         self._capable, self._failed = capable, ""
         self._loop: ModelReader | None = None
+        self._documents = Passages(view, cache, self._decide)
         if model is not None:
-            documents = Passages(view, cache, self._decide)
             self._loop = ModelReader(
-                view, self._cells, self._checks, documents, model, self._shelf.like, twice=capable
+                view, self._cells, self._checks, self._documents, model, self._shelf.like, twice=capable
             )
 
     def __enter__(self) -> Self:
@@ -109,6 +113,44 @@ class Asker:
     def capture(self) -> Capture:
         """The rows that every answer of this asker is from."""
         return self._cells.capture
+
+    @property
+    def sandbox(self) -> QuerySandbox:
+        """Runs further queries over those rows."""
+        return self._cells
+
+    def query(self, steps: Sequence[Step], given: str, language: Language) -> dict[str, Any]:
+        """Check and run an author's steps as those of a model, and answer with the result of the last one.
+
+        Args:
+            steps: the query, after the steps that it reads. Its name stands in for a question.
+            given: the text whose numbers the steps may compute with.
+            language: the answer's language.
+        """
+        name = re.sub(r"[\d_]+", " ", steps[-1].name)
+        runner = Runner(self._view, self._cells, self._checks, self._documents)
+        try:
+            read, _ = runner.run(Reply(tuple(steps)), name, approved=[given])
+        except DataError as error:
+            self._rows.raise_failure()
+            return refusal("cannot_plan", language, ": ".join(filter(None, (error.message, error.found))))
+
+        read = for_person(read, language)
+        if is_empty(read):
+            return refusal("no_data", language) | ({"doubts": list(read.doubts)} if read.doubts else {})
+
+        answer = written(read, self._view, language, name)
+        return with_caveats(answer, self._view, self._cells, self._view.catalog.unread)
+
+    def quote(self, words: str, language: Language) -> dict[str, Any]:
+        """Answer with the sentences of a document in which these words stand, or refuse."""
+        try:
+            quoted = self._documents.quoted(Citation(words), ())
+        except DataError as error:
+            return refusal(
+                "not_permitted" if error.code == "not_permitted" else "not_in_hub", language, error.message
+            )
+        return written(PlanResult((), {}, quotes=(quoted,)), self._view, language)
 
     def answer(self, question: str, language: Language | None = None) -> dict[str, Any]:
         """Return the answer or refusal as a JSON document, by default in the question's language."""

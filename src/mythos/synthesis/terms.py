@@ -9,7 +9,7 @@ The attributes of the catalogue's classes (`Table`, `Column`, `Document`, …) a
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
@@ -433,6 +433,25 @@ class UnreadPart:
 
 
 @dataclass(frozen=True, slots=True)
+class Location:
+    """Where a table stands in one of its files.
+
+    Attributes:
+        columns: the letters of each column, as `layout.addresses` writes them. A derived column has none.
+        pages: in a PDF, the first row on each of the table's pages, with that page's number.
+    """
+
+    file: str
+    sheet: str = ""
+    columns: Mapping[str, str] = field(default_factory=dict[str, str])
+    pages: Sequence[Sequence[int]] = ()
+
+    def page_of(self, row: int) -> int | None:
+        """Give the page on which a row is printed, if the file has pages."""
+        return max((page for first, page in self.pages if first <= row), default=None)
+
+
+@dataclass(frozen=True, slots=True)
 class Capture:
     """A private database file with the caller's rows, typed and scaled. Queries see nothing else.
 
@@ -443,6 +462,7 @@ class Capture:
         unread: the parts of the sources that are missing from the file, or blank in it.
         captions: by table, the title and the short notes that its file prints around it.
         doubts: by table, the doubts that arose while it was read.
+        locations: by table, where it stands in each of its files.
         pending: the tables that the file lacks, because they need rows that were not fetched from a database.
     """
 
@@ -453,6 +473,7 @@ class Capture:
     unread: tuple[UnreadPart, ...] = ()
     captions: Mapping[str, str] = field(default_factory=dict[str, str])
     doubts: Mapping[str, tuple[Doubt, ...]] = field(default_factory=dict[str, tuple[Doubt, ...]])
+    locations: Mapping[str, tuple[Location, ...]] = field(default_factory=dict[str, tuple[Location, ...]])
     pending: frozenset[str] = frozenset()
 
 

@@ -109,6 +109,7 @@ class Sheet:
         delimited: whether a row of another length than its header is a fault.
         caption: what a document says above its table.
         is_cut: whether the next page seems to hold more of its rows.
+        name: the name of a workbook's sheet.
         continued: for each later page of its rows, the first row there and the page's number.
         last_rows: returns the last N rows with their numbers. Set only if the rows before are regular.
     """
@@ -122,6 +123,7 @@ class Sheet:
     is_cut: bool = False
     last_rows: Callable[[int], Sequence[tuple[int, Sequence[Any]]]] | None = None
     continued: tuple[tuple[int, int], ...] = ()
+    name: str = ""
 
     def merges(self) -> dict[int, list[Range]]:
         """Group the merged cells by each row that they touch, counted from 1."""

@@ -8,6 +8,7 @@ text, which the renderer parses. A month without rows is a gap in the line.
 from __future__ import annotations
 
 import importlib
+import re
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final
@@ -53,6 +54,30 @@ def chart(answer: Mapping[str, Any]) -> dict[str, Any] | None:
         # Vega's labels for screen readers would round the numbers, so they use the answer's table instead.
         "config": {"aria": False, "view": {"stroke": None}, "text": {"fontSize": 11}, "font": "sans-serif"},
     }
+
+
+def chart_of_wide_table(answer: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Chart the first column of numbers in an answer's first table, labelled by the columns before it."""
+    table = next(iter(answer.get("tables", ())), None)
+    if table is None or len(table["columns"]) < 3 or not table["complete"]:
+        return None
+
+    at = next((at for at, column in enumerate(table["columns"]) if column["numbers"]), 0)
+    if at == 0:
+        return None
+
+    shown = {part["cell"]: part["shown"] for part in answer["parts"] if "cell" in part}
+    parts: list[dict[str, str]] = [{"text": table["columns"][at]["name"]}]
+    points: list[dict[str, Any]] = []
+    for row in table["rows"]:
+        label = row[0]
+        value = row[at]
+        number = answer["refs"][value].get("value", shown[value])
+        parts.append({"cell": label, "shown": ", ".join(shown[ref] for ref in row[:at])})
+        parts.append({"cell": value, "shown": shown[value]})
+        is_number = re.fullmatch(r"-?\d+(?:\.\d+)?", number) is not None
+        points.append({"label": label, "value": value, "number": number if is_number else None, "at": None})
+    return chart({"parts": parts, "table": points})
 
 
 def _data(rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:

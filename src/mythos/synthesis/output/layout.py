@@ -86,17 +86,19 @@ def _padded(text: str, width: int, right: bool) -> str:
     return space + text if right else text + space
 
 
+def markdown_table(grid: Grid) -> str:
+    """Write a table as Markdown in which nothing from the data is markup."""
+    head, *rows = (f"| {' | '.join(map(escaped, row))} |" for row in grid.rows)
+    rule = "".join("|---:" if numbers else "|---" for numbers in grid.numbers) + "|"
+    return "\n".join([head, rule, *rows])
+
+
 def as_markdown(answer: Mapping[str, Any]) -> str:
     """Write an answer as Markdown in which nothing from the data is markup."""
-    paragraphs: list[str] = []
-    for block in blocks(answer):
-        if isinstance(block, Line):
-            paragraphs.append("> " * block.is_quote + escaped(block.text))
-            continue
-        head, *rows = (f"| {' | '.join(map(escaped, row))} |" for row in block.rows)
-        rule = "".join("|---:" if numbers else "|---" for numbers in block.numbers) + "|"
-        paragraphs.append("\n".join([head, rule, *rows]))
-    return "\n\n".join(paragraphs)
+    return "\n\n".join(
+        "> " * block.is_quote + escaped(block.text) if isinstance(block, Line) else markdown_table(block)
+        for block in blocks(answer)
+    )
 
 
 def escaped(text: str) -> str:

@@ -128,11 +128,11 @@ def run(
         if 0 < ties < MAX_TIED and tree.args["limit"].expression.name == "1" and step in final(steps):
             tree, ties = tree.limit(1 + ties), 0  # a shared first place has several answers
         cuts_tie |= ties > 0
-        results[step.name] = _counted(compute(tree, cells, limit=MAX_SHOWN + 1), cells)
+        results[step.name] = counted(compute(tree, cells, limit=MAX_SHOWN + 1), cells)
     return PlanResult(tuple(kept), results, cuts_tie)
 
 
-def _counted(result: TracedResult, cells: QuerySandbox) -> TracedResult:
+def counted(result: TracedResult, cells: QuerySandbox) -> TracedResult:
     """Count the rows of a result that is too long to be shown whole."""
     if len(result.rows) > MAX_SHOWN:
         with suppress(DataError):
@@ -143,9 +143,18 @@ def _counted(result: TracedResult, cells: QuerySandbox) -> TracedResult:
 
 def final(steps: Sequence[Step]) -> list[Step]:
     """The steps that no later step reads."""
-    read = {table.name.lower() for step in steps[1:] for table in parse(step.sql).find_all(exp.Table)}
-    read |= {match[1].lower() for step in steps for match in _PLACEHOLDER.finditer(step.sql)}
+    read = {name for step in steps[1:] for name in names_read(step.sql)}
     return [step for step in steps if step.name.lower() not in read or step is steps[-1]]
+
+
+def names_read(sql: str) -> set[str]:
+    """Collect the lower-case names of the tables and steps that a query reads.
+
+    Raises:
+        DataError: it is not one query.
+    """
+    names = {table.name.lower() for table in parse(sql).find_all(exp.Table)}
+    return names | {match[1].lower() for match in _PLACEHOLDER.finditer(sql)}
 
 
 def fill(text: str, results: Mapping[str, TracedResult]) -> str:

@@ -151,7 +151,7 @@ class OutputColumn:
             isinstance(bare, exp.Literal) and not self._unit
         )  # a label, such as the year of each part of a union
         numeric = self._column is not None and self._column.type in {"integer", "decimal"}
-        if isinstance(bare, exp.Add | exp.Sub | exp.Mul | exp.Div):
+        if isinstance(bare, exp.Add | exp.Sub | exp.Mul | exp.Div | exp.Round):
             figures = [column for column in inputs(bare, by_name) if column.is_figure]
             numeric |= bool(figures)
             self._plain &= len(figures) < 2  # the difference of two figures is not a year

@@ -1,1 +1,1 @@
-"""Many questions answered in one document."""
+"""Reports: findings in prose or as answers to questions, with the workings of every figure."""

@@ -51,6 +51,7 @@ from mythos.synthesis.terms import (
     ColumnType,
     Doubt,
     DoubtKind,
+    Location,
     Person,
     Table,
     UnreadPart,
@@ -64,7 +65,7 @@ from mythos.units import Digest
 if TYPE_CHECKING:
     import duckdb
 
-FORMAT: Final = "capture/21"
+FORMAT: Final = "capture/22"
 MEMORY: Final = "400MB"
 _MAX_COMPARED: Final = 20_000_000
 _MAX_CAPTION: Final = 1_000
@@ -133,6 +134,7 @@ def capture(view: View, cache: Path, fetched: Mapping[str, RawColumns] | None = 
         unread=(*drafted, *(UnreadPart(**entry) for own in notes.values() for entry in own["unread"])),
         captions={name: own["caption"] for name, own in notes.items()},
         doubts={name: tuple(starmap(_doubt, own["doubts"])) for name, own in notes.items()},
+        locations={name: tuple(starmap(Location, own["locations"])) for name, own in notes.items()},
     )
 
 
@@ -297,13 +299,14 @@ def _add_table(
         failed = UnreadPart("file", seen.file, seen.name, why=_why(error, seen))
         # An error such as a full disk may pass, so no later capture takes that result over.
         lasting = key if isinstance(error, DataError) else None
-        return {"key": lasting, "unread": [asdict(failed)], "caption": "", "doubts": []}
+        return {"key": lasting, "unread": [asdict(failed)], "caption": "", "doubts": [], "locations": []}
 
     return {
         "key": key,
         "unread": [asdict(part) for part in unread],
         "caption": builder.caption,
         "doubts": [astuple(doubt) for doubt in builder.staged.doubts],
+        "locations": [astuple(location) for location in builder.staged.locations],
     }
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     import duckdb
 
 Notes = dict[str, Any]
-"""What a capture records about one table: its `key`, and its `unread` parts, `caption` and `doubts`."""
+"""What a capture records about one table: its `key`, `unread` parts, `caption`, `doubts` and `locations`."""
 
 
 @dataclass(frozen=True, slots=True)

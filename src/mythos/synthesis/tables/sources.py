@@ -27,11 +27,11 @@ from mythos.synthesis.layout.blocks import Block, cut, title_above
 from mythos.synthesis.layout.bodies import body_of
 from mythos.synthesis.layout.pages import Reading, read_html, read_markdown
 from mythos.synthesis.layout.pdf import read_pdf
-from mythos.synthesis.layout.sheets import LINK, Line, Sheet, cell_text, lines_of
+from mythos.synthesis.layout.sheets import LINK, Line, Sheet, cell_text, letters, lines_of
 from mythos.synthesis.layout.word import read_word
 from mythos.synthesis.tables.clean_text import clean_rows, last_rows, relation
 from mythos.synthesis.tables.workbook import workbook
-from mythos.synthesis.terms import Format, Table
+from mythos.synthesis.terms import Format, Location, Table
 from mythos.synthesis.values import UNIT, fold
 from mythos.units import Digest
 
@@ -274,6 +274,36 @@ def block_rows(data: bytes, table: Table, file: str) -> tuple[Batches, list[str]
     )
     title = block.title or each.blocks[0].title  # a sheet's first title may be meant for all of its tables
     return batches, [each.sheet.caption[-300:], *map(printed, title)], block.below
+
+
+def locate(data: bytes, table: Table, file: str) -> Location:
+    """Find the sheet, the pages and the column letters of a table that has no declared layout.
+
+    Raises:
+        DataError: the table is not in the file.
+    """
+    if table.block is not None:
+        each, block = find_block(data, table, file)
+        sheet = each.sheet
+        by_name = dict(reversed(list(zip(map(fold, block.names), block.columns, strict=False))))
+        places = [by_name.get(fold(column.name)) for column in table.columns]
+    else:
+        sheet, _ = sheet_of(data, table, file)
+        header = _header_at(list(islice(sheet.rows(), table.header_row + 1)), table)
+        if header is None:
+            raise _no_header(table, file)
+        places = header[1]
+
+    columns = {
+        column.name: letters(at) for column, at in zip(table.columns, places, strict=True) if at is not None
+    }
+    return location_in(sheet, file, columns)
+
+
+def location_in(sheet: Sheet, file: str, columns: Mapping[str, str]) -> Location:
+    """Describe the place of a table that has these columns in a sheet."""
+    pages = () if sheet.page is None else ((1, sheet.page), *sheet.continued)
+    return Location(file, sheet.name, columns, pages)
 
 
 def printed(line: Line) -> str:

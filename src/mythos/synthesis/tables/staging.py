@@ -31,11 +31,13 @@ from mythos.synthesis.tables.sources import (
     block_rows,
     bounded_bytes,
     clean_relation,
+    locate,
+    location_in,
     printed,
     rows_below,
 )
 from mythos.synthesis.tables.sums import Row, named_sums, sums_among
-from mythos.synthesis.terms import Doubt, Table, UnreadPart, literal, quote
+from mythos.synthesis.terms import Doubt, Location, Table, UnreadPart, literal, quote
 from mythos.synthesis.values import NO_VALUE
 from mythos.units import Digest
 
@@ -87,6 +89,7 @@ class StagedTable:
         digests: the digest of each file that was read, except Parquet files.
         caption: the title and the short notes that the files print around the table, line by line.
         doubts: those that arose while it was read.
+        locations: where it stands in each of its files.
     """
 
     name: str
@@ -96,12 +99,14 @@ class StagedTable:
     digests: list[Digest] = field(default_factory=list[Digest])
     caption: list[str] = field(default_factory=list[str])
     doubts: list[Doubt] = field(default_factory=list[Doubt])
+    locations: list[Location] = field(default_factory=list[Location])
 
 
 @dataclass(slots=True)
 class _Read:
     """A table's content in one file. `ragged` is complete after the last batch; `totals` are found later."""
 
+    location: Location
     batches: Callable[[], Iterable[Any]]
     below: list[UnreadPart]
     ragged: dict[str | None, DataError]
@@ -122,12 +127,15 @@ class _FewRows:
 def _read(data: bytes, table: Table, file: str) -> _Read:
     batches, above, after = (rows_below if table.block is None else block_rows)(data, table, file)
     ragged = batches.ragged if isinstance(batches, RowsBelowHeader) else {}
-    return _Read(lambda: starmap(_batch, batches), _left_out(after, file), ragged, [*above, _notes(after)])
+    location = locate(data, table, file)
+    return _Read(
+        location, lambda: starmap(_batch, batches), _left_out(after, file), ragged, [*above, _notes(after)]
+    )
 
 
 def _load_clean(
-    database: duckdb.DuckDBPyConnection, name: str, data: bytes, table: Table, path: Path, since: int,
-    blank: Sequence[int],
+    database: duckdb.DuckDBPyConnection, name: str, data: bytes, table: Table, path: Path, file: str,
+    since: int, blank: Sequence[int],
 ) -> _Read | None:  # fmt: skip
     """Let the database read a clean text itself. None if it is not clean, or has notes below its rows."""
     import duckdb
@@ -144,7 +152,7 @@ def _load_clean(
         return None
     body = data[data.find(b"\n") :].lower()
     may_have_totals = any(word in body for word in _TOTAL_WORDS)
-    return _Read(list, [], {}, [], None if may_have_totals else {})
+    return _Read(locate(data, table, file), list, [], {}, [], None if may_have_totals else {})
 
 
 def _read_declared(data: bytes, table: Table, file: str, beside: Sequence[Table]) -> _Read:
@@ -156,7 +164,10 @@ def _read_declared(data: bytes, table: Table, file: str, beside: Sequence[Table]
     is_marked = any(column.kind == "sums" for column in table.columns)
     totals = {} if is_marked else {row: next(filter(None, rows[row]), "") for row in sums}
     caption = [*declared.caption, _notes(after)]
-    return _Read(lambda: batches, _left_out(after, file), {}, caption, totals, sums, declared.doubts())
+    location = location_in(grid.sheet, file, {column.name: column.from_ for column in table.columns})
+    return _Read(
+        location, lambda: batches, _left_out(after, file), {}, caption, totals, sums, declared.doubts()
+    )
 
 
 def _left_out(lines: Sequence[Line], file: str) -> list[UnreadPart]:
@@ -236,7 +247,9 @@ def stage(
     """
     staged = StagedTable(name)
     if table.format == "parquet":
-        _view(database, name, files_of(root, table), table)
+        paths = files_of(root, table)
+        _view(database, name, paths, table)
+        staged.locations = [Location(path.relative_to(root).as_posix()) for path in paths]
         return staged
     columns = ", ".join(f"{quote(str(i))} VARCHAR" for i in range(len(table.columns)))
     database.execute(f"CREATE OR REPLACE TEMP TABLE {name} (rid BIGINT, {columns})")
@@ -253,13 +266,14 @@ def stage(
         since = number * SPAN
         if table.layout is not None:
             read = _read_declared(data, table, file, beside)
-        elif (clean := _load_clean(database, name, data, stored, path, since, named)) is not None:
+        elif (clean := _load_clean(database, name, data, stored, path, file, since, named)) is not None:
             read = clean
         else:
             read = (_read if spool is None else spool.read)(data, stored, file)
         del data
         for batch in read.batches():
             _insert(database, name, batch, since, named)
+        staged.locations.append(read.location)
         staged.ragged |= read.ragged
         staged.caption += read.caption
         staged.doubts += [replace(doubt, rows="") if number else doubt for doubt in read.doubts]

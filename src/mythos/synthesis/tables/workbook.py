@@ -87,9 +87,8 @@ class Workbook:
     def sheet(self, name: str) -> Sheet:
         """Open a sheet with its merged cells; raises as `rows` does."""
         next(self.rows(name), None)
-        return Sheet(
-            lambda: self.rows(name), self._merged.get(name, ()), look=self._looks.get(name, SheetFormatting())
-        )
+        look = self._looks.get(name, SheetFormatting())
+        return Sheet(lambda: self.rows(name), self._merged.get(name, ()), look=look, name=name)
 
     def rows(self, name: str) -> Iterator[list[Any]]:
         """The rows of a sheet from its first; a merged cell's value stands in all of its cells.
