@@ -172,7 +172,7 @@ def _key(whole: Table, seen: Table, view: View, source: Digest, ancestors: Seque
         sorted(tenants) if whole.tenant_column else None,
         catalog.time_zone,
         ancestors,
-        repr(whole.foreign_keys),
+        None if catalog.everybody_sees_all else repr(whole.foreign_keys),
         [whole.tenant_column, is_wholly_hidden(whole, catalog, view.person)],
     ]
     return Digest.of(json.dumps(named).encode()).hex
