@@ -471,6 +471,17 @@ def test_a_question_after_a_change_is_measured(program):
 
 
 @pytest.mark.extra("synthesis")
+@runs("ask_database.py")
+def test_a_question_beside_a_large_table_is_measured(program):
+    pytest.importorskip("psycopg", reason="extra missing: pip install 'mythos-hub[postgres]'")
+    from tests.synthesis.test_postgresql import INITDB
+
+    if INITDB is None:
+        pytest.skip("database missing: no initdb to make a PostgreSQL server with")
+    assert "ratio" in program.run("--rows", 10, "--rounds", 1)
+
+
+@pytest.mark.extra("synthesis")
 @runs("files.py")
 def test_questions_to_files_are_measured(program):
     printed = program.run("--rows", 10)
