@@ -684,3 +684,11 @@ def test_the_meter_is_measured_and_killed(program):
 @runs("compute.py")
 def test_published_figures_are_computed(program, shared):
     assert "8 rows" in program.run("published", shared / "compute/published.csv")
+
+
+@runs("loading.py")
+def test_parallel_loaders_are_measured(program):
+    if os.geteuid() or not Path("/dev/fuse").exists():
+        pytest.skip("hardware missing: root and /dev/fuse")
+    printed = program.run("--mebibytes", 16, "--rounds", 1, "--threads", 2, "--readers", 1, 8)
+    assert "ranges, 8 readers: decrypted 1.0" in printed
