@@ -78,10 +78,11 @@ def test_where_it_cannot_be_had_the_small_one_serves(
     ],
 )
 def test_memory_is_reckoned_with_the_cache_and_a_containers_limit(
-    journal, monkeypatch, limit, settings, model
+    journal, monkeypatch, tmp_path, limit, settings, model
 ):
     monkeypatch.setattr(resources, "_meminfo", lambda: {"MemAvailable": 64 << 30})
-    monkeypatch.setattr(resources, "memory_limits", lambda: [int(limit)])
+    (tmp_path / "memory.max").write_text(f"{limit:.0f}\n")
+    monkeypatch.setattr(resources, "_control_groups", lambda *_: [tmp_path])
     monkeypatch.setattr(choose.shutil, "disk_usage", lambda _: type("Usage", (), {"free": 1 << 40}))
     monkeypatch.setattr(choose, "offered", lambda _: ("q.gguf", fetch.QWEN3_SIZE))
     assert choose.choose_model(journal, HomeSettings(**settings)) == model

@@ -6,9 +6,14 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 
+import httpx
 from tests.hub.operated import delta
 from tests.hub.relayed import call
+from tests.waiting import EVER
 
+from mythos.units import Digest
+
+OTHER = Digest.of(b"other weights")
 HI = [{"role": "user", "content": "Kyoto?"}]
 FUNCTION = {"name": "files", "parameters": {"type": "object"}}
 REQUESTS = {
@@ -27,6 +32,11 @@ COUNTED = {
     "choices": [],
     "usage": {"prompt_tokens": 1000, "completion_tokens": 9, "prompt_tokens_details": {"cached_tokens": 70}},
 }
+
+
+def post(proxy, hub, path="/v1/chat/completions", **more):
+    body, headers = {"model": "m", "messages": HI} | more, {"authorization": f"Bearer {hub.key}"}
+    return httpx.post(proxy.url + path, json=body, headers=headers, timeout=EVER, trust_env=False)
 
 
 def request_for(path, *, stream):

@@ -12,7 +12,7 @@ from dataclasses import replace
 import httpx
 import pytest
 from click.testing import CliRunner
-from tests.client.relay import HI, agent, relay, swapped
+from tests.client.relay import HI, OTHER, agent, post, relay, swapped
 from tests.hub.operated import delta
 from tests.hub.relayed import hello
 from tests.waiting import EVER, wait_until
@@ -28,7 +28,6 @@ from mythos.units import Digest, Instant
 openai = pytest.importorskip("openai", reason="extra missing: make test-all installs it")
 
 F = {"name": "files", "parameters": {"type": "object"}}
-OTHER = Digest.of(b"other weights")
 
 
 def client(url, hub):
@@ -160,11 +159,6 @@ def test_a_gateway_may_compress_but_not_choose_the_content_type(hub, proxied, st
     assert [(proven.answer.decode(), proven.exact) for proven in proxy.verified] == [
         ("東京\u2028Hello", True)
     ]
-
-
-def post(proxy, hub, path="/v1/chat/completions", **more):
-    body, headers = {"model": "m", "messages": HI} | more, {"authorization": f"Bearer {hub.key}"}
-    return httpx.post(proxy.url + path, json=body, headers=headers, timeout=EVER, trust_env=False)
 
 
 @pytest.mark.attack(

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import httpx
 import pytest
-from tests.client.test_connect import post
+from tests.client.relay import post
 from tests.hub.relayed import hello
 from tests.waiting import EVER, wait_until
 

@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
-from tests.client.relay import relay
-from tests.client.test_connect import OTHER, post
+from tests.client.relay import OTHER, post, relay
 from tests.hub.relayed import hello
 from tests.waiting import wait_until
 

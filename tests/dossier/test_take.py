@@ -40,6 +40,9 @@ class Served:
     def entries(self, start: int, end: int) -> list[bytes]:
         return self.story.entries[start:end]
 
+    def consistency(self, older: int, newer: int) -> list[bytes]:
+        return Tree(map(leaf_hash, self.story.entries)).consistency(older, newer)
+
     def joint(self, indices: Any, size: int) -> list[bytes]:
         return Tree(map(leaf_hash, self.story.entries)).joint(indices, size)
 

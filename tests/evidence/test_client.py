@@ -63,14 +63,15 @@ def _server(*answers):
 
 def _http(status, body, kind="application/json"):
     return (
-        f"HTTP/1.1 {status} X\r\ncontent-type: {kind}\r\ncontent-length: {len(body)}\r\n\r\n{body}".encode()
+        f"HTTP/1.1 {status} X\r\ncontent-type: {kind}\r\ncontent-length: {len(body.encode())}\r\n\r\n{body}".encode()
     )
 
 
 def test_a_connection_that_went_stale_is_opened_anew():
-    port = _server(_http(200, "first", "text/plain"), _http(200, "second", "text/plain"))
+    first, second = (f"{text}\n\n\N{EM DASH} log signature\n" for text in ("first", "second"))
+    port = _server(_http(200, first, "text/plain"), _http(200, second, "text/plain"))
     with LogClient(f"http://127.0.0.1:{port}", timeout=EVER) as client:
-        assert [client.checkpoint(), client.checkpoint()] == ["first", "second"]
+        assert [client.checkpoint(), client.checkpoint()] == [first, second]
 
 
 def test_an_error_arrives_as_the_exception_it_was():
