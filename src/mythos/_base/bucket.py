@@ -12,8 +12,10 @@ class TokenBucket:
     __slots__ = ("_at", "_capacity", "_interval", "_level")
 
     def __init__(self, capacity: float, interval: float) -> None:
-        self._capacity, self._interval = capacity, interval
-        self._level, self._at = float(capacity), float("-inf")
+        self._capacity = capacity
+        self._interval = interval
+        self._level = float(capacity)
+        self._at = float("-inf")
 
     @classmethod
     def per_minute(cls, limit: int) -> TokenBucket:
@@ -30,4 +32,5 @@ class TokenBucket:
 
     def take(self, now: float, tokens: float = 1) -> None:
         """Take tokens, going into debt if too few are available."""
-        self._level, self._at = self.level(now) - tokens, now
+        self._level = self.level(now) - tokens
+        self._at = now

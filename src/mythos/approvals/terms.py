@@ -53,7 +53,8 @@ def moment(at: Instant) -> Markup:
 
 def last_granted(request: GrantRequest, record: Record) -> GrantRequest | None:
     """Find the latest earlier grant to the same recipient, preferring one of the same model."""
-    earlier, related = [grant.request for _, grant in record.all(Grant)], Relations.of(request, record)
+    earlier = [grant.request for _, grant in record.all(Grant)]
+    related = Relations.of(request, record)
     earlier = earlier[: earlier.index(request)] if request in earlier else earlier
     to_recipient = [other for other in earlier if hub_name(other) in related.hubs]
     same = [other for other in to_recipient if other.weights in related.model]

@@ -85,7 +85,9 @@ class LoadingBar:
     """Shows an engine's loading progress: as a bar on a terminal, or else as an occasional line."""
 
     def __init__(self, indent: str = "") -> None:
-        self._indent, self._due, self._drawn = indent, time.monotonic() + LINE_EVERY / 4, False
+        self._indent = indent
+        self._due = time.monotonic() + LINE_EVERY / 4
+        self._drawn = False
 
     def show(self, loading: LoadProgress) -> None:
         """Redraw the bar."""
@@ -154,7 +156,8 @@ class ProgressLine:
             self._before = row
             return
         seconds = max(row.seconds - self._before.seconds, 1e-3)
-        speed, rate = (row.tokens - self._before.tokens) / seconds, (row.flop - self._before.flop) / seconds
+        speed = (row.tokens - self._before.tokens) / seconds
+        rate = (row.flop - self._before.flop) / seconds
         work = f"{rate / 1e9:,.0f} GFLOP/s ({rate / self._peak:.0%} of a matrix product)"
         fact = f"loss {row.loss:.3f}  {speed:,.0f} tokens/s  {work}"
         self._bar.update(self._task, completed=row.step, fact=f"{sparkline(self._losses, 24)}  {fact}")

@@ -43,7 +43,8 @@ def _option(setting: Setting) -> Callable[[Command], Command]:
         except ValueError as error:
             raise click.BadParameter(f"expected {error}.") from error
 
-    repeatable, flag = setting.kind is tuple, setting.kind is bool
+    repeatable = setting.kind is tuple
+    flag = setting.kind is bool
     kind: dict[str, Any] = {"is_flag": True} if flag else {"type": _type(setting), "multiple": repeatable}
     return click.option(
         setting.option,

@@ -34,7 +34,8 @@ def command(mend: bool, home: Home) -> None:
     mythos clock
     mythos clock --mend --home /srv/mythos
     """
-    now, last = Instant.now(), clock.last_signed(home)
+    now = Instant.now()
+    last = clock.last_signed(home)
     document: dict[str, Any] = {"now": str(now), "lastSigned": str(last) if last else None}
     if last is None:
         emit(document, f"{now}; nothing was signed in {home.path} yet")

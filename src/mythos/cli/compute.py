@@ -177,7 +177,8 @@ def declare(actor: Party, weights: str, name: str, **method: Any) -> None:
     mythos compute declare --weights sha256:… --name mine --ledger run.ledger
     mythos compute declare --weights sha256:… --name theirs --import slurm-1.out --import slurm-2.out
     """
-    subject, figure = Subject(name, names.weights(actor, weights)), compute.figure_of(**method)
+    subject = Subject(name, names.weights(actor, weights))
+    figure = compute.figure_of(**method)
     answer: dict[str, Any] = {
         "weights": str(subject.digest),
         "name": name,

@@ -283,7 +283,8 @@ def approve(
     \b
     mythos grant approve request.json --as approver-a
     """
-    party, end = actor, Instant.parse(until) if until else None
+    party = actor
+    end = Instant.parse(until) if until else None
     reviewed = grants.review(party, inbox.request_file(party, file))
     say(_table(reviewed.shown))
     grants.decline_by_rule(party, reviewed)
@@ -349,10 +350,8 @@ def show(actor: Party, target: str) -> None:
 def list_grants(actor: Party) -> None:
     """List every grant with its current state, and every pending request with who has signed it."""
     record = actor.follower(own=False).update()
-    rows, waiting = (
-        [grant.to_dict() for grant in grants.listed_in(record)],
-        inbox.read_and_warn(actor, record).rows(),
-    )
+    rows = [grant.to_dict() for grant in grants.listed_in(record)]
+    waiting = inbox.read_and_warn(actor, record).rows()
     columns = ("grant", "state", "notAfter", "opens", "hub", "purpose", "model")
     table = [["GRANT", "STATE", "UNTIL", "OPENS", "HUB", "PURPOSE", "MODEL"]]
     table += [[names.short(str(row["grant"])), *(str(row[name]) for name in columns[1:])] for row in rows]

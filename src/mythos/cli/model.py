@@ -91,7 +91,9 @@ def identify(
     signer = None if signed_by is None else Signer(signed_by, issuer, signature)
     with progress("hashing") as report:
         found = models.identify(actor, path, signer=signer, progress=report, **options)
-    manifest, act, name = found.manifest, found.act, found.act.name
+    manifest = found.manifest
+    act = found.act
+    name = found.act.name
     document = {
         "weights": str(manifest.root),
         "name": name,
@@ -145,12 +147,16 @@ def export(
     from mythos.model import plan_export, write_export  # needs an extra
     from mythos.operations.run_log import RunLog
 
-    log, name, began = None if no_log else RunLog(actor), name or folder.resolve().name, Instant.now()
+    log = None if no_log else RunLog(actor)
+    name = name or folder.resolve().name
+    began = Instant.now()
     plan = plan_export(folder, name=name, licence=licence)
     write_export(plan, out, precision=precision)
-    root, statements = weights.identify(out).root, list[int]()
+    root = weights.identify(out).root
+    statements = list[int]()
     if log:
-        parents, described = (Parent(plan.weights, "base"),), f"GGUF {precision} of a Hugging Face folder"
+        parents = (Parent(plan.weights, "base"),)
+        described = f"GGUF {precision} of a Hugging Face folder"
         acts = Derivation("quantise", parents, described, ended := Instant.now()), untrained(began, ended)
         statements = log.finish(root, [act.statement(Subject(name, root)) for act in acts])
     for note in plan.notes:

@@ -94,7 +94,8 @@ def command(actor: Party, facts: tuple[str, ...], language: Language, out: Path,
 
     pack = law_of(actor.home, given["folder"])
     on = day(given["on"], "--on") if given["on"] else datetime.now(UTC).date()
-    hub, model = memos.read_hub(given["hub"]), memos.read_model(given["model"])
+    hub = memos.read_hub(given["hub"])
+    model = memos.read_model(given["model"])
     typed = {name: typed_fact(name, text, pack) for name, text in named(facts).items()}
     asking = sys.stdin.isatty() and not wants_json()
 
@@ -164,7 +165,8 @@ def _interview(memo: Memo, again: Callable[[dict[str, object]], Memo], language:
         except InputError as error:
             say(f"mythos: {error}")
             continue
-        answers, asked[name] = answers | answer, text
+        answers = answers | answer
+        asked[name] = text
     if answers:
         say(
             "To repeat this: "

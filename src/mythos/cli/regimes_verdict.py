@@ -55,9 +55,11 @@ def _show_leg(findings: list[dict[str, Any]], pack: Pack, language: str, *, trac
     from mythos.regimes.verdict import NOT_APPLYING
     from mythos.texts import TEXTS
 
-    outcomes, aside = TEXTS["outcomes"], 0
+    outcomes = TEXTS["outcomes"]
+    aside = 0
     for finding in sorted(findings, key=lambda finding: list(outcomes).index(finding["outcome"])):
-        name, outcome = finding["id"], finding["outcome"]
+        name = finding["id"]
+        outcome = finding["outcome"]
         if not trace and outcome in NOT_APPLYING and outcome not in pack[name].bars_when:
             aside += 1
         elif not trace and outcome == "not_examined":
@@ -86,10 +88,11 @@ def _show_finding(finding: dict[str, Any], pack: Pack, language: str, *, trace: 
     for note in finding["notes"]:
         if trace or (language == "en" and not note.startswith("not verified after")):
             click.secho(f"      note: {note}", dim=True)
-    for line in finding["trace"] if trace else ():
-        mark = {True: "✓", False: "✗", None: "?"}[line["held"]]
-        sign = _SIGNS.get(line["comparator"], line["comparator"])
-        comparison = f"{line['fact']} {line['saw']} {sign} {line['value']}".strip()
-        click.secho(
-            f"      {mark} {line['clause']}: {comparison}  {line['words']}  ({line['cite']})", dim=True
-        )
+    if trace:
+        for line in finding["trace"]:
+            mark = {True: "✓", False: "✗", None: "?"}[line["held"]]
+            sign = _SIGNS.get(line["comparator"], line["comparator"])
+            comparison = f"{line['fact']} {line['saw']} {sign} {line['value']}".strip()
+            click.secho(
+                f"      {mark} {line['clause']}: {comparison}  {line['words']}  ({line['cite']})", dim=True
+            )

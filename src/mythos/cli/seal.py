@@ -61,7 +61,8 @@ def command(actor: Party, model: Path, out: Path, **options: Any) -> None:
     if not sealed.original:
         models.identify_sealed(actor, model, sealed.manifest, sealed.subject.name)
 
-    manifest, root = sealed.manifest, sealed.manifest.weights.root
+    manifest = sealed.manifest
+    root = sealed.manifest.weights.root
     document = {
         "manifest": str(out / "seal.json"),
         "manifestDigest": str(manifest.digest),

@@ -76,7 +76,8 @@ def new(
         raise InputError("--country takes ISO 3166-1 codes", expected="JP, or JP,KR", found=country)
     _require_hub(home, party)
     _warn_if_no_hub_is_here(home, party, hub)
-    countries, now = country and ",".join(country_codes(country)), Instant.now()
+    countries = country and ",".join(country_codes(country))
+    now = Instant.now()
     ends = None if days is None else now.plus(days * 86_400)
     with open_store(hub_folder(home, party, hub), exclusive=False) as store:
         key = store.add_key(

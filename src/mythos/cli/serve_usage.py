@@ -110,7 +110,8 @@ def _read(home: Home, party: str, hub: str | None, month: datetime) -> list[Tena
 
     if not home.path.exists() or not (hub_folder(home, party, hub) / "hub.db").exists():
         raise InputError(f"no such hub has run in {home.path}", advice="Check --home, --as and --hub.")
-    settings, instance = read_settings(home), hub or ""
+    settings = read_settings(home)
+    instance = hub or ""
     if settings.peers:
         instance = f"replica {settings.replica_number}"
         say(f"this is the usage of {instance} only; add the other replicas' usage for the total")

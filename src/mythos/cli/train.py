@@ -163,7 +163,8 @@ def tokenise(config: str, documents: Path, out: Path, times: Sequence[tuple[str,
     from mythos.train.tokenised import tokenise as write
 
     settings = load_any_config(config)
-    model, held_out = settings.model, settings.data.held_out
+    model = settings.model
+    held_out = settings.data.held_out
     tokenised = write(documents, model.vocab, held_out, out, dict(times), superwords=model.superwords)
     tokens = sum(map(len, tokenised.shards))
     document = {
@@ -251,9 +252,11 @@ def race(
     from mythos.train import rows as runs
     from mythos.train.plot import curves_svg, draw
 
-    until, base = time.monotonic() + (seconds or math.inf), with_documents(load_config(config), documents)
+    until = time.monotonic() + (seconds or math.inf)
+    base = with_documents(load_config(config), documents)
     with runs.workers(workers) as pool:
-        bench, flop = runs.Bench(base, rows, say, device, until, pool), float(Flop.parse(budget_flop))
+        bench = runs.Bench(base, rows, say, device, until, pool)
+        flop = float(Flop.parse(budget_flop))
         if protocol == "3":
             found = races.duel(bench, flop=flop, seeds=seeds)
         else:

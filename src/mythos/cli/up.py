@@ -171,9 +171,13 @@ class _Terminal(Progress):
 
     def greet(self, hub: RunningDeployment) -> None:
         """Print the hub's address and usage. Keys are printed only to a terminal, never to a log file."""
-        journal, url, shows_keys = hub.journal, hub.url, sys.stderr.isatty()
-        name, keys = journal.notes["serving"]["name"], journal.home.path / "tenant"
-        link, export = f"{url}/console/sign-in", f"export KEY=$(cat {shlex.quote(str(keys / 'api.key'))})"
+        journal = hub.journal
+        url = hub.url
+        shows_keys = sys.stderr.isatty()
+        name = journal.notes["serving"]["name"]
+        keys = journal.home.path / "tenant"
+        link = f"{url}/console/sign-in"
+        export = f"export KEY=$(cat {shlex.quote(str(keys / 'api.key'))})"
         with contextlib.suppress(MythosError, OSError):  # as on a full disk; the hub stays up
             new = f"mythos serve-key new --home {shlex.quote(str(journal.home.path))} --name NAME"
             if not is_valid(journal, api_key(journal, "api.key", "first", "use")):

@@ -246,7 +246,8 @@ def _describe_receipt(
     if opened_fact(receipt, "lease").get("sealed") is False:
         lines.append("no sealed weights were used for this answer")
         document["sealed"] = False
-    country, due = hub_country(report, receipt), opened_fact(receipt, "hub").get("eraseBy")
+    country = hub_country(report, receipt)
+    due = opened_fact(receipt, "hub").get("eraseBy")
     document |= {"country": country, "eraseBy": due}
     place = f"the trust root puts the hub in {country}" if country else "nothing states where it was answered"
     say(place + (f"; the hub promises to erase the transcript by {due!s:.10}" if due else ""))

@@ -35,7 +35,9 @@ class DirectiveRoutes:
     def __init__(
         self, parts: Parts, orders: Orders | None, visitor: Callable[[Request], Awaitable[Visitor]]
     ) -> None:
-        self._parts, self._orders, self._visitor = parts, orders, visitor
+        self._parts = parts
+        self._orders = orders
+        self._visitor = visitor
         self._weights = ""
 
     def routes(self) -> list[Route]:
@@ -56,7 +58,8 @@ class DirectiveRoutes:
         return orders.snapshot(self._weights, Instant.now())
 
     async def _overview(self, request: Request) -> Response:
-        visitor, orders = await self._visitor(request), self._orders
+        visitor = await self._visitor(request)
+        orders = self._orders
         if not visitor.name:
             return sign_in_for(HERE)
         if orders is None:
@@ -87,7 +90,8 @@ class DirectiveRoutes:
         return page(request, visitor, body)
 
     async def _person(self, request: Request) -> Response:
-        visitor, name = await self._visitor(request), request.query_params.get("id", "").strip()
+        visitor = await self._visitor(request)
+        name = request.query_params.get("id", "").strip()
         if not visitor.name or self._orders is None or not name:
             return sign_in_for(HERE)
         snapshot = self._snapshot(self._orders)
@@ -98,28 +102,34 @@ class DirectiveRoutes:
         return page(request, visitor, await run_in_threadpool(pages.person_page, name, snapshot, visitor))
 
     async def _reach(self, request: Request) -> Response:
-        visitor, name = await self._visitor(request), request.query_params.get("id", "")
+        visitor = await self._visitor(request)
+        name = request.query_params.get("id", "")
         if not visitor.operates or self._orders is None or not name:
             return sign_in_for(HERE)
         try:
-            reach, trouble = await run_in_threadpool(self._orders.reach, name), None
+            reach = await run_in_threadpool(self._orders.reach, name)
+            trouble = None
         except NetworkError:
-            reach, trouble = None, pages.DirectiveOutage()
+            reach = None
+            trouble = pages.DirectiveOutage()
         return page(
             request, visitor, pages.reach_page(name, self._snapshot(self._orders), reach, trouble, visitor)
         )
 
     async def _draft(self, request: Request) -> Response:
-        visitor, orders = await self._visitor(request), self._orders
+        visitor = await self._visitor(request)
+        orders = self._orders
         if not visitor.operates or orders is None:
             return sign_in_for(f"{HERE}/draft")
-        snapshot, serving = self._snapshot(orders), self._parts.keeper.state
+        snapshot = self._snapshot(orders)
+        serving = self._parts.keeper.state
         if request.method == "GET":
             models = [serving.model] if isinstance(serving, Serving) else []
             return page(request, visitor, pages.draft_page(snapshot, models, visitor))
         form = await read_form(request)
         text = _text(form) or compose(form, snapshot.held, snapshot.now)
-        result, problem = None, ""
+        result = None
+        problem = ""
         try:
             draft = Directive.parse(text)
             result = await run_in_threadpool(snapshot.preview, draft, sessions(self._parts.admission))
@@ -134,7 +144,8 @@ class DirectiveRoutes:
 
     async def _file(self, request: Request) -> Response:
         """The exact bytes to sign, as a file."""
-        visitor, text = await self._visitor(request), _text(await read_form(request))
+        visitor = await self._visitor(request)
+        text = _text(await read_form(request))
         if not visitor.operates:
             return sign_in_for(f"{HERE}/draft")
         try:
@@ -146,7 +157,8 @@ class DirectiveRoutes:
 
     async def _issue(self, request: Request) -> Response:
         """Have the local directive service sign a draft. Available only in a rehearsal."""
-        visitor, orders = await self._visitor(request), self._orders
+        visitor = await self._visitor(request)
+        orders = self._orders
         if not visitor.operates or orders is None or not orders.signs:
             return sign_in_for(f"{HERE}/draft")
         text = _text(await read_form(request))

@@ -38,10 +38,8 @@ def life_page(
     revocations = {str(reach.grant) for reach in passport.reach if reach.revoked is not None}
     if isinstance(serving, Problem):
         last_revoked = any(act.predicate.get("grant") in revocations for act in passport.of("opened")[-1:])
-        grant, revoked = (
-            None,
-            serving.code == "revoked" or (serving.code == "release_refused" and last_revoked),
-        )
+        grant = None
+        revoked = serving.code == "revoked" or (serving.code == "release_refused" and last_revoked)
     else:
         grant = str(serving.lease["grant"])
         revoked = grant in revocations

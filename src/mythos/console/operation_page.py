@@ -50,7 +50,8 @@ class Operation:
 
 def operation_page(seen: Operation, visitor: Visitor, trouble: DirectiveOutage | None = None) -> bytes:
     """Render the page, which refreshes itself while it is open."""
-    sent, serves = sum(used.bytes for used in seen.used.values()), isinstance(seen.state, Serving)
+    sent = sum(used.bytes for used in seen.used.values())
+    serves = isinstance(seen.state, Serving)
     end = seen.state.grant_until if isinstance(seen.state, Serving) else None
     ending = end if end and end.since(seen.now) <= GRANT_NOTICE else None
     loading = dict(seen.state.more).get("loading") if isinstance(seen.state, Problem) else None

@@ -60,7 +60,8 @@ def render(
         query: the page's query, which the language switch keeps.
         values: what else the template reads.
     """
-    here, language = template.partition("/")[0], visitor.language
+    here = template.partition("/")[0]
+    language = visitor.language
     page = _TEMPLATES.get_template(f"{template}.html")
     return page.render(
         values,

@@ -21,11 +21,14 @@ Report = Callable[[str], Document]
 
 def served_page(report: Report, period: str, today: date, visitor: Visitor) -> tuple[bytes, int]:
     """Render the page; return it with its HTTP status."""
-    found, problem, status = None, "", 200
+    found = None
+    problem = ""
+    status = 200
     try:
         found = report(period)
     except (MythosError, OSError) as error:
-        problem, status = str(error), 400 if getattr(error, "code", "") == "input" else 503
+        problem = str(error)
+        status = 400 if getattr(error, "code", "") == "input" else 503
     last_month = today.replace(day=1) - timedelta(1)
     body = render(
         "served",

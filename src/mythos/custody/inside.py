@@ -123,7 +123,8 @@ def signing_organisation(envelope: bytes, act: str, about: Digest, root: TrustRo
         NotTrustedError: the statement has another type or subject, no authorised key signed it, or authorised
             keys of several organisations did.
     """
-    signed, trust = Envelope.parse(envelope), Trust.parse(root.to_dict())
+    signed = Envelope.parse(envelope)
+    trust = Trust.parse(root.to_dict())
     statement = signed.statement()
     by = signed.verify(list(trust.keys.values()))
     if statement.act != act or about not in {s.digest for s in statement.subjects} or not trust.may(by, act):
@@ -231,12 +232,15 @@ def seal_inside(
     check_holders(organisations, root)
     members = [holders(root, organisation) for organisation in organisations]
     resources = [Resource(path, Digest.of(data)) for path, data in sorted(plain.items())]
-    weights, deks = Manifest(name, tuple(resources)), dict[str, bytearray]()
-    files, sealed = list[SealedFile](), dict[str, bytes]()
+    weights = Manifest(name, tuple(resources))
+    deks = dict[str, bytearray]()
+    files = list[SealedFile]()
+    sealed = dict[str, bytes]()
     for number, (path, data) in enumerate(sorted(plain.items())):
         dek_id = f"{release}.{number}"
         dek = deks[dek_id] = bytearray(random(KEY))
-        layout, form = Layout(len(data), segment), _format(path)
+        layout = Layout(len(data), segment)
+        form = _format(path)
         bound = binding(
             weights=weights.root,
             release=release,
@@ -294,9 +298,11 @@ def _encrypt(data: bytes, cipher: SegmentCipher, header: bytes, layout: Layout) 
     """The sealed file, and the root over its segments (the first holds the header)."""
     out = bytearray(layout.sealed)
     out[: len(header)] = header
-    view, leaves = memoryview(out), list[bytes]()
+    view = memoryview(out)
+    leaves = list[bytes]()
     for index in range(layout.segments):
-        (start, length), (at, size) = layout.plain(index), layout.cipher(index)
+        (start, length) = layout.plain(index)
+        (at, size) = layout.cipher(index)
         cipher.seal_into(index, memoryview(data)[start : start + length], view[at : at + size])
         leaves.append(segment_hash(view[0 if index == 0 else at : at + size]))
     return bytes(out), Digest(merkle_root(leaves))

@@ -84,7 +84,8 @@ def read_segments(manifest: SealManifest, data: bytes | None) -> dict[str, list[
         manifest: what they must fit.
         data: seal.segments: 32 bytes for each segment, file after file; None where there is none.
     """
-    by_path, at = dict[str, list[bytes]](), 0
+    by_path = dict[str, list[bytes]]()
+    at = 0
     for file in manifest.files:
         end = at + LEAF * file.layout.segments
         digests = [(data or b"")[place : place + LEAF] for place in range(at, end, LEAF)]

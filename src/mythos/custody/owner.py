@@ -46,7 +46,8 @@ class GrantShares:
 
 def store_seal_keys(folder: Path, sealed: Sealed) -> None:
     """Store the keys of a new seal in the owner's folder, 0600; for `seal(..., keep=...)`."""
-    manifest, kek = sealed.manifest.digest, bytearray(os.urandom(KEY))
+    manifest = sealed.manifest.digest
+    kek = bytearray(os.urandom(KEY))
     keyring = Keyring.wrap(sealed.deks, kek, manifest=manifest, hub=_OWN, epoch=0)
     text = canonical({"kek": encode64(bytes(kek)), "keyring": encode64(keyring.to_bytes())})
     write_secret(_seal_keys(folder, manifest), text)
@@ -82,11 +83,14 @@ def prepare(
         GrantError: an approver has no HPKE key in the trust root.
         QuorumSplitError: the approvers cannot hold the key together.
     """
-    digest, path = request_digest(request), shares_of(folder, request)
+    digest = request_digest(request)
+    path = shares_of(folder, request)
     if not path.exists():
-        deks, kek = data_keys(folder, request.manifest), bytearray(os.urandom(KEY))
+        deks = data_keys(folder, request.manifest)
+        kek = bytearray(os.urandom(KEY))
         keyring = Keyring.wrap(deks, kek, manifest=request.manifest, hub=request.hub.name, epoch=epoch)
-        needed, required = request.organisations_required, request.required_organisations
+        needed = request.organisations_required
+        required = request.required_organisations
         mnemonics = split(kek, _organisations(quorum), needed, required)
         wipe(kek)
         for dek in deks.values():

@@ -89,7 +89,8 @@ def _units(text: str, answer: str) -> bool:
 def _dates(text: str, answer: str) -> bool:
     if era_date := _ERA.match(text):
         return text.endswith("を西暦(ISO 8601)で書いてください。") and answer == str(_day(era_date))
-    question, reply = _WESTERN.fullmatch(text), _ERA.fullmatch(answer)
+    question = _WESTERN.fullmatch(text)
+    reply = _ERA.fullmatch(answer)
     if question is None or reply is None:
         return False
     return (

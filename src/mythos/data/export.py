@@ -135,9 +135,11 @@ def carry_over_metadata(old: Run, new: Run, dataset: Dataset) -> None:
         shutil.copyfile(old.folder / name, new.folder / name, follow_symlinks=False)
     previous = parse_canonical((old.folder / "provenance.json").read_bytes(), PAPERS)
     if "standards_version" in previous:  # older exports did not use the schema's field names
-        issuer, issued = previous["source"]["dataset_issuer"], previous["provenance"]["dataset_issue_date"]
+        issuer = previous["source"]["dataset_issuer"]
+        issued = previous["provenance"]["dataset_issue_date"]
     else:
-        issuer, issued = previous["source"]["issuer"][0]["name"], previous["provenance"]["date"]
+        issuer = previous["source"]["issuer"][0]["name"]
+        issued = previous["provenance"]["date"]
     write_metadata(new, dataset.records, issuer, date.fromisoformat(issued))
 
 
@@ -147,7 +149,8 @@ def dataset_of(store: Store, region: str, run: Run) -> Dataset:
     Raises:
         DataError: no such dataset, or its manifest changed.
     """
-    digest, imported_manifest = Digest.parse(run.manifest["dataset"]), run.folder / DATASET
+    digest = Digest.parse(run.manifest["dataset"])
+    imported_manifest = run.folder / DATASET
     return (
         Dataset.parse(imported_manifest.read_bytes(), digest)
         if imported_manifest.exists()
@@ -226,7 +229,8 @@ def croissant(run: Run, records: Mapping[str, Record], issuer: str) -> dict[str,
 
 def provenance(run: Run, records: Mapping[str, Record], issuer: str, on: date) -> dict[str, Any]:
     """The run in the JSON schema of the Data Provenance Standards 1.0.0."""
-    manifest, sources = run.manifest, records.values()
+    manifest = run.manifest
+    sources = records.values()
     copied = sorted(str(one.copied_on) for one in sources if one.copied_on)
     return {
         "source": {

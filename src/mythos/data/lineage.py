@@ -68,9 +68,11 @@ def where(run: Run, shard: int, start: int, end: int, tokenizer: str | None = No
     texts = {one["id"]: one["text"] for one in run.documents()} if tokenizer else {}
     spans: list[Span] = []
     for row in rows:
-        low, high = max(start, row["start"]), min(end, row["end"])
+        low = max(start, row["start"])
+        high = min(end, row["end"])
         if low < high:
-            a, b = low - row["start"], high - row["start"]
+            a = low - row["start"]
+            b = high - row["start"]
             size = row["end"] - row["start"]
             byte_range = _byte_range(texts[row["id"]], tokenizer, a, b, size) if tokenizer else (None, None)
             digest = Digest.parse(f"sha256:{row['text_digest']}")
@@ -223,7 +225,8 @@ def _find(store: Store, region: str, names: Collection[str]) -> _Targets:
     normalised_digests = {
         (run.manifest["dataset"], row["id"]): row["text_digest"] for run, rows in known for row in rows
     }
-    size, deleted = 0, set[tuple[str, str]]()
+    size = 0
+    deleted = set[tuple[str, str]]()
     while size != len(digests):
         size = len(digests)
         deleted = {(dataset, key) for dataset, key, _, d in listed if d in digests}

@@ -86,7 +86,8 @@ class OptOutFindings:
 
         An existing reservation is kept, even if the new capture has none.
         """
-        old, new = record.opt_out, self.opt_out
+        old = record.opt_out
+        new = self.opt_out
         joined = OptOut(
             _keep_reservation(old.robots, new.robots),
             _keep_reservation(old.tdmrep, new.tdmrep),
@@ -172,7 +173,8 @@ def robots(data: bytes, path: str, agents: Iterable[str] = AGENTS) -> Reserved |
     in_agent_lines = False
     for line in re.split(r"\r\n?|\n", text):
         key, colon, value = line.partition("#")[0].partition(":")
-        key, value = key.strip().lower(), value.strip()
+        key = key.strip().lower()
+        value = value.strip()
         if not colon:
             continue
         if key == "user-agent":

@@ -188,7 +188,8 @@ class _Html(HTMLParser):
 
 def _sub_or_superscript(match: re.Match[str]) -> str:
     """Write 2<sup>31</sup> as 2^31, not 231. Ordinals, footnotes and trade marks need no sign."""
-    sign, text = "^" if match[1].lower() == "sup" else "_", match[2].strip()
+    sign = "^" if match[1].lower() == "sup" else "_"
+    text = match[2].strip()
     if re.fullmatch(r"st|nd|rd|th|TM|\W*|\[.*\]|&\w+;", text):
         return match[2]
     return sign + (text if re.fullmatch(r"-?\w+", text) else f"({text})")
@@ -279,9 +280,11 @@ def record(root: Path, source: Source, deb: str, on: date) -> Record:
         DataError: the package has no copyright file, or one that does not name this licence.
     """
     named = source.terms or source.package
-    folder, name = (root / named / _DOC / named, "copyright")
+    folder = root / named / _DOC / named
+    name = "copyright"
     if source.package.startswith(PYPI):
-        folder, name = next((root / source.package).glob("*.dist-info")), "METADATA"
+        folder = next((root / source.package).glob("*.dist-info"))
+        name = "METADATA"
     if not (folder / name).exists():
         raise DataError(f"{source.package} says nothing about its licence", expected=f"{folder.name}/{name}")
     data = (folder / name).read_bytes()

@@ -120,7 +120,8 @@ def in_pool(workers: int) -> Runner:
     """Run batches on this machine, in `workers` processes (1: in this one)."""
 
     def runner(rows: Table, steps: Sequence[Step]) -> Table:
-        parts, work = batches(rows), partial(apply, steps)
+        parts = batches(rows)
+        work = partial(apply, steps)
         if workers == 1 or len(parts) == 1:
             return pa.concat_tables([work(part) for part in parts])
         context = multiprocessing.get_context("spawn")

@@ -160,7 +160,9 @@ class _Writer:
         """Write the current shard and start the next."""
         if self.count:
             (self.folder / f"{self.shard:05}.tokens").write_bytes(b"".join(self.buffer))
-            self.shard, self.buffer, self.count = self.shard + 1, [], 0
+            self.shard = self.shard + 1
+            self.buffer = []
+            self.count = 0
 
 
 def _little_endian(tokens: Any) -> bytes:

@@ -89,11 +89,13 @@ def decide_training(store: Store, region: str, run: Digest, to: str, pack: Pack,
     from mythos.data.shards import Run
 
     loaded = Run.load(store.region(region) / "runs" / run.hex, run)
-    manifest, dataset = loaded.manifest, dataset_of(store, region, loaded)
+    manifest = loaded.manifest
+    dataset = dataset_of(store, region, loaded)
     place = Place(region, region, third_party=False)
     decisions = {name: decide(one, "train", place, pack, on) for name, one in sorted(dataset.records.items())}
     refused = next((f"{name}: {one.words}" for name, one in decisions.items() if not one.allowed), None)
-    taken, texts = ledger.taken(store.ledger(region)), {name: text for name, _, text in dataset.documents}
+    taken = ledger.taken(store.ledger(region))
+    texts = {name: text for name, _, text in dataset.documents}
     remaining = [row for row in loaded.verdicts() if row["removed"] is None]
     if not remaining or any(row["id"] not in texts or row["record"] not in decisions for row in remaining):
         refused = "the run is empty, or contains documents that are not in its dataset"

@@ -86,7 +86,8 @@ class Capture:
         """
         names = ("checkpoint", "documents", "entries", "formatVersion", "kind", "openings", "weights")
         document = mapping(parse_canonical(data, MAX_FILE), what="the dossier")
-        kind, version = document.get("kind"), document.get("formatVersion")
+        kind = document.get("kind")
+        version = document.get("formatVersion")
         if kind != "dossier" or version not in (1, 2):
             newer = kind == "dossier" and isinstance(version, int)
             raise MalformedError(
@@ -143,7 +144,8 @@ def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Do
         InputError: no trusted act of the log is about these weights.
         MalformedError: the checkpoint cannot be parsed.
     """
-    note, chosen = Note.parse(capture.checkpoint), capture.chosen
+    note = Note.parse(capture.checkpoint)
+    chosen = capture.chosen
     evidence = _serialise(capture, weights, {})
     report = verify(evidence, policy, now=now.micros // 1_000_000)
     failed = {problem.where for problem in report.problems} & {"checkpoint", "index"}
@@ -179,7 +181,8 @@ def find(entries: Sequence[bytes], name: str) -> Digest:
     Raises:
         InputError: no model, or several, go by this name.
     """
-    matches, sealed = set[Digest](), set[Digest]()
+    matches = set[Digest]()
+    sealed = set[Digest]()
     for data in entries:
         with contextlib.suppress(EvidenceError):
             statement = Envelope.parse(data).statement()

@@ -17,11 +17,9 @@ _SHOWN_ELSEWHERE = frozenset({"digest", "seal", "law", "gaps"})
 
 def grant_terms(act: Act, acts: Sequence[Act]) -> list[Term]:
     """Describe the grant in `act`, given all trusted acts of the dossier."""
-    grant, by_leaf, trusts = (
-        Grant.from_dict(act.predicate),
-        {one.leaf: one for one in acts},
-        trust_roots(acts),
-    )
+    grant = Grant.from_dict(act.predicate)
+    by_leaf = {one.leaf: one for one in acts}
+    trusts = trust_roots(acts)
     roots = [
         (TrustRoot.from_dict(root.predicate), (trust_at(trusts, root.index) or trust).agreeing(root.signers))
         for root, (_, trust) in zip((one for one in acts if one.kind == "trust-root"), trusts, strict=True)

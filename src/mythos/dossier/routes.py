@@ -16,7 +16,11 @@ from mythos.units import Instant
 SHOWN: Final = 24
 """The most hubs that are drawn. The table below the map lists all of them."""
 
-_COLUMN, _ROW, _HUB, _LEFT, _TOP = 180, 86, 360, 40, 20
+_COLUMN = 180
+_ROW = 86
+_HUB = 360
+_LEFT = 40
+_TOP = 20
 
 Place = tuple[int, int]
 

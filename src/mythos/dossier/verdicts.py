@@ -120,7 +120,8 @@ class _LegalAnswer(Phrase):
 
 
 def _readable(passport: Passport) -> Verdict:
-    at, grants = passport.witnessed.at if passport.witnessed else None, passport.grants
+    at = passport.witnessed.at if passport.witnessed else None
+    grants = passport.grants
     last = tuple(reach.acts for reach in passport.reach)
     if not last:
         return Verdict("reach", "plain", _answer("reach-none"))
@@ -274,7 +275,8 @@ def _until(reach: Reach, names: PartyNames) -> Phrase:
 def _revoked(passport: Passport) -> Verdict:
     if acts := passport.revocations:
         on = show(acts[-1].predicate["revokedAt"])
-        grants, named = passport.grants.values(), {act.predicate["grant"] for act in acts}
+        grants = passport.grants.values()
+        named = {act.predicate["grant"] for act in acts}
         count = sum(status.state == "revoked" or str(status.grant) in named for status in grants)
         answer = _answer("revoked-yes", n=str(count), on=on)
 

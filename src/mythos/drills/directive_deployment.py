@@ -136,7 +136,8 @@ def with_hubs(
         with (folder / "run" / "hubs.log").open("wb") as output:
             process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
-            deployment.hubs, deployment.kinds = _ready(folder, names, process), people
+            deployment.hubs = _ready(folder, names, process)
+            deployment.kinds = people
             yield deployment
         finally:
             process.terminate()

@@ -54,7 +54,10 @@ class _Stream:
 
     def start(self) -> _Stream:
         """Send the request in the background."""
-        self.status, self.code, self.ended_at, self.begun = 0, "", 0.0, asyncio.Event()
+        self.status = 0
+        self.code = ""
+        self.ended_at = 0.0
+        self.begun = asyncio.Event()
         self.task = asyncio.create_task(self._run())
         return self
 
@@ -101,7 +104,8 @@ class _Stream:
                 continue
             document: dict[str, Any] = strict_json.loads(line[6:])
             if "error" in document:
-                self.code, self.ended_at = document["error"]["code"], time.time()
+                self.code = document["error"]["code"]
+                self.ended_at = time.time()
                 return
             text = str(document["choices"][0].get("delta", {}).get("content") or "").strip()
             if text:

@@ -29,7 +29,8 @@ def small_disk(folder: Path, size: int) -> Generator[None]:
     Raises:
         MachineError: the kernel allows neither.
     """
-    user, group = os.getuid(), os.getgid()
+    user = os.getuid()
+    group = os.getgid()
     if _LIBC.unshare(_NEW_MOUNTS) != 0:
         _call("unshare", _NEW_MOUNTS | _NEW_USER)
         Path("/proc/self/setgroups").write_text("deny", encoding="ascii")
@@ -45,7 +46,8 @@ def small_disk(folder: Path, size: int) -> Generator[None]:
 
 def fill(folder: Path) -> Path:
     """Write a file until the disk of `folder` is full; remove it to give the space back."""
-    path, written = folder / "filler", 0
+    path = folder / "filler"
+    written = 0
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         while True:

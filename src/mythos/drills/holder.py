@@ -28,7 +28,8 @@ _READ: Final = 1 << 18
 
 def main() -> None:
     """Hold the weights until the parent closes the socket or the lease ends. Never returns."""
-    shift, descriptor = float(sys.argv[1]), int(sys.argv[2])
+    shift = float(sys.argv[1])
+    descriptor = int(sys.argv[2])
     shift_clock(shift)
     link = socket.socket(fileno=descriptor)
     confine_before_library()
@@ -64,7 +65,8 @@ def _answer(custodian: SealedCustodian, frame: Frame, weights_fd: int) -> Frame:
         except MythosError as error:
             return {"kind": "failed", "code": error.code, "message": str(error)}
         return {"kind": "renewed", **renewal}
-    seconds, link = timer.remaining(), Path(f"/proc/self/fd/{weights_fd}").readlink()
+    seconds = timer.remaining()
+    link = Path(f"/proc/self/fd/{weights_fd}").readlink()
     return {"kind": "audited", "seconds": seconds, "wallClock": str(Instant.now()), "holds": str(link)}
 
 

@@ -101,14 +101,16 @@ class _Opener:
     """Opens an engine without a release, since this drill only tests directives."""
 
     def __init__(self, config: dict[str, Any], folder: Path) -> None:
-        self._config, self._folder = config, folder
+        self._config = config
+        self._folder = folder
 
     async def open(self) -> Any:
         from mythos.engines import Engine
         from mythos.hub import Serving
         from mythos.units import Digest, Instant
 
-        config, kind = self._config, "canned tokens"
+        config = self._config
+        kind = "canned tokens"
         if config["real"]:
             kind = "real model, plain file"
             engine: Any = await Engine.launch(command=(sys.executable, "-m", "mythos.drills.hubs", "engine"))
@@ -185,7 +187,9 @@ async def _serve(config: dict[str, Any], name: str) -> None:
     settings = Settings(
         folder=folder, log=config["log"], signer=signer, slots=config["slots"], enforce=enforce
     )
-    sock, stop, opened = listen("127.0.0.1", 0), asyncio.Event(), asyncio.Event()
+    sock = listen("127.0.0.1", 0)
+    stop = asyncio.Event()
+    opened = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
 
     async def ready() -> None:

@@ -17,7 +17,8 @@ from mythos.units import Instant
 
 def shift_clock(seconds: float) -> None:
     """Shift `time.time` and `Instant.now` in this process."""
-    real_time, now = time.time, Instant.now
+    real_time = time.time
+    now = Instant.now
     patches: Any = {
         time: ("time", lambda: real_time() + seconds),
         Instant: ("now", lambda: now().plus(seconds)),

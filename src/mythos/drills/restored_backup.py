@@ -25,7 +25,9 @@ LATER: Final = 8
 def rehearse(deployment: DrillDeployment, report: Report) -> None:
     """Back up the log, append more, restore it in two wrong ways, then recover without a fork."""
     set_up_deployment(deployment)
-    live, copy, newer = deployment.home.log, deployment.home.path / "copy", deployment.home.path / "newer"
+    live = deployment.home.log
+    copy = deployment.home.path / "copy"
+    newer = deployment.home.path / "newer"
     old = _backup(live, copy)
     deployment.append(*(deployment.usage() for _ in range(LATER)))
     head = Checkpoint.parse(Note.parse(deployment.log.wait(old + LATER)).text)
@@ -150,7 +152,8 @@ def _recover(deployment: DrillDeployment, report: Report, newer: Path, entries: 
     """Put the copy back, append the missing entries from the static files in order, then ask witnesses."""
     _replace(deployment.home.log, deployment.home.path / "copy")
     deployment.start("log", witnesses=())
-    at, size = deployment.size("acknowledged"), len(entries)
+    at = deployment.size("acknowledged")
+    size = len(entries)
     bundle = Projection(newer).read(tile_path(None, 0, size))
     missing = unpack(bundle or b"")[at:]
     deployment.append(*missing)

@@ -47,7 +47,8 @@ SLOW: Final = 2.0
 def rehearse(deployment: DrillDeployment, report: Report) -> None:
     """Stop and restart a witness while two engines run and a grant is about to be issued."""
     set_up_deployment(deployment)
-    waiting, spare = deployment.approved(LONG), deployment.granted(LONG)
+    waiting = deployment.approved(LONG)
+    spare = deployment.granted(LONG)
     long, short = (deployment.open(deployment.granted(lease)) for lease in (LONG, SHORT))
     deployment.log.wait(deployment.size("acknowledged"))
     stalled = Checkpoint.parse(Note.parse(deployment.log.checkpoint("witnessed")).text)
@@ -86,7 +87,8 @@ def rehearse(deployment: DrillDeployment, report: Report) -> None:
     back = time.monotonic()
     report.event("returned", f"{WITNESSES[0]} runs again")
     _catches_up(deployment, report, stalled, back)
-    granted, answers = issue.wait(15), [pending.wait(15) for pending in releases]
+    granted = issue.wait(15)
+    answers = [pending.wait(15) for pending in releases]
     opened = refused(lambda: deployment.opened(engine, spare, request, answers))
     report.promise(
         "the grant and the release that waited go through, nobody has to ask again",
@@ -147,7 +149,8 @@ def _renewals(deployment: DrillDeployment, report: Report, short: RunningEngine,
 
 def _day(deployment: DrillDeployment, running: RunningEngine) -> tuple[list[bool], list[bool]]:
     """For each hour, return whether an approver would renew and whether an unrenewed lease still runs."""
-    began, party = Instant.now(), APPROVERS[0]
+    began = Instant.now()
+    party = APPROVERS[0]
     key = deployment.key(party)
     term = LeaseTerm(key.verify_key, began.plus(LONG))
     lease = Lease(

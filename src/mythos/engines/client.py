@@ -112,7 +112,8 @@ class Engine:
         self._names = (f"{secrets.token_hex(4)}.{number}" for number in itertools.count(1))
         self._waiting: dict[str, asyncio.Queue[Frame | None]] = {"": asyncio.Queue()}
         self._reported_end: Ended | None = None
-        self._reports, self._may_outlive_front = 0, False
+        self._reports = 0
+        self._may_outlive_front = False
         self.hello: Frame = {}
         self.loading: LoadProgress | None = None
         self.abilities = Abilities()
@@ -165,7 +166,8 @@ class Engine:
         Raises:
             EngineError: the engine has ended, or does not answer; in that case it is told to end.
         """
-        decoder, frames = Decoder(lost=True), list[Frame]()
+        decoder = Decoder(lost=True)
+        frames = list[Frame]()
         reader, writer = await asyncio.open_unix_connection(sock=ours)
         try:
             async with asyncio.timeout(_START):
@@ -333,14 +335,16 @@ class Engine:
     def _register(self) -> tuple[str, asyncio.Queue[Frame | None]]:
         if self.ended.done():
             raise self._gone()
-        name, queue = str(next(self._names)), asyncio.Queue[Frame | None]()
+        name = str(next(self._names))
+        queue = asyncio.Queue[Frame | None]()
         self._waiting[name] = queue
         return name, queue
 
     async def _next(self, kind: str, patience: float) -> Frame:
         """Wait for the next start-up frame, for as long as the engine reports progress or uses the CPU."""
         while True:
-            reports, ticks = self._reports, self._ticks()
+            reports = self._reports
+            ticks = self._ticks()
             try:
                 frame = await asyncio.wait_for(self._waiting[""].get(), patience)
                 break

@@ -34,7 +34,8 @@ class PublicCustodian:
 
     def open(self, frame: Frame) -> Opened:
         """Copy the file that `path` names."""
-        descriptor, hashed = memory_file("model"), hashlib.sha256()
+        descriptor = memory_file("model")
+        hashed = hashlib.sha256()
         with open(frame["path"], "rb", buffering=0) as source, os.fdopen(os.dup(descriptor), "wb") as copy:
             while data := source.read(_CHUNK):
                 hashed.update(data)

@@ -61,7 +61,8 @@ def adapt(channel: Channel, custodian: SealedCustodian, frame: Frame) -> None:
     arm(custodian.remaining())
     channel.send({"kind": "opened", **opened.facts})
     root = trusted_root(frame["trustRoot"], custodian.granted.trust_root)
-    run_digest, dataset = Digest.parse(frame["run"]), Digest.parse(frame["dataset"])
+    run_digest = Digest.parse(frame["run"])
+    dataset = Digest.parse(frame["dataset"])
     grant = decode64(frame["grant"])
     if Digest(leaf_hash(grant)) != custodian.grant:
         raise GrantError("this is not the grant that was released under", expected=str(custodian.grant))

@@ -41,7 +41,8 @@ def load_tensor(checkpoint: SealedCheckpoint, name: str) -> torch.Tensor:
         SealError: a segment that holds it was changed.
         WeightsError: PyTorch has no such number type.
     """
-    entry, dtype = checkpoint.tensors[name], _dtype(checkpoint, name)
+    entry = checkpoint.tensors[name]
+    dtype = _dtype(checkpoint, name)
     shape = list(entry.shape)
     if entry.dtype == "F4":  # safetensors counts numbers, PyTorch counts pairs
         shape[-1] //= 2

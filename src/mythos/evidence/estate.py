@@ -224,7 +224,8 @@ def with_recovery(root: TrustRoot, holder: Holder) -> TrustRoot:
     """
     roles = ["root"] if _has_root_role(root, holder.organisation) else []
     root = next_root(root, holder, roles, version=root.version, now=root.issued_at)
-    role, online = root.roles["root"], (holder.key.name.removesuffix(ROOT_KEY), holder.organisation)
+    role = root.roles["root"]
+    online = (holder.key.name.removesuffix(ROOT_KEY), holder.organisation)
     if not holder.key.name.endswith(ROOT_KEY):
         return root
     rest = (key for key in role.keys if (key.partition("+")[0], root.keys[key].organisation) != online)

@@ -314,7 +314,8 @@ class Log:
             LogCorruptError: the bytes of an entry are not those that were committed.
         """
         end = max(start, min(end, self.size))
-        entries, committed = self._store.entries(start, end), self.tree.subtree(0, start, end)
+        entries = self._store.entries(start, end)
+        committed = self.tree.subtree(0, start, end)
         if b"".join(map(leaf_hash, entries)) != committed:
             leaves = [committed[at : at + SIZE] for at in range(0, len(committed), SIZE)]
             pairs = enumerate(zip_longest(map(leaf_hash, entries), leaves, fillvalue=b""), start)
@@ -400,7 +401,8 @@ class Log:
                 found=request.caller_key[:80],
                 advice="Use a new key for new entries.",
             )
-        request.first, request.done = stored.first, True
+        request.first = stored.first
+        request.done = True
         return True
 
     def _admit(self, request: _Request, trust: Trust | None) -> None:
@@ -431,7 +433,9 @@ class Log:
     def _commit_waiting(self) -> None:
         """Commit the oldest requests together. The caller holds the commit lock."""
         requests: list[_Request] = []
-        count, trust, keys = 0, self.trust, set[str]()
+        count = 0
+        trust = self.trust
+        keys = set[str]()
         while self._waiting and (not requests or count + len(self._waiting[0].entries) <= GATHER):
             request = self._waiting[0]
             if request.key in keys:
@@ -449,11 +453,13 @@ class Log:
                     break
                 self._apply_limits(request)
             except MythosError as error:
-                request.error, request.done = error, True
+                request.error = error
+                request.done = True
             if request.done:
                 continue
             request.first = self.size + count
-            count, trust = count + len(request.entries), request.after
+            count = count + len(request.entries)
+            trust = request.after
             keys.update([request.key], request.marks)
             requests.append(request)
         if requests:
@@ -502,7 +508,8 @@ class Log:
             checkpoint = self._sign(frontier, key)
         except MythosError as error:  # the PKCS#11 token is missing; every waiting caller may retry
             for request in requests:
-                request.error, request.done = LogError(error.message, code=error.code), True
+                request.error = LogError(error.message, code=error.code)
+                request.done = True
             return
         growth = self.tree.grown([leaf for _, leaf in entries])
 
@@ -525,10 +532,14 @@ class Log:
             if not isinstance(error, LogFullError):
                 self._stopped = f"the last commit failed: {error}; open the log again"
             for request in requests:
-                request.error, request.done = error, True
+                request.error = error
+                request.done = True
             return
         self.tree.adopt(growth)
-        self._frontier, self._checkpoint, self.trust, self.key = frontier, checkpoint, trust, key
+        self._frontier = frontier
+        self._checkpoint = checkpoint
+        self.trust = trust
+        self.key = key
         for request in requests:
             request.done = True
         self.committed()

@@ -85,7 +85,8 @@ class Publisher:
         self._witnessed: Note | None = None
         self._gathered: dict[int, Note] = {}
         self._load_cosignatures()
-        self._target, self._since = self._published, clock()
+        self._target = self._published
+        self._since = clock()
         self._feeders = [self._feeder(witness) for witness in witnesses]
         self._publish()
         self._thread = threading.Thread(target=self._run, name="publish", daemon=True)
@@ -213,7 +214,8 @@ class Publisher:
                 pause = REST if self.size("published") - before > TILE else 0.0
             except (OSError, MythosError) as error:
                 self.problem = f"cannot publish: {error}"
-                self._dirty, pause = True, 1.0
+                self._dirty = True
+                pause = 1.0
                 if self._closing:
                     return
 
@@ -222,12 +224,14 @@ class Publisher:
 
     def _publish(self) -> None:
         """Write new tiles and cosignatures. Called only by the constructor and the publishing thread."""
-        old, size = self.size("published"), self._log.size
+        old = self.size("published")
+        size = self._log.size
         if size > old or self._projection.read("checkpoint") is None:
             note = self._log.checkpoint_at(size)
             self._projection.publish(self._log.tree, self._log.entries, old, size, str(note))
             with self._condition:
-                self._published, self.problem = self._gathered.get(size, note), ""
+                self._published = self._gathered.get(size, note)
+                self.problem = ""
                 if self._has_quorum(note):
                     self._witnessed = note
                 self._update_target()
@@ -236,7 +240,9 @@ class Publisher:
         elif self._dirty:
             with self._condition:
                 self._dirty = False
-                published, witnessed, gathered = self._published, self._witnessed, dict(self._gathered)
+                published = self._published
+                witnessed = self._witnessed
+                gathered = dict(self._gathered)
             for at, note in gathered.items():
                 lines = {s.id: str(s) for s in note.signatures[1:]}
                 self._log.store.add_cosignatures(at, note.text, lines, keep=_size(witnessed))
@@ -252,7 +258,8 @@ class Publisher:
         """
         reached = self.size("witnessed") >= _size(self._target) or _size(self._target) < seen
         if self._target.text != self._published.text and (reached or self._clock() - self._since > ROUND):
-            self._target, self._since = self._published, self._clock()
+            self._target = self._published
+            self._since = self._clock()
 
     def wanted(self, cosigned: int, seen: int, seconds: float) -> Note | None:
         """Wait up to `seconds` for a checkpoint to ask a witness about; `None` when there is none yet.
@@ -352,7 +359,8 @@ class _Feeder:
                 continue
             try:
                 self._ask(note)
-                self.problem, pause = "", 0.05
+                self.problem = ""
+                pause = 0.05
             except (OSError, MythosError) as error:
                 self.problem = str(error)
                 time.sleep(pause)
@@ -390,13 +398,16 @@ class _Feeder:
                 expected=", ".join(key.id for key in known),
                 found=", ".join(s.id for s in answered.signatures),
             )
-        self._seen, self.cosigned, self._cosigned_at = size, size, self._publisher.now()
+        self._seen = size
+        self.cosigned = size
+        self._cosigned_at = self._publisher.now()
         self._publisher.cosigned(note, lines)
 
     def _handle_refusal(self, reply: Reply) -> None:
         reason = reply.body.decode(errors="replace").strip()[:200]
         if reply.status == 409 and reply.content_type == "text/x.tlog.size":
-            seen, own = decimal(reason, what="the witness's size"), self._publisher.acknowledged
+            seen = decimal(reason, what="the witness's size")
+            own = self._publisher.acknowledged
             if seen <= own:
                 self._seen = seen
                 return

@@ -80,13 +80,15 @@ class Replica:
             Whether `problem` changed.
         """
         with self._copying:
-            size, before = self._log.size, self.problem
+            size = self._log.size
+            before = self.problem
             if size <= self.size and not before:
                 return False
             try:
                 note = str(self._log.checkpoint_at(size))
                 self._projection.publish(self._log.tree, self._log.entries, self.size, size, note)
-                self.size, self.problem = size, ""
+                self.size = size
+                self.problem = ""
             except OSError as error:
                 self.problem = f"{self._projection.folder} cannot be written: {error.strerror}"
             return self.problem != before

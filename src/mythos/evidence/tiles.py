@@ -148,7 +148,8 @@ def changed(old: int, new: int) -> Iterator[tuple[int | None, int, int]]:
     """Yield (level, index, width) of each file to write when the log grows from `old` to `new`."""
     level = 0
     while new >> 8 * level:
-        before, after = old >> 8 * level, new >> 8 * level
+        before = old >> 8 * level
+        after = new >> 8 * level
         if before == after:
             return
         for index in range(before // TILE, (after + TILE - 1) // TILE):

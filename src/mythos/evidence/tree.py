@@ -53,7 +53,8 @@ class StoredTree(ProofBuilder):
         self._full: dict[tuple[int, int], Sequence[bytes]] = {}
         self._state = TreeUpdate(0, (), {})
         stored = min(store.count_tiles(), size // TILE) * TILE
-        edges, row = [b""], 1
+        edges = [b""]
+        row = 1
         while stored >> HEIGHT * row:
             count = stored >> HEIGHT * row
             edges.append(b"".join(store.tile_roots(row - 1, count // TILE * TILE, count)))
@@ -66,15 +67,20 @@ class StoredTree(ProofBuilder):
 
     def grown(self, leaf_hashes: Sequence[bytes]) -> TreeUpdate:
         """Return the state after appending these leaf hashes, without changing this tree."""
-        state, full, edges = self._state, dict[tuple[int, int], Sequence[bytes]](), list[bytes]()
-        pending, row = b"".join(leaf_hashes), 0
+        state = self._state
+        full = dict[tuple[int, int], Sequence[bytes]]()
+        edges = list[bytes]()
+        pending = b"".join(leaf_hashes)
+        row = 0
         while pending or row < len(state.edges):
             hashes = (state.edges[row] if row < len(state.edges) else b"") + pending
-            first, whole = (state.size >> HEIGHT * row) // TILE, len(hashes) // _TILE_BYTES
+            first = (state.size >> HEIGHT * row) // TILE
+            whole = len(hashes) // _TILE_BYTES
             tiles = [_levels(hashes[i * _TILE_BYTES : (i + 1) * _TILE_BYTES]) for i in range(whole)]
             full |= {(row, first + i): levels for i, levels in enumerate(tiles)}
             edges.append(hashes[whole * _TILE_BYTES :])
-            pending, row = b"".join(levels[-1] for levels in tiles), row + 1
+            pending = b"".join(levels[-1] for levels in tiles)
+            row = row + 1
         return TreeUpdate(state.size + len(leaf_hashes), tuple(edges), full)
 
     def adopt(self, growth: TreeUpdate) -> None:
@@ -94,7 +100,8 @@ class StoredTree(ProofBuilder):
 
     def _hashes(self, row: int, tile: int, start: int, end: int) -> bytes:
         """Return those of a tile's hashes that lie between positions `start` and `end` of its row."""
-        state, first = self._state, tile * TILE
+        state = self._state
+        first = tile * TILE
         full = tile < (state.size >> HEIGHT * row) // TILE
         hashes = self._tile(row, tile)[0] if full else state.edges[row] if row < len(state.edges) else b""
         return hashes[max(0, start - first) * SIZE : max(0, end - first) * SIZE]

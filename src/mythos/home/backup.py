@@ -175,7 +175,8 @@ def _copy(home: Path, folder: Path, previous: Backup | None, progress: Progress 
     This order ensures that the copied log has every entry that the other copied files refer to, such as the
     databases of witnesses and hubs.
     """
-    now, files = Instant.now(), dict[str, BackupFile]()
+    now = Instant.now()
+    files = dict[str, BackupFile]()
     while (folder / (name := f"{now.datetime:%Y-%m-%dT%H%M%SZ}")).exists():
         now = now.plus(1)
     staging = folder / f".{name}"
@@ -263,7 +264,8 @@ def _record(
         status = path.stat()
     except FileNotFoundError:
         return None
-    target, mode = staging / relative, stat.S_IMODE(status.st_mode) & 0o777
+    target = staging / relative
+    mode = stat.S_IMODE(status.st_mode) & 0o777
     known = previous.files.get(relative) if previous else None
     if previous and known and (known.mode, known.changed) == (mode, status.st_mtime_ns):
         with contextlib.suppress(OSError):  # the earlier copy is missing, or hard links are unsupported

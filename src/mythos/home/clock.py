@@ -51,7 +51,8 @@ def check_clock(home: Home, *, wait: float = WAIT) -> str:
     Raises:
         ClockError: the clock is behind the last signed time, so new signatures would be rejected.
     """
-    last, now = last_signed(home), Instant.now()
+    last = last_signed(home)
+    now = Instant.now()
     if last is None:
         return ""
     gap = now.since(last)

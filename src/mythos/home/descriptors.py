@@ -83,7 +83,8 @@ class DescriptorStore:
                 message, descriptors, _, _ = socket.recv_fds(self._sock, 1024, 8, socket.MSG_CMSG_CLOEXEC)
                 for descriptor in descriptors:
                     self._drop()
-                    self._stored, self._name = descriptor, message.decode().partition("\nFDNAME=")[2]
+                    self._stored = descriptor
+                    self._name = message.decode().partition("\nFDNAME=")[2]
         if self._stored is not None:
             poll = select.poll()
             poll.register(self._stored, 0)

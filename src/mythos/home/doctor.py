@@ -54,7 +54,8 @@ def examine(home: Home, port: int | None = None, *, probe: bool = False) -> list
         probe: also load the built-in engine's library, and run the start-up checks of GPU software in a
             sandbox, which takes a second.
     """
-    settings, findings = DEFAULTS, list[Finding]()
+    settings = DEFAULTS
+    findings = list[Finding]()
     try:
         settings = read_settings(home)
     except (MythosError, OSError) as error:
@@ -91,9 +92,11 @@ def _cell(service: Path | None, *, probe: bool) -> Finding:
     fuse = bool(offered.bubblewrap) and os.access("/dev/fuse", os.R_OK | os.W_OK)
     advice += [] if fuse else ["Without FUSE, a sandbox needs the model's size in memory, and no swap."]
     try:
-        gpus, results = devices.resolve(devices.default_names()).gpus, run_probe() if probe else {}
+        gpus = devices.resolve(devices.default_names()).gpus
+        results = run_probe() if probe else {}
     except MythosError as error:
-        gpus, results = 0, {NOT_RUN: str(error)}
+        gpus = 0
+        results = {NOT_RUN: str(error)}
     if not gpus and Path("/dev/nvidiactl").exists():
         advice.append(
             "To give a sandbox the GPUs, run: nvidia-ctk cdi generate --output /etc/cdi/nvidia.yaml"

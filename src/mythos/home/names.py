@@ -119,7 +119,8 @@ def grant(
     notes: dict[Digest, str] = {}
 
     def grants() -> NamedDigests:
-        read, now = record(), Instant.now()
+        read = record()
+        now = Instant.now()
         requests = {Digest(entry.leaf): act.request for entry, act in read.all(Grant)}
         for leaf, request in requests.items():
             notes[leaf] = f"(release {request.release or 1} at {request.hub.name} until {request.not_after})"
@@ -189,7 +190,8 @@ def _models(statements: Iterable[Statement]) -> NamedDigests:
 
 def _verified(party: Party) -> Iterator[Statement]:
     """Yield the log's trust roots, model identities and seals that an authorised key has signed."""
-    policy, trust = policy_of(party.home), None
+    policy = policy_of(party.home)
+    trust = None
     for index, data in read_log(party.home, party.log).acts:
         if act_of(data) in {TrustRoot.NAME, *_NAMING}:
             with contextlib.suppress(EvidenceError):

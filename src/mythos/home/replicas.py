@@ -40,8 +40,9 @@ def writable_replica(home: Home, folder: Path) -> Path:
         shutil.rmtree(staging, ignore_errors=True)
         private_folder(staging)
         # In this order a log's checkpoint is copied before the tiles that it covers.
-        for path in sorted(files_of(folder)) if folder.is_dir() else ():
-            copy_file(path, staging / path.relative_to(folder))
+        if folder.is_dir():
+            for path in sorted(files_of(folder)):
+                copy_file(path, staging / path.relative_to(folder))
         staging.rename(own)
     _LOG.warning("this home is a copy of %s: its changes are not replicated to %s", original, folder)
     return own

@@ -319,7 +319,8 @@ class Setting:
             return _path(text, base) if self.kind is Path else text
         if type(value) is not self.kind and (self.kind, type(value)) != (float, int):
             raise ValueError(_TYPES[self.kind])
-        least, most = self.key.least, self.key.most
+        least = self.key.least
+        most = self.key.most
         if not (-math.inf if least is None else least) <= cast("float", value) <= (most or math.inf):
             raise ValueError(f"{least} or more" if most is None else f"{least} to {most}")
         return value
@@ -351,7 +352,8 @@ def read_settings(home: Home, given: Mapping[str, Any] | None = None) -> HomeSet
     Raises:
         FormatError: the file is invalid. The error gives the line and the cause.
     """
-    values, given = read_values(home), given or {}
+    values = read_values(home)
+    given = given or {}
     if "model" in given and values.get("model", given["model"]) != given["model"]:
         values.pop("facts", None)  # they are about another model
     return replace(DEFAULTS, **{**values, **given})
@@ -366,7 +368,8 @@ def read_values(home: Home) -> dict[str, Any]:
 def check_paths(settings: HomeSettings, names: Iterable[str] = TABLE) -> None:
     """Refuse a setting whose file or folder is missing."""
     for name in names:
-        path, exists = getattr(settings, name), TABLE[name].key.exists
+        path = getattr(settings, name)
+        exists = TABLE[name].key.exists
         if exists and path and not (path.is_dir() if exists == "folder" else path.exists()):
             raise InputError(
                 f"the setting {name} in {FILE} names a {exists} that does not exist", found=str(path)

@@ -133,15 +133,20 @@ class Supervisor:
         self._spawn(name)
 
     def _spawn(self, name: str) -> None:
-        service, path = self._services[name], private_folder(self.logs) / f"{name}.log"
+        service = self._services[name]
+        path = private_folder(self.logs) / f"{name}.log"
         if path.exists() and path.stat().st_size > _MAX_LOG_BYTES:
             path.replace(path.with_suffix(".log.old"))
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
         try:
             service.output = os.fstat(descriptor).st_size
-            service.ready, service.restart_at, service.oom_kills = False, None, memory_kills()
+            service.ready = False
+            service.restart_at = None
+            service.oom_kills = memory_kills()
             self._active_at = time.monotonic()
-            argv, environment, descriptors = command_line(service.argv), None, list[int]()
+            argv = command_line(service.argv)
+            environment = None
+            descriptors = list[int]()
             if service.fd_store is not None:
                 argv, environment, descriptors = service.fd_store.start(argv)
             self.running[name] = subprocess.Popen(
@@ -178,8 +183,12 @@ class Supervisor:
         Raises:
             ProcessError: the service exited, timed out or was idle for too long.
         """
-        service, started, pause = self._services[name], time.monotonic(), 0.02
-        service.address, reported_at, exits = address, started, self._exits
+        service = self._services[name]
+        started = time.monotonic()
+        pause = 0.02
+        service.address = address
+        reported_at = started
+        exits = self._exits
         while not answers(address):
             now = time.monotonic()
             paused = service.restart_at is not None
@@ -202,7 +211,8 @@ class Supervisor:
                 reported_at = now
             time.sleep(pause)
             pause = min(0.5, 1.2 * pause)
-        service.ready, service.failures = True, 0
+        service.ready = True
+        service.failures = 0
 
     def _not_started(self, name: str, reason: str) -> ProcessError:
         status = self.running[name].returncode
@@ -236,7 +246,8 @@ class Supervisor:
             self._handle_exit(name, service, report)
         elif not service.ready:
             if answers(service.address):
-                service.ready, service.failures = True, 0
+                service.ready = True
+                service.failures = 0
                 report(f"{name} answers again")
             elif loading(service.address):
                 self._active_at = time.monotonic()
@@ -245,8 +256,10 @@ class Supervisor:
 
     def _handle_exit(self, name: str, service: _Service, report: Callable[[str], None]) -> None:
         """Report why a service exited and schedule its restart. A full disk is retried indefinitely."""
-        cause, status = self.cause(name).rstrip("."), self.running[name].returncode
-        service.failures, self._exits = service.failures + 1, self._exits + 1
+        cause = self.cause(name).rstrip(".")
+        status = self.running[name].returncode
+        service.failures = service.failures + 1
+        self._exits = self._exits + 1
         if disk_is_full(ProcessError(cause), self.logs):
             if "Free space" not in cause:
                 cause += f". The disk of {self.logs.parent} is full: free space"
@@ -293,12 +306,14 @@ class Supervisor:
             activity = _total_activity({process.pid for process in self.running.values()})
             if activity - self._activity > _MIN_ACTIVITY * (now - self._sampled_at):
                 self._active_at = now
-            self._sampled_at, self._activity = now, activity
+            self._sampled_at = now
+            self._activity = activity
         return now - self._active_at > self.patience
 
     def end(self, name: str) -> None:
         """Stop one service; a process that does not end within `grace` is killed."""
-        process, service = self.running.pop(name), self._services.pop(name)
+        process = self.running.pop(name)
+        service = self._services.pop(name)
         if process.poll() is None:
             process.terminate()
         try:

@@ -155,7 +155,8 @@ async def _leased(release: Release, serving: Serving, *, renew: bool) -> AsyncGe
 
     A revoked grant ends the work as soon as the log or an approver reports it.
     """
-    current, revoked = serving, list[GrantError]()
+    current = serving
+    revoked = list[GrantError]()
 
     async def renewals() -> None:
         nonlocal current
@@ -173,7 +174,8 @@ async def _leased(release: Release, serving: Serving, *, renew: bool) -> AsyncGe
         revoked.append(GrantError(f"revoked: {(await release.revoked()).detail}", code="revoked"))
         await serving.engine.close()
 
-    renewing, watching = asyncio.create_task(renewals()), asyncio.create_task(watch())
+    renewing = asyncio.create_task(renewals())
+    watching = asyncio.create_task(watch())
     try:
         yield
     except EngineError as error:

@@ -302,7 +302,8 @@ async def serve(
                 await asyncio.wait({opening})
                 return
             stopping.cancel()
-            keeping, sweeping = keeper.run(opening.result()), _sweep(settings, store, parts, replica)
+            keeping = keeper.run(opening.result())
+            sweeping = _sweep(settings, store, parts, replica)
             copying = _copy(replica) if replica else asyncio.sleep(0)
             async with (
                 background(keeping, stop),
@@ -330,7 +331,8 @@ async def _journal(
     if (peers := settings.peers) is None:
         yield Receipts(*arguments)
         return
-    receipts, keys = SharedReceipts(*arguments, peers, stop), SharedKeys(store, peers)
+    receipts = SharedReceipts(*arguments, peers, stop)
+    keys = SharedKeys(store, peers)
     with listen(host, peers.port) as sock:
         async with serving(peers.app(receipts.handlers | keys.handlers), sock, stop):
             try:

@@ -117,7 +117,8 @@ class Unpaired:
 
 class _Aligner:
     def __init__(self, original: Sequence[Matrix], suspect: Sequence[Matrix]) -> None:
-        self._original_norm, self._suspect_norm = _norms(original), _norms(suspect)
+        self._original_norm = _norms(original)
+        self._suspect_norm = _norms(suspect)
         self._rotation = _rotation(_embedding(original), _embedding(suspect))
         self._probes = functools.lru_cache(8 * _SEARCHED)(self._read_probes)
 
@@ -125,10 +126,12 @@ class _Aligner:
         """Find the candidates that `matrix` holds: one, or several if it is their concatenation."""
         probes = [probe for candidate in candidates for probe in self._probes(candidate)]
         scored: list[tuple[float, _Probe, _View]] = []
-        for view in self._views(matrix) if probes else ():
-            fitting = [probe for probe in probes if len(probe.signs) == view.values.shape[1]]
-            scored += [(score, probe, view) for probe, score in _recognised(fitting, view)]
-        room, taken = matrix.elements, set[Matrix]()
+        if probes:
+            for view in self._views(matrix):
+                fitting = [probe for probe in probes if len(probe.signs) == view.values.shape[1]]
+                scored += [(score, probe, view) for probe, score in _recognised(fitting, view)]
+        room = matrix.elements
+        taken = set[Matrix]()
         for _, probe, view in sorted(scored, key=lambda item: -item[0]):
             if room > 0 and probe.matrix not in taken:
                 room -= probe.matrix.elements
@@ -188,7 +191,8 @@ def _pair(matrix: Matrix, probe: _Probe, view: _View) -> Pair:
     original = probe.matrix.read()
     wanted = sketch((original.T if probe.transposed else original) * probe.signs)
     in_place = np.arange(len(wanted)) % len(view.sketch)
-    order, similarity = in_place.copy(), (wanted * view.sketch[in_place]).sum(axis=1)
+    order = in_place.copy()
+    similarity = (wanted * view.sketch[in_place]).sum(axis=1)
     misplaced = np.flatnonzero(np.abs(similarity) < _SAME)
     for start in range(0, len(misplaced), _CHUNK_ROWS):
         rows = misplaced[start : start + _CHUNK_ROWS]

@@ -28,7 +28,9 @@ SCHEME: Final = "mythos-mark-v1"
 SPACING: Final = 8
 """One in this many consecutive weights is a carrier."""
 
-_RARE, _FREQUENT = np.uint8(18), np.uint8(84)  # in 256ths; the other two nodes are the opposite direction
+# In 256ths; the other two nodes are the opposite direction.
+_RARE = np.uint8(18)
+_FREQUENT = np.uint8(84)
 _FREQUENT_SHARE: Final = 936  # in 4096ths
 _DIRECTIONS: Final = np.array([-1, 1], np.float32)
 _AES_BLOCK: Final = 16

@@ -279,8 +279,10 @@ def _difference(suspect: Floats, original: Floats, carriers: Carriers, step: Flo
 
 def _rescaled(suspect: Floats, original: Floats) -> Floats:
     """Divide out a factor for each row and each column, fitted in turns."""
-    products, squares = suspect * original, original * original
-    row_energy, column_energy = squares.sum(axis=1), squares.sum(axis=0)
+    products = suspect * original
+    squares = original * original
+    row_energy = squares.sum(axis=1)
+    column_energy = squares.sum(axis=0)
     rows = _ratio(row_energy, products.sum(axis=1))
     for _ in range(4):
         rows = _ratio(row_energy, products @ _ratio(column_energy, rows @ products))
@@ -307,7 +309,8 @@ def _crossed_edges(pair: Pair, carriers: Carriers, before: Floats, step: Floats)
     size = 16 if pair.suspect.dtype in _GROUPS_OF_16 else 32
     if pair.original.columns % size:
         return crossed
-    groups, stored = pair.values.reshape(-1, size), carriers.select(pair.values)[:, 0]
+    groups = pair.values.reshape(-1, size)
+    stored = carriers.select(pair.values)[:, 0]
     candidates = np.flatnonzero((stored - before) * step > step * step)
     for start in range(0, len(candidates), _CHUNK):
         chosen = candidates[start : start + _CHUNK]

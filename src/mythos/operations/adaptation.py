@@ -50,7 +50,8 @@ def adapt(
     logged: bool = True,
 ) -> tuple[Adapted, list[int]]:
     """Fine-tune on `data`, evaluating on `also` too. Return the result and its statements' log indexes."""
-    corpus, other = read_corpus(data), read_corpus(also) if also else None
+    corpus = read_corpus(data)
+    other = read_corpus(also) if also else None
     log = RunLog(party) if logged else None
     base = load_base(resolve(model, party.home.cache))
     adapted = fine_tuning.adapt(
@@ -72,7 +73,8 @@ def merge(
     party: Party, adapter: Path, model: str, out: Path, *, name: str | None = None, logged: bool = True
 ) -> MergeResult:
     """Merge an adapter into its base, and log a derivation unless the log knows the result's parents."""
-    log, name = RunLog(party) if logged else None, name or name_of(adapter)
+    log = RunLog(party) if logged else None
+    name = name or name_of(adapter)
     base = load_base(resolve(model, party.home.cache))
     path = merge_adapter(base, adapter, out, name=name)
     weights = identify(path).root
@@ -143,10 +145,8 @@ def evaluate(
 
 def _append(party: Party, statement: Statement) -> int:
     """Log an evaluation unless the same results are logged already, and return its index."""
-    key, results = (
-        f"{statement.act}:{statement.subjects[0].digest}",
-        canonical(statement.predicate["results"]),
-    )
+    key = f"{statement.act}:{statement.subjects[0].digest}"
+    results = canonical(statement.predicate["results"])
     index = party.act(key, statement).index
     with party.client() as client:
         [entry] = client.entries(index, index + 1)

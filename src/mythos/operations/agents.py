@@ -37,7 +37,8 @@ class AgentSession(ExitStack):
 
     def __init__(self, inquiry: DataQuery, *, cells_to_model: bool = False) -> None:
         super().__init__()
-        self._inquiry, self._cells_to_model = inquiry, cells_to_model
+        self._inquiry = inquiry
+        self._cells_to_model = cells_to_model
         inquiry.check_access(cells_to_model=cells_to_model)
         inquiry.rights()
         self._tools: Tools | None = None
@@ -67,5 +68,6 @@ class AgentSession(ExitStack):
         if self._tools is None or (self._tools.view, self._tools.capture) != (view, rows.capture):
             self._open.close()
             self._tools = self._open.enter_context(Tools(view, rows, declarations))
-        self._tools.decide, self._tools.declarations = decide, declarations
+        self._tools.decide = decide
+        self._tools.declarations = declarations
         return self._tools.call(name, arguments)

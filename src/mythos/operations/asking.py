@@ -67,7 +67,8 @@ class DataQuery:
             raise InputError("the report would replace its questions", found=str(out))
         if catalog.everybody_sees_all and out.resolve().is_relative_to(self.folder.resolve()):
             raise InputError("the report would become one of the folder's documents", found=str(out))
-        view, reader = view_for(catalog, self.person), _model(self.hub, self.model)
+        view = view_for(catalog, self.person)
+        reader = _model(self.hub, self.model)
         entries = _entries(file, view, reader)
         decide = self.rights()
         if not any(isinstance(entry, str) for entry in entries):

@@ -108,7 +108,8 @@ class Auditor:
 
     def history(self) -> History:
         """Read what the witnessed log holds about the hub."""
-        history, log = History(self.hub), self.party.client()
+        history = History(self.hub)
+        log = self.party.client()
         history.update(log, self.party.follower(log).update())
         return history
 
@@ -140,13 +141,15 @@ def load_auditor(
     auditor: Auditor, sample: Sample, progress: Callable[[int, int], None]
 ) -> Generator[Watcher]:
     """Load the original weights for audits. `progress` receives the answers checked and the sample size."""
-    party, history = auditor.party, auditor.history()
+    party = auditor.party
+    history = auditor.history()
     path = resolve(sample.original, party.home.cache)
     weights = identify(path).root
     recipe = history.grant(weights).recipe  # it also refuses the wrong file before that is loaded
     if recipe is not None:
         key = read_private(sample.scorer_key_file) if sample.scorer_key_file else b""
-        server, word = sample.scorer and _base_of(sample.scorer), key.decode("utf-8-sig", "replace").strip()
+        server = sample.scorer and _base_of(sample.scorer)
+        word = key.decode("utf-8-sig", "replace").strip()
         loading = open_scorer(
             path,
             server=server,
@@ -162,7 +165,8 @@ def load_auditor(
         )
     else:
         loading = open_reference(path, context=sample.context, threads=sample.threads)
-    log, drawn = party.client(), (sample.percent, sample.at_least)
+    log = party.client()
+    drawn = (sample.percent, sample.at_least)
     with auditor.client() as hub, loading as reference:
         yield Watcher(
             log, party.follower(log), history, hub, auditor.folder, reference, weights, *drawn, progress
@@ -209,7 +213,8 @@ def read_rule(calibration: Path | None) -> Rule:
 
 def leak(auditor: Auditor, original: str, assumed: Assumptions) -> Leak:
     """Estimate how much of a model's weights could have leaked, hidden in the hub's answers."""
-    manifest, history = identify(resolve(original, auditor.party.home.cache)), auditor.history()
+    manifest = identify(resolve(original, auditor.party.home.cache))
+    history = auditor.history()
     reports = [
         follow_up.standing(report, history) for report in auditor.folder.reports(history, manifest.root)
     ]
@@ -218,7 +223,8 @@ def leak(auditor: Auditor, original: str, assumed: Assumptions) -> Leak:
 
 def incidents(auditor: Auditor) -> list[IncidentSummary]:
     """List what auditors have logged against the hub."""
-    history, pack = auditor.history(), law_of(auditor.party.home)
+    history = auditor.history()
+    pack = law_of(auditor.party.home)
     if not history.grants:
         raise InputError(
             f"this log has no grant to a hub {auditor.hub!r}", advice="Check --log and --hub-key."
@@ -246,7 +252,8 @@ def evidence(auditor: Auditor, number: int) -> tuple[Logged[Incident], DriftEvid
         raise InputError(
             "only the auditor who raised this alarm has its evidence", advice="Check --as and --home."
         )
-    batches, requests = {batch.index: batch for batch in history.batches}, list[dict[str, str | None]]()
+    batches = {batch.index: batch for batch in history.batches}
+    requests = list[dict[str, str | None]]()
     suspects = sorted(alarm.suspects, key=lambda suspect: (suspect.topic, -suspect.score))
 
     if auditor.urls:  # the requests are opened only when the hub is named
@@ -294,7 +301,8 @@ def report(
 
 def withdraw(auditor: Auditor, number: int, reason: str) -> int:
     """Sign that an incident of this auditor's was a false alarm, and return the index of that entry."""
-    reason, history = " ".join(reason.split()), auditor.history()
+    reason = " ".join(reason.split())
+    history = auditor.history()
     logged = _incident(history, number)
     if not 0 < len(reason) <= _LONGEST_REASON or not reason.isprintable():
         raise InputError(

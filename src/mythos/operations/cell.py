@@ -153,7 +153,8 @@ async def _ask(recipe: Recipe, server: SandboxedServer, folder: PlaintextFolder)
     # Imported late: it loads the hub, which the cell service must not load.
     from mythos.operations.cell_trial import ask_as_tenant
 
-    relay, kills = Relay(recipe, server.port, server.model, ControlTokens(())), memory_kills()
+    relay = Relay(recipe, server.port, server.model, ControlTokens(()))
+    kills = memory_kills()
     ready = asyncio.create_task(Loading(server, folder, recipe.patience_seconds).until_ready(relay))
     exited = asyncio.create_task(asyncio.to_thread(server.wait))
     try:

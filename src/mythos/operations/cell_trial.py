@@ -22,7 +22,8 @@ from mythos.hub.protocol.fitting import fit
 from mythos.hub.protocol.openai_replies import Choice
 from mythos.hub.serving.accumulator import Accumulator
 
-_TOKENS, _TOKENS_WITH_REASONING = 64, 2048
+_TOKENS = 64
+_TOKENS_WITH_REASONING = 2048
 _CITY: Final = {"type": "object", "properties": {"city": {"enum": ["Tokyo", "Osaka"]}}, "required": ["city"]}
 _FUNCTION: Final = {"name": "get_weather", "description": "Get the weather of a city.", "parameters": _CITY}
 _TOOLS: Final = [{"type": "function", "function": _FUNCTION}]

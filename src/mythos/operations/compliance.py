@@ -46,7 +46,8 @@ def case_digests(path: Path) -> tuple[Digest, Digest]:
     """Return a case file's commitment and the digest of the list it was screened against."""
     try:
         document = strict_json.loads(path.read_bytes())
-        salt, case = base64.b64decode(document["salt"], validate=True), document["case"]
+        salt = base64.b64decode(document["salt"], validate=True)
+        case = document["case"]
         return Digest(commit(salt, "screening-case", canonical(case))), Digest.parse(case["list"])
     except (ValueError, KeyError, TypeError) as error:
         raise InputError(

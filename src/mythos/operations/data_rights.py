@@ -119,7 +119,8 @@ def document_rights(
             expected="--region CC",
             found="no --region",
         )
-    records, pack = admission.read_records(path), pack_of(None, home, "owner")
+    records = admission.read_records(path)
+    pack = pack_of(None, home, "owner")
     here = Place(region, region, third_party=False)
     return lambda file, purpose: (
         file in records and decide(records[file], purpose, here, pack, on).outcome == "allow"

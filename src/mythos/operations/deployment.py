@@ -57,7 +57,8 @@ def start_services(
 def temporary_deployment() -> Generator[tuple[Home, Supervisor]]:
     """Yield an empty data directory and a supervisor. Its services and files are gone afterwards."""
     folder = Path(tempfile.mkdtemp(prefix="mythos-drill-"))
-    home, supervisor = Home(folder / "home"), Supervisor(folder / "run")
+    home = Home(folder / "home")
+    supervisor = Supervisor(folder / "run")
     try:
         yield home, supervisor
     finally:

@@ -53,9 +53,11 @@ def preview(
     named: int = 0,
 ) -> dict[str, Any]:
     """Find whom a draft would refuse or allow, together with the directives in the log or in a folder."""
-    draft, known = Directive.parse(file.read_bytes(), where=str(file)), load_entities(entities)
+    draft = Directive.parse(file.read_bytes(), where=str(file))
+    known = load_entities(entities)
     if directives:
-        law, names = read_folder(directives)[0], read_lineage(lineage.read_bytes() if lineage else b"{}")
+        law = read_folder(directives)[0]
+        names = read_lineage(lineage.read_bytes() if lineage else b"{}")
     else:
         ledger = fetch_ledger(home, log)
         law = ledger.held.law
@@ -100,12 +102,14 @@ def issue(
             or it was logged but is void because another directive came first.
         InputError: the party has no such key.
     """
-    home, log = party.home, party.log
+    home = party.home
+    log = party.log
     path = home.key(party.name, name)
     if not path.exists():
         raise InputError(f"no key {path}", advice=f"Make it: mythos keys new --as {party.name}")
     draft = Directive.parse(data, where=where)
-    ledger, now = fetch_ledger(home, log), Instant.now()
+    ledger = fetch_ledger(home, log)
+    now = Instant.now()
     names = ledger.lineage_at(ledger.size)
     findings = previews.examine(
         draft, ledger.held.law, read_entities(entities), names, now, unmatched=unmatched

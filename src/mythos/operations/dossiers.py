@@ -53,7 +53,8 @@ def collect(
         releases: the addresses of further approvers' release services, by key name.
         documents: attach the full determinations.
     """
-    home, path = party.home, policy or party.home.policy
+    home = party.home
+    path = policy or party.home.policy
     if not path.exists():
         raise NoTrustError(
             f"no policy at {path}",
@@ -68,7 +69,8 @@ def collect(
         digest = _choose(_logged(party), weights, model)
         capture = Capture.of_log(party.client(60), _documents(home), _WAIT)
     else:
-        digest, client = _choose(_logged(party), weights, model), party.client(60)
+        digest = _choose(_logged(party), weights, model)
+        client = party.client(60)
         approvers = sorted({**release_services(home), **(releases or {})}.values())
         monitor = Monitor(client, trusted, home.path / WITNESSED_LOG_CACHE if home.path.exists() else None)
         capture, warning = take_with_warning(
@@ -98,7 +100,8 @@ def write(dossier: Dossier, out: Path, audience: str) -> dict[str, Any]:
     """Write dossier.json and dossier.html into a folder, and summarise them."""
     from mythos.dossier.page import render  # only an export needs the templates
 
-    page, passport = render(dossier, audience=audience), dossier.passport
+    page = render(dossier, audience=audience)
+    passport = dossier.passport
     with sole_writer(out):
         write_atomic(out / "dossier.json", dossier.evidence)
         write_atomic(out / "dossier.html", page.encode())

@@ -110,7 +110,9 @@ def replay(
 ) -> ReplayResult:
     """Check the requests in some files as one tenant's, in order. Nothing is logged."""
     texts = [text for file in files for text in read_texts(file, columns)]
-    state, flagged, alarms = State(), 0, list[dict[str, Any]]()
+    state = State()
+    flagged = 0
+    alarms = list[dict[str, Any]]()
     with scoring.scorer() as scorer:
         score = functools.cache(scorer().score)
         for number, text in enumerate(_reported(texts, progress), 1):

@@ -87,7 +87,8 @@ def new(
 
 def rotate(party: Party, name: str | None = None) -> KeyInfo:
     """Replace a key with a new one, and keep the old one beside it."""
-    former, path = own_keys(party.home, party.name, name), party.home.key(party.name, name)
+    former = own_keys(party.home, party.name, name)
+    path = party.home.key(party.name, name)
     archived = path.with_name(f"{path.stem}.former-{len(former):03}.key")
     private = None
     if path.with_suffix(".hpke").exists():
@@ -125,7 +126,8 @@ def _store_of(home: Home, party: str) -> str | None:
 
 def _warn_of_shared_store(party: Party, offline: Home | None = None) -> bool:
     """Warn, and return true, if the party's spare key is in the same key store as its main key."""
-    home, store = offline or party.home, _store_of(party.home, party.name)
+    home = offline or party.home
+    store = _store_of(party.home, party.name)
     spare = home.key(party.name, party.name + RECOVERY)
     if store is None or not spare.exists() or not keystore.is_stored(spare):
         return False
@@ -159,12 +161,14 @@ def keys_by_store(parties: Sequence[Party], offline: Home | None = None) -> dict
 
 def _keep_offline(party: Party, offline: Home) -> None:
     """Create or move a party's root-signing and spare keys in the home `offline`. Public halves stay here."""
-    here, there = party.home.path.resolve(), offline.path.resolve()
+    here = party.home.path.resolve()
+    there = offline.path.resolve()
     if there.is_relative_to(here):
         raise InputError(f"{offline.path} is inside the home", advice="Name a folder on a removable disk.")
     signs = party.name == "owner" or _approves(party)
     for name in (*[root_key_name(party)] * signs, party.name + RECOVERY):
-        path, target = party.home.key(party.name, name), offline.key(party.name, name)
+        path = party.home.key(party.name, name)
+        target = offline.key(party.name, name)
         if path.exists():
             if (seed := keystore.seed_in(path)) is None:
                 _LOG.warning(
@@ -330,7 +334,8 @@ def own_witness(party: Party) -> SigningKey:
     key again, which the trust root recovered from the replica lists. If the log's key is in a key store,
     nothing can be derived from it, and a random key is generated.
     """
-    path, log = party.home.key(party.name, OWN_WITNESS), party.home.key(party.name, "log")
+    path = party.home.key(party.name, OWN_WITNESS)
+    log = party.home.key(party.name, "log")
     if not path.exists():
         if log.exists() and not keystore.is_stored(log):
             seed = hmac.digest(read_private(log).strip(), f"mythos {OWN_WITNESS}".encode(), "sha256")

@@ -38,7 +38,8 @@ _LOG: Final = logging.getLogger(__name__)
 
 def open_log(party: Party, name: str = "log", policy: Path | None = None, quota: Quota | None = None) -> Log:
     """Open the home's log as its writer. It signs with whichever of its keys the trust root lists."""
-    home, trusted = party.home, read_policy(policy or party.home.policy)
+    home = party.home
+    trusted = read_policy(policy or party.home.policy)
 
     def keys() -> list[SigningKey]:
         return own_keys(home, party.name, name)
@@ -64,7 +65,8 @@ def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path 
     from mythos.services.log import News, log_app  # only the service needs Starlette
     from mythos.services.metrics import metrics_route
 
-    projection, news = Projection(party.home.log), News()
+    projection = Projection(party.home.log)
+    news = News()
     copy = _open_replica(log, replica, party.home) if replica else None
 
     known_trust = log.trust
@@ -143,7 +145,8 @@ def _own_witness(party: Party, log: Log) -> Ask:
 def _lost_keys(home: Home, log: Log) -> list[str]:
     """Return the IDs of trusted keys for which this home has only a different key of the same name."""
     own = keys_in(home)
-    names, ids = {key.name for key in own}, {key.id for key in own}
+    names = {key.name for key in own}
+    ids = {key.id for key in own}
     trusted = log.trust.keys if log.trust else {}
     return sorted(key.id for key in trusted.values() if key.name in names and key.id not in ids)
 

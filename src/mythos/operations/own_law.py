@@ -46,7 +46,8 @@ def judge(
     """
     if (logged := record.act(request.determination, Determination)) is None:
         return OwnJudgement([], None)  # the request is refused for that already
-    owners, now = logged[1], max(Instant.now(), record.time)
+    owners = logged[1]
+    now = max(Instant.now(), record.time)
     facts = compute.facts if compute.has_facts else None
     case = LegalCase(compute.facts, legs_of(owners.legs), compute=compute)
     own = _determine(missing_facts.for_renewal(case, renewed, record), owners, now, law)
@@ -112,7 +113,8 @@ def _refusal(
     """Refuse what the approver's law objects to. An override covers only findings that the owner had too."""
     if (objection := route_objection(own)) is None:
         return None
-    mine, theirs = Verdict.of(own), Verdict.of(owners)
+    mine = Verdict.of(own)
+    theirs = Verdict.of(owners)
     barring = {name for name in mine.applying if "applies" in law[name].bars_when}
     unseen = (
         (mine.barred and not (theirs.barred and barring <= set(theirs.applying)))

@@ -295,7 +295,8 @@ def _names(given: Sequence[str], before: tuple[str, ...], known: Sequence[str], 
 
 
 def _with_versions(platform: Platform, versions: Mapping[str, str]) -> Platform:
-    least, least_gpu = dict(platform.least), dict(platform.least_gpu or {})
+    least = dict(platform.least)
+    least_gpu = dict(platform.least_gpu or {})
     for part, version in versions.items():
         if part not in {*least, *_GPU_PARTS}:
             raise InputError(

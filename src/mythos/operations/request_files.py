@@ -40,7 +40,8 @@ def read_texts(path: Path, columns: Sequence[str] = ()) -> list[str]:
 
 def _read(path: Path, names: Sequence[str]) -> list[str]:
     with path.open("rb") as file:
-        data, suffix = file.read(_MAX_BYTES + 1), path.suffix.lower()
+        data = file.read(_MAX_BYTES + 1)
+        suffix = path.suffix.lower()
     if len(data) > _MAX_BYTES:
         raise ValueError("more than 256 MiB")
     if suffix in {".xlsx", ".xls"}:
@@ -81,7 +82,8 @@ def _delimited(data: bytes, encoding: str, names: Sequence[str], path: Path) -> 
 
 def _columns(tables: Iterable[Iterator[list[Any]]], names: Sequence[str], path: Path) -> Iterator[list[str]]:
     """Yield the requests of each table that has a column in `names`. Title rows may precede the header."""
-    seen, found = list[str](), False
+    seen = list[str]()
+    found = False
     for table in tables:
         rows = enumerate(([(cell_text(cell) or "").strip() for cell in row] for row in table), 1)
         for _, header in islice(rows, HEAD):

@@ -25,8 +25,10 @@ from mythos.wording.terms import DigestText, Term, Timestamp, say
 
 def terms_in(record: Record, request: GrantRequest, law: Pack | None = None) -> list[Term]:
     """Describe a request's terms. For a granted one, show the platforms as its approvers accepted them."""
-    seal, determination = record.act(request.seal, Seal), record.act(request.determination, Determination)
-    defined, grant = (record.root.platforms if record.root else None) or {}, record.grant_of(request)
+    seal = record.act(request.seal, Seal)
+    determination = record.act(request.determination, Determination)
+    defined = (record.root.platforms if record.root else None) or {}
+    grant = record.grant_of(request)
     platforms = platforms_of(Digest(grant.leaf), record) if grant else defined
     newest = newest_seal(request, record)
     newer = newest if seal and newest and newest.release > seal[1].release else None
@@ -96,7 +98,9 @@ def _revocations(request: GrantRequest, related: Relations, record: Record) -> I
     binding = {entry.leaf for entry, _ in record.revocations(request)}
     unlogged = [(entry, Revocation.of(entry.statement)) for entry in record.unlogged()]
     for entry, revocation in (*record.all(Revocation), *unlogged):
-        by, time, reason = record.organisation_at(entry), Timestamp(revocation.revoked_at), revocation.reason
+        by = record.organisation_at(entry)
+        time = Timestamp(revocation.revoked_at)
+        reason = revocation.reason
         if (grant := record.act(revocation.grant, Grant)) is None:
             if related.is_about_model(entry):
                 yield say("withdrawn", by=by, time=time, reason=reason, request=DigestText(revocation.grant))
@@ -112,7 +116,8 @@ def _determinations(
     request: GrantRequest, related: Relations, record: Record, law: Pack | None
 ) -> Iterator[Term]:
     """Yield later determinations of the route, and any others that objected to the same destinations."""
-    later, places = later_determinations(request, record), {leg.to for leg in request.legs}
+    later = later_determinations(request, record)
+    places = {leg.to for leg in request.legs}
     for entry, found in later:
         sentence = say(
             "later-law", day=found.on, index=str(entry.index), verdict=verdict_sentence(found, law)
@@ -128,7 +133,8 @@ def _determinations(
         and places & {leg.to for leg in found.legs}
     }
     for entry, found in others.values():
-        weights, verdict = DigestText(entry.statement.subjects[0].digest), verdict_sentence(found, law)
+        weights = DigestText(entry.statement.subjects[0].digest)
+        verdict = verdict_sentence(found, law)
         sentence = say("other-law", day=found.on, index=str(entry.index), weights=weights, verdict=verdict)
         yield Term("OTHER LAW", "history", sentence, warns=True)
 
@@ -142,7 +148,8 @@ def _incidents(related: Relations, record: Record) -> Iterator[Phrase]:
         with contextlib.suppress(EvidenceError):  # a host's malformed incident must not block approvals
             incident = Incident.of(entry.statement)
             if incident.hub in related.hubs or related.is_about_model(entry):
-                by, time = record.organisation_at(entry), Timestamp(incident.reported_at)
+                by = record.organisation_at(entry)
+                time = Timestamp(incident.reported_at)
                 kind = f"{incident.kind}, {incident.severity}"
                 yield say("incident", by=by, time=time, kind=kind, text=incident.description)
 

@@ -76,12 +76,15 @@ def adapt(
     from mythos.data.training import Training, decide_training
     from mythos.train.modified import modification_limits
 
-    home, view = job.host.home, job.host.follower()
-    record, base = view.update(), read_manifest(job.sealed).weights.root
+    home = job.host.home
+    view = job.host.follower()
+    record = view.update()
+    base = read_manifest(job.sealed).weights.root
     granted = check(job.grant, record, Instant.now())
     if isinstance(granted, Refused):
         raise GrantError(granted.reason, found=granted.cite, code=granted.code)
-    store, destination = store_of(home, holder), hub_country(granted.request)
+    store = store_of(home, holder)
+    destination = hub_country(granted.request)
     digest = names.stored(store.region(region) / "runs", run)
 
     def decide() -> Training:
@@ -144,7 +147,9 @@ def _work(
     keeping: Callable[[], AbstractContextManager[object]] = nullcontext,
 ) -> adaptation.Done:
     """Run the sandbox to completion. SIGTERM stops it like Ctrl-C, and the engine's end is logged."""
-    host, home, key = job.host, job.host.home, job.host.key
+    host = job.host
+    home = job.host.home
+    key = job.host.key
     site = Site(
         job.grant,
         job.sealed,

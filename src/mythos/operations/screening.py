@@ -72,7 +72,8 @@ def screen(
     _LOG.info(
         "screening %d names against %d entries (%s)", len(queries), len(watchlist.entries), watchlist.digest
     )
-    index, now = Screen(watchlist), Instant.now()
+    index = Screen(watchlist)
+    now = Instant.now()
     warnings += watchlist.warnings
     if index.unread:
         keys = ", ".join(f"{entry.source} {entry.id}" for entry in index.unread)
@@ -109,7 +110,8 @@ def _read_names(path: Path, warnings: list[str]) -> Iterator[tuple[str, str]]:
         raise AccessError(f"{path.name} has no header with the columns id and name")
     split = False
     for row, at in rows:
-        identity, name = row.get("id"), row.get("name")
+        identity = row.get("id")
+        name = row.get("name")
         if not (isinstance(identity, str) and identity and isinstance(name, str) and name.strip()):
             raise AccessError(f"{at} needs an id and a name", found=str(row)[:80])
         # With columns such as Name and Surname, screening `name` alone would clear everyone.

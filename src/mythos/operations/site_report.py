@@ -128,7 +128,8 @@ class SiteReview:
     def document(self, now: Instant) -> dict[str, Any]:
         """The report as JSON; `facts` are what `mythos regimes determine` needs to know about a site."""
         country, share = self.tally.main()
-        rule, control = self.rule, f"who controls {self.uncontrolled} of the tenants (controlled_from)"
+        rule = self.rule
+        control = f"who controls {self.uncontrolled} of the tenants (controlled_from)"
         notices = list(self.found.notices)
         if self.missing:
             hours = ", ".join(str(hour) for hour in self.missing[:6])
@@ -203,14 +204,15 @@ class SiteFiles:
             raise InputError(
                 "no hub of this site has a database yet", advice="Start one, or name its hub.db in `hubs`."
             )
-        for path in own if named else ():
-            with UsageDatabase(path) as record:
-                if path.resolve() in named or ((copy := record.copy()) and copy.resolve() in named):
-                    raise InputError(
-                        "a hub of this home would be counted twice",
-                        found=str(path),
-                        advice="Leave it and its copy out of `hubs`.",
-                    )
+        if named:
+            for path in own:
+                with UsageDatabase(path) as record:
+                    if path.resolve() in named or ((copy := record.copy()) and copy.resolve() in named):
+                        raise InputError(
+                            "a hub of this home would be counted twice",
+                            found=str(path),
+                            advice="Leave it and its copy out of `hubs`.",
+                        )
         return [*own, *named]
 
     def look(self, span: Period, now: Instant, *, hours: bool = True) -> SiteReview:
@@ -260,8 +262,9 @@ class SiteFiles:
         """Flag every doubtful tenant, with the latest disposition for its current ownership rows."""
         unknown = tally.countries.get(None)
         doubts = {tenant: owners.doubt(tenant, day, days) for tenant in tenants}
-        for tenant in unknown.tenants if unknown else ():
-            doubts[tenant] = doubts[tenant] if doubts[tenant] in PRESUMED else "owner_gap"
+        if unknown:
+            for tenant in unknown.tenants:
+                doubts[tenant] = doubts[tenant] if doubts[tenant] in PRESUMED else "owner_gap"
         resolutions = self._resolutions(day, days) if any(doubts.values()) else {}
         return tuple(
             Flag(tenant, doubt, resolutions.get(_case_key(owners, tenant, doubt, day), ""))
@@ -334,7 +337,8 @@ class SiteFiles:
             ClockError: it is over by this machine's clock, and not by the witnesses'.
             NotTrustedError: the trust root does not authorise this key to sign such statements.
         """
-        key, (since, until) = signing_key(self.home, self.party), span.times
+        key = signing_key(self.home, self.party)
+        (since, until) = span.times
         if now < until:
             raise InputError(f"{span.name} is not over", expected=f"{until} or later", found=str(now))
         with Party(self.home, self.party, self.log) as party:
@@ -372,7 +376,8 @@ class SiteFiles:
         """
         site, _ = self.read(now)
         since, until = span.times
-        receipts, recorded = Counter[int](), Counter[int]()
+        receipts = Counter[int]()
+        recorded = Counter[int]()
         for path in self.databases(site):
             secret = path.with_name("keys") / "transcripts.key"
             if not secret.is_file():

@@ -40,7 +40,8 @@ def accept(
         status_list: a status list to use instead of fetching it.
     """
     issuer, jwks, origins = _issuer(provider)
-    used_tokens, now = _UsedTokens(private_folder(used)), Instant.now()
+    used_tokens = _UsedTokens(private_folder(used))
+    now = Instant.now()
     check = verify_id_token
     if "~" in token:
         check = partial(verify_sd_jwt, status_lists=partial(_status_list, status_list, origins))

@@ -581,7 +581,8 @@ def publish(party: Party, file: Path | None = None) -> SignedRoot:
     envelope = read_envelope(path.read_bytes())
     if envelope is None:
         raise InputError(f"{path} is not a signed trust root", advice="Sign it: mythos trust sign")
-    signed, client = SignedRoot(path, envelope), party.client()
+    signed = SignedRoot(path, envelope)
+    client = party.client()
     refuse_sole_control(Trust.parse(signed.root.to_dict()))
     _await_start(client)
     [place] = client.append([envelope.to_bytes()])

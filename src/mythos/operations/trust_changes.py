@@ -84,8 +84,9 @@ def add(
         root = next_root(root, holder, roles, version=root.version, now=root.issued_at)
     else:
         raise InputError("no role given for the key", advice="Add --role NAME.")
-    for spare in find_spare_keys(party.home, cards, {name: holder}) if isinstance(holder, Holder) else ():
-        root = with_recovery(root, spare)
+    if isinstance(holder, Holder):
+        for spare in find_spare_keys(party.home, cards, {name: holder}):
+            root = with_recovery(root, spare)
     held = [role for role, definition in root.roles.items() if key.id in definition.keys]
     held = ["witness"] if key.cosigns else held
     summary = f"{name} is {', '.join(held) or 'a spare key'}"
@@ -140,7 +141,8 @@ def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ())
 
     The log's key is called `log`, or by the log's origin.
     """
-    log, witnessing = VerifyKey.parse(root.log.key), root.witness_organisations or {}
+    log = VerifyKey.parse(root.log.key)
+    witnessing = root.witness_organisations or {}
     if name in {"log", log.name, log.id}:
         former = log.id
         found = (holder for card in cards if (holder := read_card(card).holder(log.name)))
@@ -148,10 +150,8 @@ def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ())
         root = replace(root, log=LogIdentity(root.log.origin, str(holder.key)))
     else:
         former = _key_id(root, name)
-        name, organisation = (
-            former.partition("+")[0],
-            witnessing.get(former) or root.keys[former].organisation,
-        )
+        name = former.partition("+")[0]
+        organisation = witnessing.get(former) or root.keys[former].organisation
         holder = replace(
             holder_of(Party(party.home, name), name, organisation, cards), organisation=organisation
         )
@@ -175,10 +175,12 @@ def rotate(party: Party, root: TrustRoot, name: str, cards: Sequence[Path] = ())
 
 def enact(party: Party, announced: Path) -> Draft:
     """Attach proof that the notice period has passed to an announced trust root."""
-    envelope, since = read_envelope(announced.read_bytes()), announcement_checkpoint(announced)
+    envelope = read_envelope(announced.read_bytes())
+    since = announcement_checkpoint(announced)
     if envelope is None:
         raise InputError(f"{announced} is not a signed trust root", expected="the file that was published")
-    root, client = TrustRoot.of(envelope.statement()), party.client()
+    root = TrustRoot.of(envelope.statement())
+    client = party.client()
     [place] = client.append([envelope.to_bytes()])  # idempotent: returns the announcement's existing index
     if not since.exists():
         raise InputError(

@@ -45,7 +45,8 @@ def typed_fact(name: str, text: str, pack: Pack) -> object:
         raise InputError(
             f"no rule reads the fact {name}", expected=" or ".join(get_close_matches(name, pack.vocabulary))
         )
-    kind, text = pack.vocabulary[name], text.strip()
+    kind = pack.vocabulary[name]
+    text = text.strip()
     # Normalising would turn 10²⁴ into 1024, so the exponent is marked first.
     folded = unicodedata.normalize("NFKC", _SUPERSCRIPT.sub(r"^\g<0>", text)).lower()
     value: object = text

@@ -53,7 +53,8 @@ class Answer:
 
     def limits(self, index: int) -> list[str]:
         """Which of `power`, `space` and `law` keep a site from getting one more server."""
-        site, servers = self.problem.sites[index], self.solution.servers[index]
+        site = self.problem.sites[index]
+        servers = self.solution.servers[index]
         reached = {
             "power": servers == site.powered_servers,
             "space": servers == site.max_servers,
@@ -127,7 +128,9 @@ def with_what_ifs(
         gap: as for `place`.
         progress: wraps the what-ifs while they are solved, as a progress bar does.
     """
-    law, best, deadline = answer.law, answer.solution, time.monotonic() + seconds
+    law = answer.law
+    best = answer.solution
+    deadline = time.monotonic() + seconds
 
     def solved(relaxation: Relaxation) -> WhatIf:
         left = deadline - time.monotonic()

@@ -116,7 +116,8 @@ class _PlanReader:
 
     def problem(self) -> Problem:
         plan = self._plan
-        site_rows, region_rows = self._rows(plan.sites, "site"), self._rows(plan.demand, "region")
+        site_rows = self._rows(plan.sites, "site")
+        region_rows = self._rows(plan.demand, "region")
         if len(site_rows) * len(region_rows) > MAX_ROUTES:
             raise InputError(
                 "the plan has too many routes",
@@ -208,7 +209,8 @@ class _PlanReader:
         )
 
     def _site(self, row: Row, hourly_prices: Sequence[Row] | None) -> Site:
-        plan, table = self._plan, row.table
+        plan = self._plan
+        table = row.table
         default = next(iter(self._servers)) if len(self._servers) == 1 else ""
         server = self._servers.get(plain(row.text("server")) or default)
         if server is None:
@@ -343,7 +345,8 @@ def _check_constant(rows: Sequence[Row], columns: Sequence[str]) -> None:
 
 def _series(rows: Sequence[Row], column: str, low: float, unit: str | None = None) -> tuple[float, ...]:
     """Read 24 hourly values from 00:00 UTC, given as a row per hour, a column per hour, or a single value."""
-    first, table = rows[0], rows[0].table
+    first = rows[0]
+    table = rows[0].table
     if table.has("hour"):
         cells = [(hour_of(row.text("hour")), row, column) for row in rows]
     else:

@@ -19,7 +19,9 @@ from mythos.texts import clean
 
 _Point = tuple[float, float]
 _Box = tuple[float, float, float, float]
-_WIDTH, _HEIGHT, _BAR = 1200, 620, 44
+_WIDTH = 1200
+_HEIGHT = 620
+_BAR = 44
 _GAP_COLUMNS: Final = 165
 _RING: Final = 17
 _STYLE: Final = """
@@ -56,7 +58,8 @@ def draw(problem: Problem, result: Document) -> str:
     """Return the SVG map for a problem and its result, as `report.document` builds it."""
     view = _View(positions(problem))
     points = [view.point(position) for position in positions(problem)]
-    sites, regions = points[: len(problem.sites)], points[len(problem.sites) :]
+    sites = points[: len(problem.sites)]
+    regions = points[len(problem.sites) :]
     title = _escaped(headline(result))
     gaps = [line for gap in result["gaps"] for line in textwrap.wrap(gap, _GAP_COLUMNS)]
     height = _HEIGHT + 2 * _BAR + 18 * len(gaps)
@@ -84,7 +87,8 @@ class _View:
     """An equirectangular projection around some positions, cut at the widest gap between their longitudes."""
 
     def __init__(self, places: Sequence[Position]) -> None:
-        latitudes, longitudes = sorted(lat for lat, _ in places), sorted(lon for _, lon in places)
+        latitudes = sorted(lat for lat, _ in places)
+        longitudes = sorted(lon for _, lon in places)
         gap, west = max(
             (after - before, after) for before, after in pairwise([longitudes[-1] - 360, *longitudes])
         )
@@ -100,7 +104,8 @@ class _View:
 def _land(view: _View) -> Iterator[str]:
     lines = Path(__file__).with_name("land.txt").read_text("ascii").splitlines()
     outline = "".join(line for line in lines if not line.startswith("#"))
-    x, y = _WIDTH / 2 - view.longitude * view.scale, _HEIGHT / 2 + view.latitude * view.scale
+    x = _WIDTH / 2 - view.longitude * view.scale
+    y = _HEIGHT / 2 + view.latitude * view.scale
     yield f'<g fill="#dde2e0" transform="translate({x:.1f} {y:.1f}) scale({view.scale / 10:.5f})">'
     yield f'<path id="land" d="{outline}"/><use href="#land" x="3600"/><use href="#land" x="-3600"/></g>'
 
@@ -118,7 +123,8 @@ def _routes(
     for (x1, y1), (x2, y2), flow in flows:
         # Where the short way crosses the map's edge, the route leaves on one side and returns on the other.
         wrap = world * round((x2 - x1) / world)
-        dx, dy = x2 - x1 - wrap, y2 - y1
+        dx = x2 - x1 - wrap
+        dy = y2 - y1
         curve = f"q{dx / 2 + dy / 6:.1f} {dy / 2 - dx / 6:.1f} {dx:.1f} {dy:.1f}"
         path = "".join(f"M{x:.1f} {y1:.1f}{curve}" for x in sorted({x1, x1 + wrap}))
         yield f'<path class="route" d="{path}" stroke-width="{1 + 8 * flow / largest:.1f}"/>'
@@ -130,9 +136,11 @@ def _places(result: Document, sites: Sequence[_Point], regions: Sequence[_Point]
     for point, site in sorted(zip(sites, result["sites"], strict=True), key=lambda pair: -pair[1]["mw"]):
         limits = f" ({', '.join(site['limited_by'])})" if site["limited_by"] else ""
         if site["servers"]:
-            kind, label = "limited" if limits else "used", f"{site['site']} {site['mw']:.2f} MW{limits}"
+            kind = "limited" if limits else "used"
+            label = f"{site['site']} {site['mw']:.2f} MW{limits}"
         else:
-            kind, label = "barred" if site["obstacles"] else "unused", site["site"] + limits
+            kind = "barred" if site["obstacles"] else "unused"
+            label = site["site"] + limits
         marks.append((point, max(4.5, 13 * math.sqrt(site["mw"] / largest)), kind, label))
     for point, region in zip(regions, result["regions"], strict=True):
         share = region["served_share"]
@@ -148,13 +156,15 @@ def _places(result: Document, sites: Sequence[_Point], regions: Sequence[_Point]
             taken.append(box)
             yield _leader(point, radius, box)
             style = "label italic" if kind in {"region", "short"} else "label"
-            x, y = (box[0] + box[2]) / 2, box[3] - 4
+            x = (box[0] + box[2]) / 2
+            y = box[3] - 4
             yield f'<text class="{style}" x="{x:.1f}" y="{y:.1f}">{_escaped(label)}</text>'
 
 
 def _label_boxes(point: _Point, radius: float, label: str) -> Iterator[_Box]:
     """Places for a label, nearest first."""
-    width, height = 7.9 * cell_len(label), 17
+    width = 7.9 * cell_len(label)
+    height = 17
     for distance in (radius + 3, radius + 16, radius + 32, radius + 50):
         for dx, dy in ((1, 0), (-1, 0), (0, -1), (0, 1), (1, -1), (1, 1), (-1, -1), (-1, 1)):
             left = point[0] + dx * distance + (dx - 1) * width / 2
@@ -172,14 +182,17 @@ def _is_free(box: _Box, taken: Sequence[_Box]) -> bool:
 
 def _leader(point: _Point, radius: float, box: _Box) -> str:
     """A line from the edge of a mark to the nearest point of its label."""
-    x, y = min(max(point[0], box[0]), box[2]), min(max(point[1], box[1]), box[3])
+    x = min(max(point[0], box[0]), box[2])
+    y = min(max(point[1], box[1]), box[3])
     outside = 1 - radius / math.dist(point, (x, y))
-    dx, dy = (point[0] - x) * outside, (point[1] - y) * outside
+    dx = (point[0] - x) * outside
+    dy = (point[1] - y) * outside
     return f'<path class="leader" d="M{x:.1f} {y:.1f}l{dx:.1f} {dy:.1f}"/>'
 
 
 def _legend() -> Iterator[str]:
-    x, y = 24, _HEIGHT + _BAR // 2
+    x = 24
+    y = _HEIGHT + _BAR // 2
     for kind, label in _LEGEND.items():
         yield f'<circle class="{kind}" cx="{x}" cy="{y}" r="7"/><text x="{x + 13}" y="{y + 4}">{label}</text>'
         x += 7 * len(label) + 46

@@ -19,7 +19,8 @@ Document = dict[str, Any]
 
 def document(answer: Answer) -> Document:
     """Everything about an answer. Costs are per day, in the plan's currency."""
-    problem, solution = answer.problem, answer.solution
+    problem = answer.problem
+    solution = answer.solution
     law = Verdict(str(answer.on), answer.coverage)
     sites = [_site(answer, index) for index in range(len(problem.sites))]
     demand = sum(sum(region.tokens_per_second) for region in problem.regions)
@@ -45,9 +46,12 @@ def document(answer: Answer) -> Document:
 
 
 def _site(answer: Answer, index: int) -> Document:
-    problem, solution = answer.problem, answer.solution
-    site, servers = problem.sites[index], solution.servers[index]
-    energy, carbon = solution.energy_kwh(problem, index), solution.carbon_tonnes(problem, index)
+    problem = answer.problem
+    solution = answer.solution
+    site = problem.sites[index]
+    servers = solution.servers[index]
+    energy = solution.energy_kwh(problem, index)
+    carbon = solution.carbon_tonnes(problem, index)
     costs = {
         "sites": site.fixed_cost_per_day if servers else 0,
         "servers": servers * site.server.cost_per_day,
@@ -98,7 +102,9 @@ def _region(answer: Answer, index: int) -> Document:
 
 def _what_if(answer: Answer, what_if: WhatIf) -> Document:
     """`saves` is the saving of the best placement found; `saves_at_most` is the proven upper bound."""
-    best, relaxation, relaxed = answer.solution, what_if.relaxation, what_if.solution
+    best = answer.solution
+    relaxation = what_if.relaxation
+    relaxed = what_if.solution
     counts = zip(answer.problem.sites, best.servers, (relaxed or best).servers, strict=True)
     return {
         "limit": relaxation.limit,
@@ -112,7 +118,8 @@ def _what_if(answer: Answer, what_if: WhatIf) -> Document:
 
 
 def _notes(answer: Answer) -> Iterator[str]:
-    problem, law = answer.problem, answer.law
+    problem = answer.problem
+    law = answer.law
     yield from problem.notes
     for licence in problem.licences:
         yield f"Assumed that {licence.site} is cleared under {licence.instrument}: {licence.reference}"

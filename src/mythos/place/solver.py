@@ -90,7 +90,8 @@ def solve(
 
 def _energy_rates(problem: Problem, site: Site) -> tuple[float, float]:
     """The kWh in one period for an idle server, and for each token per second on top of that."""
-    server, hours = site.server, problem.period_hours * site.pue
+    server = site.server
+    hours = problem.period_hours * site.pue
     return server.idle_kw * hours, (server.kw - server.idle_kw) * hours / server.tokens_per_second
 
 
@@ -231,7 +232,8 @@ class _Model:
         """Keep linked sites' total size under each legal limit, measured in servers of the limited site."""
         problem = self._problem
         for index, column, most in self._capped:
-            unit, linked = problem.sites[index].server.tpp, problem.linked(index)
+            unit = problem.sites[index].server.tpp
+            linked = problem.linked(index)
             sizes = {number: float(problem.sites[number].server.tpp / unit) for number in linked}
             room = most - float(problem.linked_tpp(index, [0] * len(problem.sites)) / unit)
             excess = sum(size * problem.sites[number].capacity for number, size in sizes.items()) - room
@@ -242,10 +244,12 @@ class _Model:
     def _program(self, highspy: Any) -> Any:
         costs, uppers, integers, _ = zip(*self._columns, strict=True)
         program = highspy.HighsLp()
-        program.num_col_, program.num_row_ = len(self._columns), len(self._rows)
+        program.num_col_ = len(self._columns)
+        program.num_row_ = len(self._rows)
         program.offset_ = self._penalty * self._demand.sum()
         program.col_cost_ = costs
-        program.col_lower_, program.col_upper_ = [0] * len(uppers), uppers
+        program.col_lower_ = [0] * len(uppers)
+        program.col_upper_ = uppers
         kinds = highspy.HighsVarType
         program.integrality_ = [kinds.kInteger if integer else kinds.kContinuous for integer in integers]
         program.row_lower_ = [-math.inf] * len(self._rows)
@@ -277,7 +281,8 @@ class _Model:
         for (site, region, period), column in self._shares.items():
             if best[column] > _NOISE:
                 flows[site, region, period] = best[column] * self._demand[region, period]
-        servers, cost = tuple(round(best[column]) for column in self._servers), self._cost(best)
+        servers = tuple(round(best[column]) for column in self._servers)
+        cost = self._cost(best)
         return Solution(servers, flows, cost, min(cost, max(bound, self._trivial_bound())), finished)
 
     def _cost(self, values: Floats) -> float:
@@ -308,7 +313,9 @@ class _Model:
             for column in self._sizes:
                 highs.changeColBounds(column, round(bands_of[column]), round(bands_of[column]))
         highs.run()
-        status, info, statuses = highs.getModelStatus(), highs.getInfo(), highspy.HighsModelStatus
+        status = highs.getModelStatus()
+        info = highs.getInfo()
+        statuses = highspy.HighsModelStatus
         if bands_of is None and status not in {statuses.kOptimal, statuses.kTimeLimit}:
             raise MachineError(
                 "HiGHS could not solve the placement",

@@ -124,7 +124,8 @@ class Row:
 
     def number(self, column: str, low: float, high: float, unit: str | None = None) -> float:
         """A number in a range, which may carry its unit or currency sign."""
-        cell, text = self._cell(column), self.text(column)
+        cell = self._cell(column)
+        text = self.text(column)
         expected = f"a number from {low:g} to {high:g}"
         if isinstance(cell, float):
             value = cell

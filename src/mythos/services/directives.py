@@ -99,12 +99,16 @@ class Board:
         memory: Path | None = None,
         now: Callable[[], Instant] = Instant.now,
     ) -> None:
-        self.log, self.key, self.lease = LogClient(log), key, lease
+        self.log = LogClient(log)
+        self.key = key
+        self.lease = lease
         self._reader = LogClient(log)
-        self._monitor, self._acts_read = Monitor(self.log, policy, memory, witnessed=False), 0
+        self._monitor = Monitor(self.log, policy, memory, witnessed=False)
+        self._acts_read = 0
         self.ledger = Ledger(policy, documents)
         self._related: list[tuple[int, bytes]] = []
-        self._now, self._readmit = now, readmit
+        self._now = now
+        self._readmit = readmit
         self._views: dict[str, HubView] = {}
         self._grants_when_heard: dict[str, dict[Digest, Instant]] = {}
         self._acknowledgements: dict[str, list[DirectiveAcknowledgement]] = {}
@@ -170,7 +174,9 @@ class Board:
 
     async def follow(self, hub: str, about: dict[str, Any]) -> bytes:
         """Return a signed update for a hub, once there is something new or its timeout expires."""
-        nonce, after, links = str(about["nonce"]), int(about["after"]), int(about["links"])
+        nonce = str(about["nonce"])
+        after = int(about["after"])
+        links = int(about["links"])
         deadline = time.monotonic() + min(_MAX_WAIT, int(about["wait"]) / 1000)
         while not self._has_update(after, links) and (remaining := deadline - time.monotonic()) > 0:
             changed = self._changed

@@ -115,7 +115,8 @@ class _Service:
 
     async def wait(self, request: Request) -> Response:
         """Wait until `size` entries have reached a state, then return the checkpoint."""
-        size, state = _number(request, "size"), _state(request)
+        size = _number(request, "size")
+        state = _state(request)
         seconds = _seconds(request)
         reaching = self.news.wait(lambda: self.publisher.size(state) >= size, seconds)
         if not await while_serving(request, reaching, otherwise=False):
@@ -146,7 +147,8 @@ class _Service:
 
     async def entries(self, request: Request) -> Response:
         """Return a range of entries, byte for byte."""
-        start, end = _number(request, "start"), _number(request, "end")
+        start = _number(request, "start")
+        end = _number(request, "end")
         return Response(await run_in_threadpool(self._page, start, end), media_type=BUNDLE)
 
     def _page(self, start: int, end: int) -> bytes:
@@ -163,7 +165,8 @@ class _Service:
 
     async def inclusion(self, request: Request) -> Response:
         """An inclusion proof."""
-        index, size = _number(request, "index"), _number(request, "size")
+        index = _number(request, "index")
+        size = _number(request, "size")
         hashes = [encode64(h) for h in self.log.inclusion(index, size)]
         return JSONResponse({"index": index, "size": size, "hashes": hashes})
 
@@ -182,13 +185,15 @@ class _Service:
 
     async def consistency(self, request: Request) -> Response:
         """A consistency proof."""
-        old, size = _number(request, "old"), _number(request, "size")
+        old = _number(request, "old")
+        size = _number(request, "size")
         hashes = [encode64(h) for h in self.log.consistency(old, size)]
         return JSONResponse({"old": old, "size": size, "hashes": hashes})
 
     async def proof(self, request: Request) -> Response:
         """A tlog-proof."""
-        index, note = _number(request, "index"), self.publisher.checkpoint("witnessed")
+        index = _number(request, "index")
+        note = self.publisher.checkpoint("witnessed")
         size = 0 if note is None else Checkpoint.parse(note.text).size
         if note is None or index >= size:
             raise LogError("the entry is not witnessed yet", found=str(index), code="not_witnessed")

@@ -81,7 +81,9 @@ class Asker:
         kept: Path | None = None,
     ) -> None:  # fmt: skip
         view = permitted(view, decide)
-        self._view, self._cache, self._decide = view, cache, decide or _by_catalogue
+        self._view = view
+        self._cache = cache
+        self._decide = decide or _by_catalogue
         # Readers without a model could not choose between a sheet and its totals, whose columns are the same.
         tables = tuple(
             replace(table, columns=tuple(column for column in table.columns if not column.is_of_sums))
@@ -92,9 +94,11 @@ class Asker:
         self._rows = GrowingCapture(view, cache, database)
         self._cells = QuerySandbox(self._rows)
         self._checks = Checks(view.tables, self._cells)
-        catalog, texts = view.catalog, self._checks.texts
+        catalog = view.catalog
+        texts = self._checks.texts
         self._shelf = ConfirmedQuestionStore(kept, catalog.questions, view.tables, texts, catalog.today)
-        self._capable, self._failed = capable, ""
+        self._capable = capable
+        self._failed = ""
         self._loop: ModelReader | None = None
         self._documents = Passages(view, cache, self._decide)
         if model is not None:
@@ -232,7 +236,8 @@ class Asker:
         )
         if metric is None:
             return None
-        name, by = metric.name.of(language), metric.reviewed_by
+        name = metric.name.of(language)
+        by = metric.reviewed_by
         try:
             tree = parsed(metric.sql, catalog.today)
             rewrite(tree, self._cells)
@@ -297,7 +302,8 @@ class Asker:
     def _by_form(self, question: str, language: Language) -> dict[str, Any] | None:
         """Answer with the exact form; None if a word does not fit it."""
         view = self._view
-        covers, today = view.catalog.covers, view.catalog.today
+        covers = view.catalog.covers
+        today = view.catalog.today
         sql = sql_of(question, self._plain.tables, self._checks.texts, today)
         if sql is None or (covers and any(_beyond(period, covers) for _, period in periods(question, today))):
             return None

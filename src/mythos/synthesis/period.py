@@ -34,7 +34,8 @@ class Period:
 
 def months(year: int, month: int, count: int) -> Period:
     """`count` months from the first of `month`, which may lie outside 1 to 12."""
-    first, last = year * 12 + month - 1, year * 12 + month - 1 + count
+    first = year * 12 + month - 1
+    last = year * 12 + month - 1 + count
     return Period(date(first // 12, first % 12 + 1, 1), date(last // 12, last % 12 + 1, 1))
 
 
@@ -74,7 +75,8 @@ def _past(count: int, unit: str, today: date) -> Period:
     """The last `count` whole units before today's, as an auditor reads "the last three months"."""
     if unit == "day":
         return Period(today - timedelta(count), today)
-    first, last = _relative(unit, count, today), _relative(unit, 1, today)
+    first = _relative(unit, count, today)
+    last = _relative(unit, 1, today)
     return Period(first.start, last.end)
 
 

@@ -226,7 +226,9 @@ def in_order(text: str, order: DateOrder) -> date:
     match = _SHORT.match(text)
     if match is None or (order == "ymd" and len(match[4]) == 4):
         raise ValueError(text)
-    first, second, third = match[1], match[3], match[4]
+    first = match[1]
+    second = match[3]
+    third = match[4]
     year, month, day = {
         "dmy": (third, second, first), "mdy": (third, first, second), "ymd": (first, second, third),
     }[order]  # fmt: skip
@@ -266,7 +268,8 @@ def _timestamp(text: str, order: DateOrder | None) -> datetime:
     day = read_date(bare if match is None else match["day"], order)
     if match is None:
         return datetime(day.year, day.month, day.day)  # noqa: DTZ001 (as written: no zone)
-    hour, half = int(match["hour"]), (match["half"] or "").lower()
+    hour = int(match["hour"])
+    half = (match["half"] or "").lower()
     if half:
         hour = hour % 12 + (12 if half == "p" else 0) if 1 <= hour <= 12 else 24
     try:

@@ -22,7 +22,8 @@ class SectionTexts:
     """The sentences of one section in one language, as markup."""
 
     def __init__(self, section: str, language: str) -> None:
-        self._section, self.language = TEXTS[section], language
+        self._section = TEXTS[section]
+        self.language = language
 
     def __call__(self, key: str, /, **values: object) -> Markup:
         """Give a sentence; values are escaped unless they are markup."""

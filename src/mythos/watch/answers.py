@@ -148,7 +148,8 @@ class Checker:
             return CheckedAnswer(problem=failed.problem)
 
     def _check(self, transcript: Transcript, epochs: range) -> CheckedAnswer:
-        facts, request = _facts(transcript), request_of(transcript)
+        facts = _facts(transcript)
+        request = request_of(transcript)
         if (screened := screen(transcript, request, self.weights)) is not None:
             return screened
         sampler = facts.sampler
@@ -294,10 +295,8 @@ def _committed(request: Request, replays: Sequence[_Replay], *, flushed: bool, r
     for replay in replays:
         rest = [replay.rest] if replay.rest is not None and (replay.finish or flushed) else []
         deltas = [*replay.deltas, *rest]
-        text, reasoning = (
-            "".join(delta.text for delta in deltas),
-            "".join(delta.reasoning for delta in deltas),
-        )
+        text = "".join(delta.text for delta in deltas)
+        reasoning = "".join(delta.reasoning for delta in deltas)
         written.add({"kind": "delta", "text": text, "reasoning": reasoning if reasons else ""})
         if replay.finish is None:
             break  # no choice follows one that was cut
@@ -319,6 +318,8 @@ def is_before_0_6(transcript: Transcript) -> bool:
 def request_of(transcript: Transcript) -> Request:
     """The request as the hub read it; raises `MalformedError` if no hub would have."""
     try:
-        return reread(transcript.id, transcript.request, _fitted(transcript), before_0_6=is_before_0_6(transcript))
+        return reread(
+            transcript.id, transcript.request, _fitted(transcript), before_0_6=is_before_0_6(transcript)
+        )
     except ApiError:
         raise MalformedError("not a request that a hub answers") from None

@@ -126,10 +126,14 @@ def scope_of(history: History, weights: Digest, start: int | Instant, now: Insta
     Only batches of another granted model are left out: naming unknown weights does not avoid an audit.
     """
     expiry = now.plus(-history.grant(weights).retention_days * 86_400)
-    batches, findings = list[Batch](), list[Finding]()
-    roots, highest, started = set[Digest](), 0, False
+    batches = list[Batch]()
+    findings = list[Finding]()
+    roots = set[Digest]()
+    highest = 0
+    started = False
     for logged in history.batches:
-        batch, subject = logged.predicate, logged.subject.digest
+        batch = logged.predicate
+        subject = logged.subject.digest
         started |= batch.until >= start if isinstance(start, Instant) else logged.index >= start
         if started and batch.batch > highest + 1:
             findings.append(
@@ -217,7 +221,8 @@ def judge(answers: Sequence[Scores], rule: Rule) -> Verdict:
 
 def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Digest, now: Instant) -> Report:
     """Sum up an audit; the worst finding is its verdict."""
-    findings, bits = list(scope.findings), Counter[str]()
+    findings = list(scope.findings)
+    bits = Counter[str]()
     for result in results:
         bits.update({channel: math.ceil(value) for channel, value in result.checked.bits.items()})
         if result.checked.problem:
@@ -322,7 +327,8 @@ def statements(report: Report, results: Sequence[Result], hub: str, subject: Sub
             )
         )
     drawn = tuple(sorted({one.batch.predicate.batch for one in results})[:_MAX_LISTED])
-    suite, digest = f"{STOCK_SUITE if report.limit else CONTRACT}/{report.mode}", Digest.of(report.to_bytes())
+    suite = f"{STOCK_SUITE if report.limit else CONTRACT}/{report.mode}"
+    digest = Digest.of(report.to_bytes())
     evidence = {"answers": report.answers, "rechecked": report.rechecked, "tokens": report.tokens}
     acts.append(
         Audit(hub, suite, drawn, report.sampled, report.opened, report.verdict, digest, now, **evidence)

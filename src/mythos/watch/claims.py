@@ -92,7 +92,8 @@ class ClaimChecker:
             c.prompt for c in choices
         ):
             raise FailedCheckError("incomplete", "the engine did not say which tokens it read and wrote")
-        bodies, answers = (request.body, *request.more), _parse_answer(transcript.answer, len(choices))
+        bodies = (request.body, *request.more)
+        answers = _parse_answer(transcript.answer, len(choices))
         if not len(answers) == len(choices) <= len(bodies):
             raise FailedCheckError("hidden-message", "the answer has text without tokens")
 

@@ -49,7 +49,8 @@ class AuditFolder:
         """Give the hub keys for this hour and `hours` more; return when they run out."""
         if not (private_folder(self._path) / "secret").exists():
             write_secret(self._path / "secret", secrets.token_bytes(32))
-        secret, epochs = self.secret, range(epoch_of(now), epoch_of(now) + hours + 1)
+        secret = self.secret
+        epochs = range(epoch_of(now), epoch_of(now) + hours + 1)
         client.deliver(epochs.start, [seed_key(secret, epoch) for epoch in epochs])
         if not (self._path / "first-key").exists():
             write_private(self._path / "first-key", str(Instant.now()).encode())

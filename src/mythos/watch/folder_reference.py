@@ -72,8 +72,10 @@ class FolderReference:
     def __init__(self, folder: Path, context: int, threads: int) -> None:
         model = _load(folder, threads)
         self.model = TransformersEngine(model, _PlainFiles(folder), LoadOptions(context))
-        self.context, self.defaults = context, self.model.defaults
-        self.vocabulary, self.template = self.model.vocabulary, self.model.vocabulary.template
+        self.context = context
+        self.defaults = self.model.defaults
+        self.vocabulary = self.model.vocabulary
+        self.template = self.model.vocabulary.template
         # In 16 bits, another processor or number of threads rounds by more than an exact audit allows.
         self.exact: bool = model.dtype == torch.float32
 

@@ -61,7 +61,8 @@ class History:
         Raises:
             EvidenceError: the entries are not those that the head covers, or a signature does not verify.
         """
-        frontier, wanted = self._frontier.copy(), list[tuple[int, bytes]]()
+        frontier = self._frontier.copy()
+        wanted = list[tuple[int, bytes]]()
         while frontier.size < record.size and (
             page := log.entries(frontier.size, min(record.size, frontier.size + PAGE))
         ):
@@ -99,7 +100,8 @@ class History:
 
     def _add(self, record: Record, index: int, data: bytes) -> None:
         entry, trust = admit(record.policy, record.trust_at(index), index, data)
-        leaf, statement = Digest(entry.leaf), entry.statement
+        leaf = Digest(entry.leaf)
+        statement = entry.statement
         if not self._repeats.judge(entry).trusted:  # a hub sends an entry again when it missed the reply
             return
         where = (index, leaf, len(data), tuple(map(key_name, entry.signers)), statement.subjects[0])

@@ -56,7 +56,8 @@ def read_transcript(data: bytes, batch: ReceiptBatch, place: int) -> Transcript:
         EvidenceError, InputError: it is malformed, another receipt, or was changed after it was logged.
     """
     opened = ReceiptOpening.from_dict(parse_canonical(data, MAX_ANSWER))
-    encoded, path = decode64(opened.leaf), [decode64(one) for one in opened.path]
+    encoded = decode64(opened.leaf)
+    path = [decode64(one) for one in opened.path]
     verify_inclusion(leaf_hash(encoded), place, batch.count, path, bytes.fromhex(batch.root.hex))
     leaf = _Leaf.from_dict(parse_canonical(encoded))
     values = {label: decode64(opened.data.get(label, "")) for label in OPENED}

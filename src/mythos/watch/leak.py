@@ -125,7 +125,8 @@ def estimate(
     channels = _audited_bits(batches, passed, assumed)
     channels["log"] = _STATEMENT_BITS * (len(batches) + len(usage))
     channels["unaudited"] = 8 * sum(count for hour, count in sent.items() if hour not in audited)
-    total, copy = sum(channels.values()), math.ceil(8 * size / assumed.compression)
+    total = sum(channels.values())
+    copy = math.ceil(8 * size / assumed.compression)
     began = min((one.predicate.from_ for one in batches or usage), default=now)
     days = max(now.since(began), 3600) / 86_400
     bits_a_day = copy / (assumed.years * _DAYS_A_YEAR)
@@ -166,7 +167,8 @@ def _covered_share(batches: Sequence[Batch], passed: dict[int, Report], sent: Ma
     answers: defaultdict[int, int] = defaultdict(int)
     covered: defaultdict[int, float] = defaultdict(float)
     for batch in batches:
-        hour, count = epoch_of(batch.predicate.from_), batch.predicate.count
+        hour = epoch_of(batch.predicate.from_)
+        count = batch.predicate.count
         answers[hour] += count
         if (report := passed.get(batch.index)) is not None:
             checked = report.rechecked_bytes or report.tokens  # a token has a byte at least
@@ -209,16 +211,20 @@ def _audited_bits(
     batches: Sequence[Batch], passed: dict[int, Report], assumed: Assumptions
 ) -> dict[str, int]:
     bits = dict.fromkeys(CHANNELS, 0.0)
-    not_drawn, rate, largest = 0.0, 1.0, 0
+    not_drawn = 0.0
+    rate = 1.0
+    largest = 0
     for batch in batches:
         if (report := passed.get(batch.index)) is None:
             continue
-        count, share = batch.predicate.count, report.sampled / report.answers
+        count = batch.predicate.count
+        share = report.sampled / report.answers
         for channel, value in report.bits.items():
             bits[channel] += value * count / report.sampled
         bits["retries"] += math.log2(assumed.tries) * report.rechecked * count / report.sampled
         not_drawn += count * (1 - share)
-        rate, largest = min(rate, share), max(largest, report.largest_answer)
+        rate = min(rate, share)
+        largest = max(largest, report.largest_answer)
     # With 95 % probability one of 3 / rate altered answers is drawn, across any number of audits.
     bits["not-drawn"] = min(not_drawn, 3 / rate) * largest
     return {channel: math.ceil(value) for channel, value in bits.items()}

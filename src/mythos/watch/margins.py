@@ -84,7 +84,8 @@ def pooled(parts: Sequence[Scores]) -> Scores:
 
 def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampling, seed: bytes) -> Scores:
     """Measure the tokens of one answer, given the reference's logits for each that was a choice."""
-    noise, parts = GumbelNoise(seed), list[Scores]()
+    noise = GumbelNoise(seed)
+    parts = list[Scores]()
     for logits, token in zip(rows, tokens, strict=True):
         if logits is not None:
             parts.append(score_token(logits, token, sampling, noise))
@@ -132,14 +133,16 @@ def _margins(descending: Logits, noise: Logits, settings: Sequence[Sampling]) ->
 
 def _depths(descending: Logits, settings: Sequence[Sampling]) -> Floats:
     """How far each candidate is inside the filters (positive) or outside them (negative)."""
-    logits, sampling = descending.astype(np.float64), settings[0]
+    logits = descending.astype(np.float64)
+    sampling = settings[0]
     top = descending[: sampling.top_k] if sampling.top_k > 0 else descending
     depth = _depth_by_rank(logits, len(top))
     if sampling.min_p > 0:
         best_other = np.full_like(logits, logits[0])
         best_other[0] = logits[1:].max(initial=-np.inf)
         depth = np.minimum(depth, logits - best_other - math.log(sampling.min_p))
-    mass, odds = mass_before(top), np.full_like(logits, np.inf)
+    mass = mass_before(top)
+    odds = np.full_like(logits, np.inf)
     odds[: len(top)] = _log_odds(mass)
     odds[0] = -np.inf
 

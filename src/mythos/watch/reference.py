@@ -58,9 +58,11 @@ class Reference(Protocol):
 
 class _FileReference:
     def __init__(self, path: Path, model: native.Model, context: int) -> None:
-        self.model, self.context = model, context
+        self.model = model
+        self.context = context
         self.defaults = asdict(Sampling.of({}, read_gguf(path).metadata))
-        self.vocabulary, self.template = native.Vocabulary(path), ChatTemplate.of_gguf(path)
+        self.vocabulary = native.Vocabulary(path)
+        self.template = ChatTemplate.of_gguf(path)
 
     def prompt(self, body: Mapping[str, Any]) -> tuple[Prompt, list[int]]:
         prompt = Prompt("") if "prompt" in body else self.template.render(body)

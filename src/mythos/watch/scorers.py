@@ -88,7 +88,9 @@ class LocalScorer(Scorer):
 
     def __init__(self, model: Model, vocabulary: Vocabulary, context: int, fixed_text: KnownText) -> None:
         self.fixed_text = fixed_text
-        self._model, self.vocabulary, self._context = model, vocabulary, context
+        self._model = model
+        self.vocabulary = vocabulary
+        self._context = context
         self._spelt: defaultdict[str, list[int]] = defaultdict(list)
         for token in range(vocabulary.size):
             if word := spelling(vocabulary.token_bytes(token).decode(errors="replace")):

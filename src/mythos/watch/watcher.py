@@ -75,13 +75,16 @@ class Watcher:
 
         A hub or log that is down is yielded as an error. A hub that stays down is logged as one incident.
         """
-        failures, logged = list[Instant](), False
+        failures = list[Instant]()
+        logged = False
         while True:
             now = clock()
             try:
                 self.folder.deliver(self.hub, hours, now)
                 work(now)
-                outcome, failures, logged = None, [], False
+                outcome = None
+                failures = []
+                logged = False
             except (NetworkError, LogError, MachineError) as error:
                 outcome = error
             except HubError as error:
@@ -140,7 +143,8 @@ class Watcher:
         return rule
 
     def _recheck(self, scope: Scope, *, from_time: bool) -> list[Result]:
-        secret, results = self.folder.secret, list[Result]()
+        secret = self.folder.secret
+        results = list[Result]()
         drawn = draw(scope.batches, secret, self.percent, self.at_least)
         if isinstance(self.reference, Scorer):
             checker = ClaimChecker(self.reference, self.weights)

@@ -93,14 +93,17 @@ def download(repository: str, commit: str, files: Mapping[str, RemoteFile], fold
         InputError, NetworkError: as `list_files`. What has arrived is kept.
         DigestError: a file is not what the listing says; it is not kept.
     """
-    scratch, xet = folder / ".cache", True
+    scratch = folder / ".cache"
+    xet = True
     for name, file in files.items():
-        target, partial = folder / name, scratch / "partial" / name
+        target = folder / name
+        partial = scratch / "partial" / name
         if target.exists():
             continue
         for path in (target, partial):
             path.parent.mkdir(parents=True, exist_ok=True)
-        url, is_new = _url(repository, commit, name), not partial.exists()
+        url = _url(repository, commit, name)
+        is_new = not partial.exists()
         partial.touch()  # Xet cannot resume, so after an interruption the next call uses plain HTTP
         with _hub_errors(repository):
             by_xet = xet and is_new and _has_xet() and _metadata(url).xet_file_data
@@ -168,7 +171,8 @@ def _resume(url: str, partial: Path, size: int) -> None:
 
 
 def _append(url: str, partial: Path) -> None:
-    hub, start = _hub(), partial.stat().st_size
+    hub = _hub()
+    start = partial.stat().st_size
     headers = hub.utils.build_hf_headers() | {"Accept-Encoding": "identity"}
     headers |= {"Range": f"bytes={start}-"} if start else {}
     timeout = hub.constants.HF_HUB_DOWNLOAD_TIMEOUT
@@ -191,7 +195,8 @@ def _with_retries(request: Callable[[], _T], patience: float = _PATIENCE) -> _T:
         try:
             return request()
         except _hub().errors.HfHubHTTPError as error:
-            tries, named = tries + 1, _named_wait(error.response.headers)
+            tries = tries + 1
+            named = _named_wait(error.response.headers)
             seconds = max(1.0, 2.0**tries if named is None else named)
             if (
                 error.response.status_code not in _BUSY

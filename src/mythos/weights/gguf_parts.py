@@ -30,7 +30,8 @@ def join_parts(parts: Sequence[Path], target: Path) -> Path:
         raise WeightsError(f"the parts of {target.name} do not make one model")
     entries = [read_entries(part) for part in parts]
     metadata = [entry for key, entry in entries[0][0].items() if not key.startswith("split.")]
-    head, offset = [b"GGUF", struct.pack("<IQQ", 3, len(tensors), len(metadata)), *metadata], 0
+    head = [b"GGUF", struct.pack("<IQQ", 3, len(tensors), len(metadata)), *metadata]
+    offset = 0
     for tensor, description in zip(tensors, (item for _, items in entries for item in items), strict=True):
         head.append(description[:-8] + struct.pack("<Q", offset))  # a description ends with its offset
         offset += tensor.size + -tensor.size % alignment

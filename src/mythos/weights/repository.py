@@ -100,11 +100,10 @@ def _fetch(source: Source, cache: Path, note: Path, progress: Progress | None) -
     commit, files = list_files(source.repository, source.revision)
     chosen = {name: files[name] for name in _choose(source, commit, files)}
     arriving = private_folder(cache / f"fetch-{source.note}-{commit[:12]}")
-    local, first = arriving / source.repository.rsplit("/", 1)[-1], next(iter(chosen))
-    total, is_split = (
-        sum(file.size for file in chosen.values()),
-        bool(_PART.search(first)) and len(chosen) > 1,
-    )
+    local = arriving / source.repository.rsplit("/", 1)[-1]
+    first = next(iter(chosen))
+    total = sum(file.size for file in chosen.values())
+    is_split = bool(_PART.search(first)) and len(chosen) > 1
     _check_disk_space(arriving, total * (2 if is_split else 1) - _size_of(local))  # the parts, and their join
     with _reporting_progress(local, total, progress):
         download(source.repository, commit, chosen, local)
@@ -217,7 +216,8 @@ def _one_form(files: list[str]) -> list[str]:
 
 
 def _matches_name(file: str, name: str) -> bool:
-    stem, name = file.rsplit("/", 1)[-1].removesuffix(".gguf").lower(), name.lower()
+    stem = file.rsplit("/", 1)[-1].removesuffix(".gguf").lower()
+    name = name.lower()
     return file.lower() == name or stem == name or stem.endswith((f"-{name}", f".{name}", f"_{name}"))
 
 

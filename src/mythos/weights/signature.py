@@ -48,8 +48,10 @@ def identify_signed(path: Path, signer: Signer, *, progress: Progress | None = N
     if not file.is_file() or file.stat().st_size > _LARGEST:
         advice = "Name it with --signature."
         raise WeightsError(f"there is no signature {file}", advice=advice, code="model_unsigned")
-    signed, before = _verified(file, signer), _versions(path)
-    manifest, method = identify(path, progress=progress), signed.serialization_type
+    signed = _verified(file, signer)
+    before = _versions(path)
+    manifest = identify(path, progress=progress)
+    method = signed.serialization_type
     expected = _digests(signed, path)
     if (method["method"], method["hash_type"]) == ("files", "sha256"):
         found = {resource.name: [resource.digest.hex] for resource in manifest.resources}
@@ -99,7 +101,8 @@ def _verified(file: Path, signer: Signer) -> Any:
 
 def _keyless(file: Path, signer: Signer) -> Any:
     """Verify a bundle against the trust root that sigstore has cached or was released with."""
-    verify, models = import_module("sigstore.verify"), import_module("sigstore.models")
+    verify = import_module("sigstore.verify")
+    models = import_module("sigstore.models")
     logging.getLogger("sigstore").setLevel(logging.ERROR)  # it warns of being offline
     policy = verify.policy.Identity(identity=signer.name, issuer=signer.issuer)
     bundle = models.Bundle.from_json(file.read_bytes())
@@ -127,7 +130,8 @@ def _hashed_as(method: Any, path: Path) -> Any:
 
 def _digests(manifest: Any, path: Path) -> dict[str, list[str]]:
     """Gather the digests of a library's manifest by file. A shard is called `FILE:START:END`."""
-    sharded, digests = manifest.serialization_type["method"] == "shards", dict[str, list[str]]()
+    sharded = manifest.serialization_type["method"] == "shards"
+    digests = dict[str, list[str]]()
     for resource in manifest.resource_descriptors():
         name, *span = resource.identifier.rsplit(":", 2 if sharded else 0)
         name = path.name if name == "." and path.is_file() else name

@@ -135,7 +135,8 @@ def _nearest(comparison: Comparison) -> int | None:
     if not isinstance(comparison.value, Fraction):
         return None
 
-    floor, ceiling = math.floor(comparison.value), math.ceil(comparison.value)
+    floor = math.floor(comparison.value)
+    ceiling = math.ceil(comparison.value)
     edges = {"le": floor, "eq": floor, "lt": ceiling - 1, "ge": ceiling, "gt": floor + 1}
     return edges.get(comparison.comparator)
 

@@ -113,7 +113,8 @@ def isolation(level: str) -> Phrase:
 def recipe_terms(recipe: Recipe) -> Iterator[Term]:
     """Describe a recipe. Nothing that decides what runs is left out."""
     variables = (f"{name}={shlex.quote(value)}" for name, value in sorted(recipe.environment.items()))
-    digest, files = DigestText(Digest.of(canonical(recipe.to_dict()))), shlex.join(recipe.files)
+    digest = DigestText(Digest.of(canonical(recipe.to_dict())))
+    files = shlex.join(recipe.files)
     sentences = {
         "recipe": say(
             "recipe-vision" if recipe.vision else "recipe",

@@ -75,7 +75,8 @@ def _model(request: GrantRequest, context: RequestContext) -> Iterator[Term]:
 
 
 def _recipient(request: GrantRequest) -> Iterator[Term]:
-    hub, (purpose, _, to) = request.hub, request.purpose.partition(":")
+    hub = request.hub
+    (purpose, _, to) = request.purpose.partition(":")
     try:
         key = VerifyKey.parse(hub.key).id
     except MythosError:  # A dossier must also show a logged grant whose key is malformed.
@@ -136,7 +137,8 @@ def _period(request: GrantRequest, head_seconds: int) -> Iterator[Term]:
 
 
 def _limits(request: GrantRequest) -> Iterator[Term]:
-    egress, kept = request.egress_bytes_per_day, duration(request.retention_days * 86_400)
+    egress = request.egress_bytes_per_day
+    kept = duration(request.retention_days * 86_400)
     yield Term("egress", "limits", say("egress", egress=Bytes(egress).human, kept=kept))
     if request.replicas > 1:
         part = Bytes(egress // request.replicas).human

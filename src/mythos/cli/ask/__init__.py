@@ -54,7 +54,8 @@ def command(question: str, reading: int | None, show_sources: bool, **inquiry: A
 
 
 def _line(response: dict[str, Any], *, sources: bool) -> str:
-    text, checks = as_text(response), [f"  check: {doubt}" for doubt in response.get("doubts", ())]
+    text = as_text(response)
+    checks = [f"  check: {doubt}" for doubt in response.get("doubts", ())]
     if response["kind"] == "refusal":
         lines = [text, f"  {response['reason']}" + (f": {response['why']}" if response["why"] else "")]
         lines += checks

@@ -212,7 +212,8 @@ def run(
     from mythos.data.run import Pipeline, in_pool, process, table
 
     pipeline = Pipeline(languages, tokenizer=str(tokenizer) if tokenizer else None, named=named)
-    pack, store = pack_of(folder, home, party), data_rights.store_of(home, party)
+    pack = pack_of(folder, home, party)
+    store = data_rights.store_of(home, party)
     admitted = Dataset.load(store, region, stored(store.region(region) / "datasets", dataset))
     say(f"{len(admitted.documents)} documents …")
     runner = _on_ray(address, region) if address else in_pool(workers)

@@ -146,11 +146,11 @@ def export(
     from mythos.data import export as exports
     from mythos.data.admit import Dataset
 
-    pack, store = (
-        pack_of(folder, actor.home, actor.name),
-        store_of(actor.home, actor.name),
-    )
-    loaded, now, index = _stored_run(store, region, run), Instant.now(), None
+    pack = pack_of(folder, actor.home, actor.name)
+    store = store_of(actor.home, actor.name)
+    loaded = _stored_run(store, region, run)
+    now = Instant.now()
+    index = None
     dataset = Dataset.load(store, region, Digest.parse(loaded.manifest["dataset"]))
     result = exports.export(store, loaded, dataset, to, pack, now.datetime.date(), **options)
     if result.folder and not no_log:

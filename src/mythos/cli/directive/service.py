@@ -70,7 +70,8 @@ def command(
         raise click.UsageError(
             "--sign needs the home's own socket: anyone who can reach the address could issue directives"
         )
-    policy, key = policy_of(home), signing_key(home, party)
+    policy = policy_of(home)
+    key = signing_key(home, party)
     make_board = partial(
         Board,
         log or home.address("log"),

@@ -107,7 +107,8 @@ def sign(actor: Party, statement: str, append: bool, yes: bool, expected: str | 
     \b
     mythos trust sign next.dsse --as approver-b --publish
     """
-    file, consent = inbox.root_file(actor, statement), Consent(yes, expected, unattended=True)
+    file = inbox.root_file(actor, statement)
+    consent = Consent(yes, expected, unattended=True)
     signed = trust.sign(actor, file, confirm=consent.require, **options)
     line = f"{signed.path}: signed by {', '.join(signed.envelope.signers)}"
     if append:

@@ -166,7 +166,8 @@ def verify(
     \b
     mythos watch verify --hub http://127.0.0.1:8642 --original smollm2
     """
-    rule, start = audits.read_rule(calibration), Instant.parse(since) if since else None
+    rule = audits.read_rule(calibration)
+    start = Instant.parse(since) if since else None
     with (
         dataclasses.replace(actor, log=address or actor.log) as party,
         _watching(party, **sample) as check,
@@ -195,7 +196,8 @@ def calibrate(
     \b
     mythos watch calibrate --hub http://127.0.0.1:8642 --original smollm2 --out calibration.json
     """
-    auditor, start = Auditor(actor, hub_key, urls), Instant.parse(since) if since else None
+    auditor = Auditor(actor, hub_key, urls)
+    start = Instant.parse(since) if since else None
     result = audits.calibrate(auditor, Sample(**sample), start, out, drift.progress("answers"))
     emit(result.to_dict(), f"{audit_lines.calibration(result)} Wrote {out}.")
 
@@ -260,7 +262,8 @@ def serve(actor: Party, calibration: Path | None, hours: int, every: int, **samp
         raise click.UsageError(
             "the seed keys would run out between two audits: raise --hours or lower --every"
         )
-    rule, previous = audits.read_rule(calibration), signal.signal(signal.SIGTERM, signal.default_int_handler)
+    rule = audits.read_rule(calibration)
+    previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
     click.get_current_context().call_on_close(lambda: signal.signal(signal.SIGTERM, previous))
     with contextlib.suppress(KeyboardInterrupt), _watching(actor, **sample) as check:
 
@@ -311,7 +314,8 @@ def evidence(actor: Party, number: int, hub_key: str, urls: Sequence[str]) -> No
     mythos watch evidence 42 --hub http://127.0.0.1:8642
     """
     logged, behind = audits.evidence(Auditor(actor, hub_key, urls), number)
-    document, text = logged.predicate.to_dict(), [f"Incident {number}: {logged.predicate.description}"]
+    document = logged.predicate.to_dict()
+    text = [f"Incident {number}: {logged.predicate.description}"]
     if behind is not None:
         document |= dataclasses.asdict(behind)
         text += audit_lines.drift_evidence(behind)
@@ -366,7 +370,8 @@ def _watching(actor: Party, urls: Sequence[str], hub_key: str, **options: Any) -
     """Prepare the audit and the end-use check for the values of `_sample_options` and `drift_options`."""
     sample = Sample(*(options[field.name] for field in dataclasses.fields(Sample)))
     scoring = end_use.ScoringModels(actor.home, options["embeddings"], sample.threads, options["classifier"])
-    assumed, most = options["end_use"], options["requests"]
+    assumed = options["end_use"]
+    most = options["requests"]
     with (
         audits.load_auditor(Auditor(actor, hub_key, urls), sample, drift.progress("answers")) as watcher,
         end_use.prepare_checks(watcher, scoring, assumed, most, drift.progress("requests")) as check,
@@ -377,7 +382,8 @@ def _watching(actor: Party, urls: Sequence[str], hub_key: str, **options: Any) -
 def _check_and_show(check: DriftCheck, report: Report, seconds: float | None) -> DriftReport | None:
     """Run the end-use check, and print it with the audit. `seconds` is the audit's CPU time, if it is new."""
     document = report.to_dict() | {"new": seconds is not None, "cpuSeconds": seconds}
-    text, began = audit_lines.audit(report, seconds), time.process_time()
+    text = audit_lines.audit(report, seconds)
+    began = time.process_time()
     try:
         use = check.run(Instant.now())
         cost = time.process_time() - began

@@ -139,9 +139,11 @@ def replay(
     \b
     mythos watch replay march.jsonl april.jsonl
     """
-    began, scoring = time.process_time(), checks.ScoringModels(home, embeddings, threads, classifier)
+    began = time.process_time()
+    scoring = checks.ScoringModels(home, embeddings, threads, classifier)
     result = checks.replay(scoring, files, columns, end_use, progress("requests"))
-    seconds, flagged = time.process_time() - began, result.flagged / result.requests
+    seconds = time.process_time() - began
+    flagged = result.flagged / result.requests
     lines = [
         VERDICTS[result.verdict],
         *(f"  - at request {alarm['request']:,}: {alarm['description']}" for alarm in result.alarms),

@@ -75,7 +75,8 @@ def _in_piece(text: str, start: int) -> Iterator[tuple[int, int]]:
 def _person(text: str, run: list[tuple[int, int, str]], start: int) -> Iterator[tuple[int, int]]:
     if not run:
         return
-    first, last = run[0][0], run[-1][1]
+    first = run[0][0]
+    last = run[-1][1]
     kinds = [kind for *_, kind in run]
     full_name = "一般" in kinds or ("姓", "名") in pairwise(kinds)
     full_name = full_name and _CJK.search(text, first, last) is not None

@@ -165,9 +165,10 @@ def find(text: str, *, named: bool = False) -> list[tuple[int, int, str]]:
             group = match.lastindex or 0
             if _no_overlap(findings, *match.span(group)) and is_valid(match[group]):
                 insort(findings, (*match.span(group), kind))
-    for start, end in names.find(text) if named else ():
-        if _no_overlap(findings, start, end):
-            insort(findings, (start, end, "name"))
+    if named:
+        for start, end in names.find(text):
+            if _no_overlap(findings, start, end):
+                insort(findings, (start, end, "name"))
     return findings
 
 

@@ -128,7 +128,8 @@ class Cell(Engine):
 
     def _note(self, frame: Frame) -> None:
         super()._note(frame)
-        self.trace, self.walls = frame.get("trace", self.trace), frame.get("walls", self.walls)
+        self.trace = frame.get("trace", self.trace)
+        self.walls = frame.get("walls", self.walls)
 
     def _dispatch(self, frame: Frame) -> None:
         if frame["kind"] == "ended":
@@ -146,7 +147,8 @@ def process_space() -> list[str]:
 
 async def is_gone(trace: Frame) -> bool:
     """Wait a while for the processes of a cell whose warden did not report; False if any may be left."""
-    here, deadline = process_space(), time.monotonic() + _EXIT_TIMEOUT
+    here = process_space()
+    deadline = time.monotonic() + _EXIT_TIMEOUT
     if trace["space"] != here:
         return trace["space"][0] != here[0]
     while any(map(_exists, trace["groups"])):

@@ -165,7 +165,8 @@ def make_recipe(
         traits.add("tool-parser")
     draft = _merged(drafts, traits)
     server = draft.get("server", "other")
-    program, image = _program(name, draft), draft.get("image")
+    program = _program(name, draft)
+    image = draft.get("image")
     _check_options(draft, arguments, gpus)
 
     own_drafts = drafts[-1:] if name in shipped() else drafts[-2:]
@@ -181,7 +182,8 @@ def make_recipe(
     if cache := draft.get("cache"):
         cache = cache if image else os.path.realpath(_absolute(cache))
         check_cache(cache, image or "")
-        files, environment = files if image else (*files, cache), environment | {CACHE_VARIABLE: cache}
+        files = files if image else (*files, cache)
+        environment = environment | {CACHE_VARIABLE: cache}
     card_options.require_visible_files(server, command, ["/"] if image else ["/usr", *files])
     model.require_named([*command, *environment.values()])
 
@@ -216,7 +218,9 @@ def _command_line(
         name: value for name, value in draft.get("options", {}).items() if option_name(name) not in replaced
     }
     draft = {**draft, "options": options}
-    slots, context, words = draft.get("slots", 1), draft.get("context"), [*_words(draft), *arguments]
+    slots = draft.get("slots", 1)
+    context = draft.get("context")
+    words = [*_words(draft), *arguments]
     values = {"slots": slots, "gpus": gpus, "context": context, "tokens": context and context * slots}
     ranks = _ranks(words, model, gpus) if any("{ranks}" in word for word in words) else None
     values |= {"ranks": ranks, "gguf": model.without_companions(words).gguf, "projector": model.projector}

@@ -97,7 +97,8 @@ class ModelFiles:
         """Find a size of the language model, which a model with several parts keeps in a section."""
         sections = (self.config.get(name) for name in ("text_config", "llm_config", "language_config"))
         for section in (*sections, self.config):
-            for name in names if isinstance(section, Mapping) else ():
-                if type(value := cast("Mapping[str, Any]", section).get(name)) is int and value > 0:
-                    return value
+            if isinstance(section, Mapping):
+                for name in names:
+                    if type(value := cast("Mapping[str, Any]", section).get(name)) is int and value > 0:
+                        return value
         return None

@@ -69,7 +69,8 @@ def _with_python(recipe: Recipe) -> Recipe:
 
 
 def _probe_here(recipe: Recipe) -> bytes:
-    support, given = walls.probe(), devices.resolve(recipe.devices)
+    support = walls.probe()
+    given = devices.resolve(recipe.devices)
     sockets = {inside: host for inside, host in given.mounts.items() if Path(host).is_socket()}
     # Without namespaces nothing can be moved, so the server finds everything where the host has it.
     expected = {

@@ -59,7 +59,8 @@ def driver_sockets(expected: dict[str, Any]) -> None:
 
 def driver_libraries(expected: dict[str, Any]) -> None:
     """Load the driver's libraries by name, start CUDA, and count the GPUs that it sees."""
-    cuda, count = ctypes.CDLL("libcuda.so.1"), ctypes.c_int()
+    cuda = ctypes.CDLL("libcuda.so.1")
+    count = ctypes.c_int()
     if code := cuda.cuInit(0) or cuda.cuDeviceGetCount(ctypes.byref(count)):
         raise OSError(f"CUDA does not start: error {code}")
     if count.value < expected["gpus"]:
@@ -103,7 +104,8 @@ def topology(_expected: dict[str, Any]) -> None:
 def compiler(expected: dict[str, Any]) -> None:
     """Run code from the home folder, and on a GPU compile it there first, as Triton does."""
     with tempfile.TemporaryDirectory(dir=Path.home()) as folder:
-        source, library = Path(folder, "kernel.c"), os.path.join(folder, "kernel.so")
+        source = Path(folder, "kernel.c")
+        library = os.path.join(folder, "kernel.so")
         source.write_text("#include <stdlib.h>\nint kernel(void) { return 0; }\n", encoding="ascii")
         if os.statvfs(folder).f_flag & os.ST_NOEXEC:
             raise OSError("compiled kernels cannot be loaded, because the home folder is mounted noexec")

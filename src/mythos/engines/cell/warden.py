@@ -27,7 +27,9 @@ from mythos.engines.cell.custodian import run_custodian
 from mythos.engines.cell.stage import make_stage
 from mythos.engines.process import Channel, describe_error, silence_standard_streams
 
-_DIE_WITH_PARENT, _ADOPT_ORPHANS = 1, 36  # prctl(2)
+# Options of prctl(2).
+_DIE_WITH_PARENT = 1
+_ADOPT_ORPHANS = 36
 _Connect = Callable[[socket.socket], Channel]
 """Makes the custodian's channel to the front. A confidential pod passes one that inspects the frames."""
 
@@ -39,7 +41,8 @@ def guard(sock: socket.socket, connect: _Connect = Channel) -> NoReturn:
         os.setpgid(0, 0)
     linux.call("prctl", _ADOPT_ORPHANS, 1, 0, 0, 0)
     stage = make_stage()
-    (read_fd, write_fd), warden = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC), os.getpid()
+    (read_fd, write_fd) = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    warden = os.getpid()
     if (custodian := os.fork()) == 0:
         _be_custodian(sock, connect, stage, write_fd, warden)
     handle = linux.open_process(custodian)

@@ -96,7 +96,9 @@ class Desk:
     ) -> None:
         self.data = {each.name: each for each in data}
         self.seconds = seconds
-        self._cache, self._queue, self._patience = cache, queue, patience
+        self._cache = cache
+        self._queue = queue
+        self._patience = patience
         self._turns = asyncio.Semaphore(turns)
         self._persons: dict[str, tuple[asyncio.Lock, list[None]]] = {}
         self._waiting = 0
@@ -296,7 +298,8 @@ class DataAnswer:
         }
 
     async def _run_worker(self, serving: Serving) -> dict[str, Any]:
-        request, folder = self.asked, self.desk.folder(self.data, self.person)
+        request = self.asked
+        folder = self.desk.folder(self.data, self.person)
         private_folder(folder.parent)
         rights = await self._rights()
         message: dict[str, Any] = {

@@ -68,7 +68,8 @@ def for_databases() -> dict[str, str]:
 
 async def said(process: Process, message: Json) -> Json | None:
     """Send a message and return the reply, or None if the process has exited or the reply is malformed."""
-    stdin, stdout = process.stdin, process.stdout
+    stdin = process.stdin
+    stdout = process.stdout
     if stdin is None or stdout is None:
         raise HubError("a process without pipes")
     try:

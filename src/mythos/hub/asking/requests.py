@@ -96,7 +96,8 @@ def written_out(document: Json) -> str:
     if document["kind"] == "refusal":
         notes = [": ".join(filter(None, (document["reason"], escaped(document["why"]))))]
     else:
-        steps, model = escaped(document["read_as"].replace("\n", "; ")), document["planned_by"]
+        steps = escaped(document["read_as"].replace("\n", "; "))
+        model = document["planned_by"]
         notes = [f"{'解釈' if japanese else 'read as'}: {steps}"] if steps else []
         notes += [f"{'計画したモデル' if japanese else 'planned by'}: {model}"] if model else []
     return "\n\n".join([as_markdown(document), *checks, *([f"({'; '.join(notes)})"] if notes else [])])

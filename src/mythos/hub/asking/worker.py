@@ -80,7 +80,9 @@ def _catalog(folder: Path) -> Catalog:
 
 
 def _answer(request: dict[str, Any]) -> dict[str, Any]:
-    folder, question, cache = Path(request["folder"]), request["question"], Path(request["cache"])
+    folder = Path(request["folder"])
+    question = request["question"]
+    cache = Path(request["cache"])
     language = request["language"] or language_of(question)
     rules = _rules_digest(folder)
     view = _view(_catalog(folder), request["person"])
@@ -95,10 +97,8 @@ def _answer(request: dict[str, Any]) -> dict[str, Any]:
         return {"error": unlisted} if call else refusal("not_permitted", language)
     captures = _capture_folder(rules, cache)
     if call:
-        decide, declarations = (
-            _decide(request["rights"]),
-            Declarations(captures / "declared" / "layouts.json"),
-        )
+        decide = _decide(request["rights"])
+        declarations = Declarations(captures / "declared" / "layouts.json")
         view = declarations.applied(permitted(view, decide), decide)
         with Tools(
             view, GrowingCapture(open_to_models(view), captures, database), declarations, decide
@@ -115,7 +115,8 @@ def _answer(request: dict[str, Any]) -> dict[str, Any]:
 def _answer_question(
     request: dict[str, Any], view: View, captures: Path, database: Fetcher | None
 ) -> dict[str, Any]:
-    question, decide = request["question"], _decide(request["rights"])
+    question = request["question"]
+    decide = _decide(request["rights"])
     model = None if request["model"] == "none" else _hub_model(request["model"])
     capable = request["model"] == "reads"
     with Asker(

@@ -71,8 +71,10 @@ class ClusterOpener:
     def __init__(
         self, name: str, node: Node, *, engines: int, slots: int, check_grant: Callable[[], object]
     ) -> None:
-        self._name, self._node = name, node
-        self._engines, self._slots = engines, slots
+        self._name = name
+        self._node = node
+        self._engines = engines
+        self._slots = slots
         self._check_grant = check_grant
         self._registry: Any = None
 
@@ -178,7 +180,8 @@ def _combined(status: ClusterStatus) -> dict[str, Any]:
 
 class _Replicas:
     def __init__(self, handle: Any, remove: Callable[[], Any]) -> None:
-        self._handle, self._remove = handle, remove
+        self._handle = handle
+        self._remove = remove
         self.ended: asyncio.Future[Ended] = asyncio.get_running_loop().create_future()
 
     async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:

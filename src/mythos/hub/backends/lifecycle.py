@@ -316,7 +316,8 @@ class Keeper:
 
     async def _retire(self, serving: Serving) -> Ended:
         """Keep a replaced engine, renewed and watched, for the requests that may be using it."""
-        using, ended = set(self._running()), Ended("stopped", "the hub was stopped")
+        using = set(self._running())
+        ended = Ended("stopped", "the hub was stopped")
         renewing, watching = self._start_background_tasks(serving, lambda _: None)
         try:
             ends = {serving.engine.ended, watching}

@@ -86,7 +86,9 @@ class SeededAnswer:
     ) -> None:
         self._serving = serving
         self._pending: list[int] = []
-        self._request, self._receipt, self._key = request, receipt, keys.get(epoch_of(now))
+        self._request = request
+        self._receipt = receipt
+        self._key = keys.get(epoch_of(now))
         self._time = prompt_time(epoch_of(now))
         self._tokens: list[list[int]] = []
         self._choices: list[dict[str, Any]] = []
@@ -146,7 +148,8 @@ class SeededAnswer:
             self._choices[-1]["finish"] = finish
 
     def _record(self, frame: Frame) -> None:
-        tokens, choice = self._tokens[-1], self._choices[-1]
+        tokens = self._tokens[-1]
+        choice = self._choices[-1]
         match frame["kind"]:
             case "started":
                 choice["promptTokens"] = choice["promptTokens"] or _count(frame["promptTokens"])

@@ -96,7 +96,8 @@ class UpstreamOpener:
         """Read what the server says of each of its models."""
         try:
             async with asyncio.timeout(_CONNECT_SECONDS), client.stream("GET", "/models") as response:
-                status, body = response.status, await _read(response)
+                status = response.status
+                body = await _read(response)
         except OSError as error:
             raise client.unanswered(error) from error
         if status in {401, 403}:

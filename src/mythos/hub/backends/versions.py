@@ -57,7 +57,10 @@ class VersionOpener:
         receipts: Receipts,
         left: socket.socket | None = None,
     ) -> None:
-        self._site, self._release, self._receipts, self._left = site, release, receipts, left
+        self._site = site
+        self._release = release
+        self._receipts = receipts
+        self._left = left
         self._version: dict[str, Any] = {"slot": 0, "replaces": "", "sealed": "", "names": []}
         self._current: Release | None = None
         self._current_site = site
@@ -94,7 +97,8 @@ class VersionOpener:
 
     async def _resume(self) -> Release:
         """Resume the version that had replaced the one on this hub's command line, if there is one."""
-        site, version = self._site, self._version
+        site = self._site
+        version = self._version
         version |= strict_json.loads(await self._receipts.fact(VERSION) or b"{}")
         if version["replaces"] == str(site.grant):
             site = replace(site, grant=Digest.parse(version["grant"]), folder=Path(version["sealed"]))
@@ -105,7 +109,8 @@ class VersionOpener:
         return self._release(site, slot=_SLOTS[version["slot"]], left=self._left)
 
     def _named(self, release: Release, serving: Serving) -> Serving:
-        self._open[serving.engine], self._model = release, serving.model
+        self._open[serving.engine] = release
+        self._model = serving.model
         return replace(serving, former_names=tuple(self._version["names"]))
 
     async def renew(self, serving: Serving, /) -> Serving:

@@ -211,7 +211,8 @@ class _Routes:
     async def read(self, http: HttpRequest, dialect: Dialect) -> Answer:
         """Authenticate and parse a generation request, and return the `Answer` that will run it."""
         caller = await self._callers.require(http, "use")
-        context, state = await self._read_body(http, caller), self._parts.keeper.state
+        context = await self._read_body(http, caller)
+        state = self._parts.keeper.state
         if dialect.api == "embeddings":
             return self._embed(caller, context, dialect)
         request = dialect.parse(context)
@@ -278,7 +279,8 @@ class _Routes:
 
     async def mcp(self, http: HttpRequest) -> Response:
         """Answer a message of an agent's MCP client."""
-        caller, dialect = await self._callers.require(http, "use"), DIALECTS["ask"]
+        caller = await self._callers.require(http, "use")
+        dialect = DIALECTS["ask"]
         if self._parts.desk is None:
             raise ApiError(_NO_DATA)
         context = await self._read_body(http, caller)
@@ -297,7 +299,8 @@ class _Routes:
         """Answer a question to data; the person is the caller."""
         if (desk := self._parts.desk) is None:
             raise ApiError(_NO_DATA)
-        serving, words = _serving(self._parts.keeper.state), request.api == "chat"
+        serving = _serving(self._parts.keeper.state)
+        words = request.api == "chat"
         name = question.data if question.data is not None or len(desk.data) > 1 else next(iter(desk.data))
         data = desk.data.get(name or "")
         if data is None:
@@ -313,7 +316,8 @@ class _Routes:
             raise ApiError(_NO_EMBEDDINGS)
         request = dialect.parse(context)
         serving = _serving(embedder.keeper.state, request.model)
-        request, parts = fit(request, serving.abilities), replace(self._parts, keeper=embedder.keeper)
+        request = fit(request, serving.abilities)
+        parts = replace(self._parts, keeper=embedder.keeper)
         return Answer(
             parts, caller, request, serving.model, self._new_id(dialect), embedder.source(request, caller)
         )
@@ -343,7 +347,9 @@ class _Routes:
     async def _models(self, http: HttpRequest) -> list[Json]:
         """List the models, with Anthropic's extra fields if an Anthropic client asks."""
         await self._callers.require(http, "use")
-        serving, embedder, desk = _serving(self._parts.keeper.state), self._parts.embedder, self._parts.desk
+        serving = _serving(self._parts.keeper.state)
+        embedder = self._parts.embedder
+        desk = self._parts.desk
         extra = {
             "weights": str(serving.weights),
             "lease_until": _lease_end(serving),
@@ -368,7 +374,8 @@ class _Routes:
         ]
 
     async def receipt(self, http: HttpRequest) -> Response:
-        caller, name = await self._callers.require(http, "use"), http.path_params["name"]
+        caller = await self._callers.require(http, "use")
+        name = http.path_params["name"]
         answer = b"answer=true" in http.scope["query_string"].split(b"&")
         match await self._parts.receipts.fetch(name, caller.tenant, answer=answer):
             case None:
@@ -384,7 +391,8 @@ class _Routes:
 
     async def erase(self, http: HttpRequest) -> Response:
         """Erase a transcript, and answer with the signed statement of that."""
-        caller, name = await self._callers.require(http, "use"), http.path_params["name"]
+        caller = await self._callers.require(http, "use")
+        name = http.path_params["name"]
         if self._parts.residency.retention.audited:
             message = "An auditor may draw any transcript of this hub, so none is erased before its time."
             raise ApiError(Problem(409, message, "retention_minimum"))
@@ -408,14 +416,16 @@ class _Routes:
         """Serve the load gauges that an inference gateway routes by; with a key, serve all metrics."""
         if "authorization" in http.headers or "x-api-key" in http.headers:
             return await self.metrics(http)
-        admission, state = self._parts.admission, self._parts.keeper.state
+        admission = self._parts.admission
+        state = self._parts.keeper.state
         engine = state.engine if isinstance(state, Serving) else None
         text = await self._gateway.text(engine, live=len(admission.live), waiting=admission.waiting)
         return PlainTextResponse(text)
 
     async def metrics(self, http: HttpRequest) -> Response:
         await self._callers.require(http, "metrics")
-        admission, serving = self._parts.admission, self._parts.keeper.state
+        admission = self._parts.admission
+        serving = self._parts.keeper.state
         gauges = {
             "mythos_serving": float(not isinstance(serving, Problem)),
             "mythos_live_requests": len(admission.live),

@@ -36,12 +36,14 @@ _MAX_WAITING: Final = 512
 
 def new_context() -> tuple[ssl.SSLContext, bytes]:
     """Return a server context with a new key, and its self-signed certificate (DER)."""
-    key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string("CN=Mythos hub")
+    key = ec.generate_private_key(ec.SECP256R1())
+    name = x509.Name.from_rfc4514_string("CN=Mythos hub")
     # Evidence says how fresh the key is, so the dates must not depend on the guest's clock.
     dates = datetime(2020, 1, 1, tzinfo=UTC), datetime(9999, 1, 1, tzinfo=UTC)
     builder = x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number(), *dates)
     certificate = builder.sign(key, hashes.SHA256())
-    pem, pkcs8 = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
+    pem = serialization.Encoding.PEM
+    pkcs8 = serialization.PrivateFormat.PKCS8
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     with os.fdopen(memory_file("tls"), "wb", buffering=0) as file:  # OpenSSL reads a key only from a path
@@ -111,8 +113,10 @@ class AttestationEndpoint:
         return {"grant": str(grant), "evidence": evidence.decode()}
 
     def _prove(self, grant: Digest, nonces: list[str]) -> bytes:
-        record, now = self._follower.latest(), Instant.now()
-        granted, known = check(grant, record, now), (record.root.platforms if record.root else None) or {}
+        record = self._follower.latest()
+        now = Instant.now()
+        granted = check(grant, record, now)
+        known = (record.root.platforms if record.root else None) or {}
         names = granted.request.hardware if isinstance(granted, Granted) else ()
         if not names:
             raise ApiError(

@@ -114,7 +114,10 @@ class AuditRoute:
     def __init__(
         self, hub: SigningKey, auditor: Callable[[], AuditorKeys], keys: SeedKeys, receipts: Receipts
     ) -> None:
-        self._hub, self._find, self._keys, self._receipts = hub, auditor, keys, receipts
+        self._hub = hub
+        self._find = auditor
+        self._keys = keys
+        self._receipts = receipts
         self._auditor: AuditorKeys | None = None
         self._looked_up = -math.inf
         self._lock = asyncio.Lock()

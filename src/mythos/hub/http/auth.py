@@ -31,7 +31,8 @@ class Authenticator:
     """
 
     def __init__(self, store: Store, refusal: Callable[[str], Problem | None] | None = None) -> None:
-        self._store, self._refusal = store, refusal
+        self._store = store
+        self._refusal = refusal
         self.sessions = Sessions()
         self._just_read: dict[bytes, Caller | None] = {}
 
@@ -43,7 +44,8 @@ class Authenticator:
 
     async def find(self, request: Request, scope: Scope) -> Caller | Problem:
         """Return the caller if their key has this scope (an operator's has all), or else the problem."""
-        given, key = list[str](), ""
+        given = list[str]()
+        key = ""
         for name, value in request.scope["headers"]:
             if name == b"authorization":
                 given.append(value.decode("latin-1"))
@@ -58,7 +60,8 @@ class Authenticator:
             caller = await self.of_key(await self.sessions.key(request) or "")
         if caller is None:
             return NO_KEY
-        request.scope[TENANT], request.scope[KEY] = caller.tenant, caller.key
+        request.scope[TENANT] = caller.tenant
+        request.scope[KEY] = caller.key
         if self._refusal and (problem := self._refusal(caller.tenant)):
             return problem
         return caller if caller.scope in {scope, "operate"} else WRONG_SCOPE

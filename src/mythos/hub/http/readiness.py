@@ -39,7 +39,8 @@ def readiness_route(
     """Make the route. `unready` says why nobody is served although a model is open."""
 
     async def state() -> Serving | Problem:
-        model, other = keeper.state, DISK_FULL if await store.is_full() else unready()
+        model = keeper.state
+        other = DISK_FULL if await store.is_full() else unready()
         if other and (isinstance(model, Serving) or other.code == "stopping"):
             return other
         return model

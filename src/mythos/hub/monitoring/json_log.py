@@ -20,7 +20,8 @@ def json_logging(stream: TextIO) -> Generator[Observer]:
     """Write this process's log records to `stream` as JSON. Yields the observer that logs requests."""
     handler = logging.StreamHandler(stream)
     handler.setFormatter(_Formatter())
-    root, hub = logging.getLogger(), logging.getLogger("mythos.hub")
+    root = logging.getLogger()
+    hub = logging.getLogger("mythos.hub")
     level = hub.level
     root.addHandler(handler)
     hub.setLevel(logging.INFO)

@@ -105,7 +105,8 @@ class Metrics:
     def text(self, gauges: Mapping[str, float]) -> str:
         """All measurements and the given gauges, as `text/plain; version=0.0.4`."""
         lines: list[str] = []
-        total, left = self.usage.total, self.usage.left
+        total = self.usage.total
+        left = self.usage.left
         used = {
             ("mythos_tokens_total", 'direction="in"'): total.prompt,
             ("mythos_tokens_total", 'direction="out"'): total.completion,

@@ -76,7 +76,8 @@ class ObservationMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle a request, then report it."""
-        started, clock = time.time_ns(), time.monotonic()
+        started = time.time_ns()
+        clock = time.monotonic()
         try:
             await self.app(scope, receive, send)
         finally:

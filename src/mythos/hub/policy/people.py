@@ -84,10 +84,13 @@ class People:
 
     def provisioned(self, directories: frozenset[str], changed: Collection[Member]) -> People:
         """These people with users of directories added; a directory's facts replace the file's."""
-        persons, chains, members = dict(self.persons), dict(self.chains), dict(self.members)
+        persons = dict(self.persons)
+        chains = dict(self.chains)
+        members = dict(self.members)
         for member in changed:
             name = member.person.id
-            persons[name], members[name] = member.person, member
+            persons[name] = member.person
+            members[name] = member
             chain: tuple[tuple[Role, str], ...] = self.chain(name)
             if member.tenant in persons and all(role != "tenant" for role, _ in chain):
                 chain = (*chain, ("tenant", member.tenant))
@@ -96,13 +99,14 @@ class People:
 
     def is_deprovisioned(self, name: str) -> bool:
         """Whether a directory has deactivated, deleted or never created someone behind this key name."""
-        for _, principal in self.chain(name) if self.directories else ():
-            if principal in self.members and not self.members[principal].active:
-                return True
-            # A key with a misspelt name would otherwise outlive its user.
-            tenant, slash, _ = principal.partition("/")
-            if slash and tenant in self.directories and principal not in self.persons:
-                return True
+        if self.directories:
+            for _, principal in self.chain(name):
+                if principal in self.members and not self.members[principal].active:
+                    return True
+                # A key with a misspelt name would otherwise outlive its user.
+                tenant, slash, _ = principal.partition("/")
+                if slash and tenant in self.directories and principal not in self.persons:
+                    return True
         return False
 
     def named_by(self, subjects: Collection[str]) -> list[str]:
@@ -129,7 +133,8 @@ def _email_subjects(value: Any) -> tuple[str, ...]:
 
 
 def _chain(name: str, document: Mapping[str, Any], at: str) -> tuple[tuple[Role, str], ...]:
-    tenant, accountable = document.get("tenant"), document.get("accountable")
+    tenant = document.get("tenant")
+    accountable = document.get("accountable")
     for word, value in (("tenant", tenant), ("accountable", accountable)):
         if value is not None and (not isinstance(value, str) or not value or value == NONE):
             raise AccessError(f"{at}: {word}", expected="the id of a person line", found=repr(value)[:80])

@@ -26,7 +26,9 @@ class PeopleReplica:
     """The copies of the directory file and the signals file in `folder`."""
 
     def __init__(self, directory: Path, signals: Path, folder: Path) -> None:
-        self._directory, self._signals, self._folder = directory, signals, folder
+        self._directory = directory
+        self._signals = signals
+        self._folder = folder
         self._copied: dict[Path, tuple[int, int]] = {}
         self._copying: asyncio.Task[None] | None = None
         message = "provisioned users and signals are not being replicated"
@@ -65,7 +67,8 @@ class PeopleReplica:
                 raise
 
     def _copy(self, path: Path) -> None:
-        stat, target = path.stat(), private_folder(self._folder) / path.name
+        stat = path.stat()
+        target = private_folder(self._folder) / path.name
         version = stat.st_mtime_ns, stat.st_size if path == self._signals else _revision(path)
         if self._copied.get(path) == version:
             return

@@ -30,7 +30,10 @@ class PeopleSync:
     def __init__(
         self, persons: Path | None, entities: Path | None, directory: Path, signals: Signals | None
     ) -> None:
-        self._persons, self._entities, self._directory, self._signals = persons, entities, directory, signals
+        self._persons = persons
+        self._entities = entities
+        self._directory = directory
+        self._signals = signals
         self.on_change: Callable[[People], None] = lambda _people: None
         self._syncing = asyncio.Lock()
         self._polling: asyncio.Task[None] | None = None

@@ -67,7 +67,9 @@ def read_transmitter(path: Path) -> tuple[Transmitter, dict[str, Any]]:
         AccessError: the file has any other form.
     """
     document = read_object(path.read_bytes(), where=path.name)
-    issuer, audience, uri = document.get("issuer"), document.get("audience"), jwks_uri(document, path.name)
+    issuer = document.get("issuer")
+    audience = document.get("audience")
+    uri = jwks_uri(document, path.name)
     jwks = cast("dict[str, Any]", pasted) if isinstance(pasted := document.get("jwks"), dict) else {}
     if not (
         isinstance(issuer, str)
@@ -92,8 +94,11 @@ class _Keys:
     """A transmitter's keys, which follow its rotations."""
 
     def __init__(self, transmitter: Transmitter, jwks: dict[str, Any]) -> None:
-        self.jwks, self.problem, self.read_at = jwks, "", time.monotonic()
-        self.source, self._lock = transmitter, asyncio.Lock()
+        self.jwks = jwks
+        self.problem = ""
+        self.read_at = time.monotonic()
+        self.source = transmitter
+        self._lock = asyncio.Lock()
 
     async def refresh(self) -> None:
         """Return once the keys have been read after this call began. On failure keep them and set `problem`.
@@ -101,7 +106,9 @@ class _Keys:
         Anybody can trigger this with a token, so concurrent callers share one fetch. They wait for it and are
         not refused, since a stranger's tokens could otherwise use up the fetches that a real signal needs.
         """
-        asked, uri, file = time.monotonic(), self.source.jwks_uri, self.source.file
+        asked = time.monotonic()
+        uri = self.source.jwks_uri
+        file = self.source.file
         async with self._lock:
             if self.read_at > asked:
                 return
@@ -127,12 +134,15 @@ class Signals:
         jwks: dict[str, Any],
         now: Callable[[], Instant] = Instant.now,
     ) -> None:
-        self._path, self._transmitter, self._now = path, transmitter, now
+        self._path = path
+        self._transmitter = transmitter
+        self._now = now
         self._keys = _Keys(transmitter, jwks)
         self._warned: dict[str, float] = {}
         self._received: dict[Digest, tuple[list[str], Instant, bytes]] = {}  # oldest first
         self._withdrawn_at: dict[str, Instant] = {}
-        self._written, self._people = Instant(0), People()
+        self._written = Instant(0)
+        self._people = People()
         data = path.read_bytes() if path.exists() else b""
         whole = data[: data.rfind(b"\n") + 1]  # a partial last line was never acknowledged
         try:
@@ -157,7 +167,8 @@ class Signals:
         """
         if written > self._now():
             written = Instant(0)
-        self._written, self._people = written, people
+        self._written = written
+        self._people = people
         self._compact()
         return people.without({name for name in self._withdrawn_at if self._is_withdrawn(name)})
 
@@ -180,7 +191,8 @@ class Signals:
                 return _refused("invalid_request", "The token is too large.")
             except (TimeoutError, ClientDisconnect):
                 return _refused("invalid_request", "The token did not arrive in time.")
-            signal, now = await self._read(body.decode("ascii", "replace").strip()), self._now()
+            signal = await self._read(body.decode("ascii", "replace").strip())
+            now = self._now()
             if not isinstance(signal, Signal):
                 return self._reject(signal.reason)
             if signal.stream_status:

@@ -124,7 +124,8 @@ def _turn(value: Any, where: str, intake: ParseContext) -> Turn:
     message = object_of(value, where)
     intake.rest(message, where, ("role", "content"), {"clear_at": "never"})
     role = ROLES[one_of(message.get("role"), f"{where}.role", ("user", "assistant", "system"))]
-    content, where = message.get("content"), f"{where}.content"
+    content = message.get("content")
+    where = f"{where}.content"
     if not isinstance(content, list):
         return Turn(role, [text(content, where)])
     listed = list_of(content, where, intake.messages, 0)
@@ -208,7 +209,8 @@ def _data_url(block: Json, where: str) -> str | None:
 
 
 def _tools(document: Json, intake: ParseContext) -> Tools | None:
-    offers, choice = ToolCollector(intake), options(document, "tool_choice") or {"type": "auto"}
+    offers = ToolCollector(intake)
+    choice = options(document, "tool_choice") or {"type": "auto"}
     offers.add_anthropic(document.get("tools"))
     intake.rest(choice, "tool_choice", ("type", "name", "disable_parallel_tool_use"))
     kind = one_of(choice.get("type"), "tool_choice", ("auto", "any", "tool", "none"))
@@ -297,7 +299,8 @@ class MessagesWriter:
         thought = isinstance(block, Passage) and block.kind == "reasoning"
         events = [self._delta(type="signature_delta", signature=_SIGNATURE)] if thought else []
         events.append(_event("content_block_stop", index=self._index))
-        self._index, self._open = self._index + 1, False
+        self._index = self._index + 1
+        self._open = False
         return events
 
     def end(self, index: int, choice: Choice, beside: Json) -> list[Event]:  # noqa: ARG002

@@ -65,7 +65,9 @@ def fit(request: Request, abilities: Abilities, *, before_0_6: bool = False) -> 
     fitted.body = fitter.body(request, request.body)
     if request.more:
         fitted.more = tuple([fitter.body(request, body) for body in request.more])
-    fitted.left_out, fitted.media, fitted.fitted = frozenset(fitter.left_out), tuple(fitter.media), abilities
+    fitted.left_out = frozenset(fitter.left_out)
+    fitted.media = tuple(fitter.media)
+    fitted.fitted = abilities
     return fitted
 
 

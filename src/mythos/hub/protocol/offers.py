@@ -150,7 +150,8 @@ class ToolCollector:
 
     def chosen_openai(self, document: Json) -> Tools | None:
         """Apply OpenAI's `tool_choice` and `parallel_tool_calls`."""
-        choice, parallel = document.get("tool_choice") or "auto", switch(document, "parallel_tool_calls")
+        choice = document.get("tool_choice") or "auto"
+        parallel = switch(document, "parallel_tool_calls")
         if isinstance(choice, str):
             return self.chosen(one_of(choice, "tool_choice", ("auto", "none", "required")), None, parallel)
         named = object_of(choice, "tool_choice")

@@ -111,7 +111,8 @@ def read_text(document: Json, intake: ParseContext) -> Request:
     body = _completion(document)
     if (scored := integer(document, "logprobs", 0, 5)) is not None:
         body["logprobs"] = scored
-    given, echo = prompts(document.get("prompt"), "prompt", _PROMPTS), boolean(document, "echo")
+    given = prompts(document.get("prompt"), "prompt", _PROMPTS)
+    echo = boolean(document, "echo")
     if echo and scored is not None:
         raise unsupported("echo", "the engine scores no prompts, so 'echo' and 'logprobs' exclude each other")
     if echo and not all(isinstance(prompt, str) for prompt in given):
@@ -185,7 +186,8 @@ def _tokens(value: Any, where: str) -> list[int]:
 
 def _turn(value: Any, where: str, intake: ParseContext) -> Turn:
     message = object_of(value, where)
-    role, content = one_of(message.get("role"), f"{where}.role", _KNOWN_ROLES), message.get("content")
+    role = one_of(message.get("role"), f"{where}.role", _KNOWN_ROLES)
+    content = message.get("content")
     parts = [] if content is None and role == "assistant" else content_of(content, f"{where}.content", intake)
     if role == "tool":
         intake.rest(message, where, ("role", "content", "tool_call_id"))
@@ -288,6 +290,7 @@ def prepared(body: Json, tools: Tools | None) -> Json:
 def _fitted_twice(request: Request) -> Request:
     if not request.turns:
         return request
-    plain, native = fit(request, Abilities()), fit(request, Abilities(tools=True)).body
+    plain = fit(request, Abilities())
+    native = fit(request, Abilities(tools=True)).body
     changed = {name: value for name, value in native.items() if name == "messages" or name not in plain.body}
     return replace(plain, native=cast("Body", changed))

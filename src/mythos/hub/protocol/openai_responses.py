@@ -103,7 +103,8 @@ def read_response(document: Json, intake: ParseContext) -> Request:
         answer_format(form, form, "text.format", body, intake)
     offers = ToolCollector(intake)
     offers.add_openai(document.get("tools"), "tools")
-    instructions, given = document.get("instructions"), document.get("input")
+    instructions = document.get("instructions")
+    given = document.get("input")
     turns = [Turn("system", [text(instructions, "instructions")])] if instructions else []
     items = [{"role": "user", "content": given}] if isinstance(given, str) else given
     for place, item in enumerate(list_of(items, "input", intake.messages)):

@@ -21,7 +21,9 @@ def read_ask(document: Json, intake: ParseContext) -> Request:
     intake.rest(
         document, "", ("question", "data", "language", "sources", "stream", "yes", "tool", "arguments")
     )
-    data, language, reading = document.get("data"), document.get("language"), document.get("yes")
+    data = document.get("data")
+    language = document.get("language")
+    reading = document.get("yes")
     if data is not None and not isinstance(data, str):
         raise invalid("data", "'data' must be the name of data.", "invalid_type")
     if language not in (None, "en", "ja"):

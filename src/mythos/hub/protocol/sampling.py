@@ -105,7 +105,8 @@ def thinking(document: Json, body: Body, intake: ParseContext, effort: Any = Non
     """
     if not intake.strict or (effort is None and THINKING.isdisjoint(document)):
         return None
-    reasoning, mode = options(document, "reasoning"), options(document, "thinking")
+    reasoning = options(document, "reasoning")
+    mode = options(document, "thinking")
     template = options(document, "chat_template_kwargs")
     intake.rest(reasoning, "reasoning", ("effort", "enabled"), {"mode": "standard", "experimental": None})
     intake.rest(mode, "thinking", ("type",))

@@ -103,7 +103,8 @@ class Tools:
         call = {"anyOf": calls, "x-guidance": {**OPTIONS, "lenient": True}}
         single = f'"\\n" call "\\n{CLOSE}"'
         several = f'{single} ("\\n{OPEN}" {single})*' if self.parallel else single
-        start, rules = f'"{OPEN}" calls', [f"calls: {several}", f"call: %json {json.dumps(call)}"]
+        start = f'"{OPEN}" calls'
+        rules = [f"calls: {several}", f"call: %json {json.dumps(call)}"]
         if not self.required and answer is not None:
             start += " | words"
             rules.append(f"words: %json {json.dumps(answer)}")
@@ -190,9 +191,12 @@ class CallReader:
     """
 
     def __init__(self, *, bare: bool = False) -> None:
-        self._rest, self._bare = "", bare
+        self._rest = ""
+        self._bare = bare
         self._state: Literal["text", "name", "arguments", "closing", "after"] = "name" if bare else "text"
-        self._depth, self._quoted, self._escaped = 0, False, False
+        self._depth = 0
+        self._quoted = False
+        self._escaped = False
 
     def feed(self, piece: str) -> Iterator[Piece]:
         """Add a piece, and yield the text, call names and arguments that are now certain."""
@@ -225,7 +229,8 @@ class CallReader:
     def _name(self) -> Iterator[Piece]:
         begun = _CALL_START.match(self._rest)
         if begun is not None:
-            self._rest, self._state = self._rest[begun.end() :], "arguments"
+            self._rest = self._rest[begun.end() :]
+            self._state = "arguments"
             yield "call", cast("str", strict_json.loads(begun[1]))
 
     def _arguments(self) -> Iterator[Piece]:
@@ -248,7 +253,8 @@ class CallReader:
     def _closing(self) -> Iterator[Piece]:
         at = self._rest.find(CLOSE)
         if at >= 0:
-            self._rest, self._state = self._rest[at + len(CLOSE) :], "after"
+            self._rest = self._rest[at + len(CLOSE) :]
+            self._state = "after"
         yield from ()
 
     def _after(self) -> Iterator[Piece]:

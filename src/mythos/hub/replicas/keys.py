@@ -27,7 +27,8 @@ class SharedKeys:
     """One replica's part in the exchange of keys."""
 
     def __init__(self, store: Store, peers: ReplicaPeers) -> None:
-        self._store, self._peers = store, peers
+        self._store = store
+        self._peers = peers
 
     @property
     def handlers(self) -> dict[str, Handler]:

@@ -63,7 +63,9 @@ class ReplicaPeers:
         key: SigningKey,
         issuer: Callable[[], SigningKey | None] = lambda: None,
     ) -> None:
-        self.number, self._key, self._issuer = number, key, issuer
+        self.number = number
+        self._key = key
+        self._issuer = issuer
         self.handlers: dict[str, Handler] = {}
         self._ciphers: dict[str, AESGCM] = {}
         self.port = int(addresses[number].rpartition(":")[2])

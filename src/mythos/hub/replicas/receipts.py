@@ -46,7 +46,8 @@ class SharedReceipts(Receipts):
         super().__init__(store, vault, signer, log, monitor)
         self._peers = peers
         self._handover = Handover(store, vault, peers, stop, self._has_work.set)
-        self.replica, self.suffix = peers.number, f"-r{peers.number}"
+        self.replica = peers.number
+        self.suffix = f"-r{peers.number}"
 
     @property
     def handlers(self) -> dict[str, Handler]:

@@ -44,10 +44,13 @@ class ScimEndpoint:
     def __init__(
         self, path: Path, apply: Callable[[], Awaitable[None]], now: Callable[[], Instant] = Instant.now
     ) -> None:
-        self._path, self._apply, self._now = path, apply, now
+        self._path = path
+        self._apply = apply
+        self._now = now
         self._service = ScimService(provider())
         # Together they keep a busy directory from taking more than two of the hub's threads.
-        self._authenticating, self._working = asyncio.Lock(), asyncio.Lock()
+        self._authenticating = asyncio.Lock()
+        self._working = asyncio.Lock()
         with open_directory(path, write=True):
             pass  # creates the file, so that tenants can be connected while the hub runs
 
@@ -132,7 +135,8 @@ def _repair_manager(item: dict[str, Any]) -> dict[str, Any]:
     """Entra ID sends a user's manager as a bare id, or in an array, where the RFC has an object."""
     keys = _MANAGER
     if item.get("path") in _MANAGER:
-        item["path"], keys = _MANAGER[1], ("value",)
+        item["path"] = _MANAGER[1]
+        keys = ("value",)
         if str(item.get("op")).lower() == "remove":
             item.pop("value", None)
     for key in keys:

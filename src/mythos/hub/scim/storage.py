@@ -38,7 +38,10 @@ class TenantStorage(ScimStorage):
     """The SCIM storage of one tenant. An instance serves one request, within one transaction."""
 
     def __init__(self, directory: Directory, tenant: Tenant, provider: ScimProvider, now: Instant) -> None:
-        self._directory, self._tenant, self._provider, self._now = directory, tenant, provider, now
+        self._directory = directory
+        self._tenant = tenant
+        self._provider = provider
+        self._now = now
 
     def get(
         self,
@@ -60,9 +63,12 @@ class TenantStorage(ScimStorage):
         """Return one page of the matching resources, oldest first."""
         start = (search_request.start_index or 1) - 1
         size = PAGE_SIZE if search_request.count is None else search_request.count
-        total, page = 0, list[Resource[Any]]()
+        total = 0
+        page = list[Resource[Any]]()
         for resource_type in resource_types:
-            kind, offset, limit = str(resource_type.name), max(0, start - total), size - len(page)
+            kind = str(resource_type.name)
+            offset = max(0, start - total)
+            limit = size - len(page)
             if search_request.filter is None:
                 documents = self._directory.page(self._tenant, kind, offset, limit)
                 page += [self._model(resource_type, document) for document in documents]
@@ -97,7 +103,8 @@ class TenantStorage(ScimStorage):
             self._save("Group", group | {"members": members})
 
     def _matching(self, resource_type: ResourceType, condition: ScimFilter[Any]) -> list[Resource[Any]]:
-        kind, value = str(resource_type.name), _indexed_value(condition.ast)
+        kind = str(resource_type.name)
+        value = _indexed_value(condition.ast)
         if value:
             documents = self._directory.find(self._tenant, kind, value, MAX_SCAN + 1)
         else:

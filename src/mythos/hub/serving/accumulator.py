@@ -43,7 +43,9 @@ class Accumulator:
     """
 
     def __init__(self, request: Request, writer: Writer | None, *, trusted: bool = False) -> None:
-        self._request, self._writer, self._trusted = request, writer, trusted
+        self._request = request
+        self._writer = writer
+        self._trusted = trusted
         self._reader: CallReader | None = None
         self.choices: list[Choice] = []
         self._ended = 0
@@ -142,7 +144,8 @@ class Accumulator:
 
     def start(self, frame: StartedFrame) -> None:
         """Note the prompt's token count when the engine starts a choice."""
-        self._prompt, self._running = frame.get("promptTokens", 0), True
+        self._prompt = frame.get("promptTokens", 0)
+        self._running = True
         self._cached = None
 
     def add(self, frame: DeltaFrame) -> list[Event]:
@@ -177,9 +180,11 @@ class Accumulator:
     def end(self, frame: DoneFrame) -> list[Event]:
         """End the running choice, and return the events to send."""
         events = self._begin() if len(self.choices) == self._ended else []
-        for _, words in self._reader.end() if self._reader is not None else ():
-            events += self._words("text", words)
-        choice, finish = self.choices[-1], frame["finish"]
+        if self._reader is not None:
+            for _, words in self._reader.end():
+                events += self._words("text", words)
+        choice = self.choices[-1]
+        finish = frame["finish"]
         if self._open is not None:
             self._open.cut = finish != "stop"
             events += self._close()
@@ -195,7 +200,8 @@ class Accumulator:
         return events
 
     def _count(self, frame: DoneFrame) -> None:
-        used, completion = self._used, frame["completionTokens"]
+        used = self._used
+        completion = frame["completionTokens"]
         prompt = frame["promptTokens"] if self._reads_prompt() else 0
         # If the server does not count reasoning tokens, each piece of reasoning counts as one token.
         thought = min(frame.get("reasoningTokens", self._reasoning_tokens), completion)
@@ -204,7 +210,9 @@ class Accumulator:
             used.prompt + prompt, used.completion + completion, cached, reasoning=used.reasoning + thought
         )
         self._ended += 1
-        self._running, self._generated, self._reasoning_tokens = False, 0, 0
+        self._running = False
+        self._generated = 0
+        self._reasoning_tokens = 0
 
     def _begin(self) -> list[Event]:
         request = self._request
@@ -246,7 +254,9 @@ class Accumulator:
         return events + written if events else written
 
     def _call(self, name: str) -> list[Event]:
-        events, choice, tools = self._close(), self.choices[-1], self._request.tools
+        events = self._close()
+        choice = self.choices[-1]
+        tools = self._request.tools
         origin = (tools and tools.origins.get(name)) or ToolIdentity(name)
         about: Json = self._call_details.popleft() if self._call_details and self._trusted else {}
         self._open = call = Call(

@@ -153,7 +153,8 @@ class Admission:
         share: float = 1,
         tenants: Callable[[], Collection[str]] = tuple,
     ) -> None:
-        self._decider, self._gate = decider, gate
+        self._decider = decider
+        self._gate = gate
         self._turns = FairQueue(slots, queue, share, tenants)
         self._patience = patience
         self._live: dict[str, Live] = {}

@@ -200,7 +200,8 @@ class _EngineSource:
         kind = "text" if self.request.api == "text" else "chat"
         if self.disclosure is not None and (serving.withheld or serving.parent_tokens):
             serving = self.disclosure.guarding(serving)
-        engine, answers = serving.engine, list[AsyncGenerator[AnswerFrame]]()
+        engine = serving.engine
+        answers = list[AsyncGenerator[AnswerFrame]]()
         if self.seeds is not None:
             engine = self.recorded = recording(serving, self.seeds, self.request, self.receipt)
             self.facts.update(engine.facts)
@@ -267,7 +268,9 @@ class Answer:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Send the answer, and record its outcome in the metrics however it ends."""
-        parts, stats, caller = self._parts, self._stats, self._caller
+        parts = self._parts
+        stats = self._stats
+        caller = self._caller
         scope[ANSWER] = stats
         self._weights = demanded_weights(scope)
         self._reserve = scope.get(RESERVE)
@@ -312,7 +315,8 @@ class Answer:
         )
 
     async def _admit_and_run(self, receive: Receive) -> None:
-        parts, now = self._parts, Instant.now()
+        parts = self._parts
+        now = Instant.now()
         principals = (self._caller.key, self._caller.tenant)
         async with parts.admission.enter(
             Asking(self._name, principals, self._model, None, None, now, now)
@@ -331,7 +335,8 @@ class Answer:
                     self._stats.queue = time.monotonic() - self._arrived
                     if self._request.media:
                         await _encode_images(parts, self._caller, self._request)
-                    serving, now = _serving(parts), Instant.now()
+                    serving = _serving(parts)
+                    now = Instant.now()
                     require_weights(self._weights, serving)  # a new version may have taken over in the queue
                     parts.admission.route(live, serving.weights, now, now)
                     began = time.monotonic()
@@ -462,7 +467,8 @@ class Answer:
 
     async def _generate(self, serving: Serving) -> DoneFrame:
         """Relay the engine's frames; return the last one."""
-        request, sender = self._request, self._sender
+        request = self._request
+        sender = self._sender
         if self._dialect.writer is not None:
             model = (request.model if request.ask is not None else None) or serving.model
             heading = ResponseHeader(
@@ -475,7 +481,8 @@ class Answer:
             sender.keep_alive(streamed.keep_alive)
         from_engine = isinstance(self._source, _EngineSource)  # a question to data has its own time limit
         silence = self._parts.limits.silence_seconds if from_engine else math.inf
-        frames, recorded = self._source.frames(serving), self._for_auditor()
+        frames = self._source.frames(serving)
+        recorded = self._for_auditor()
         sender.expect_frame(_FIRST_TOKEN_FACTOR * silence)
         try:
             async for frame in frames:
@@ -566,7 +573,8 @@ async def count_tokens(parts: Parts, caller: Caller, request: Request, serving: 
     Raises:
         ApiError: as for an answer.
     """
-    now, admission = Instant.now(), parts.admission
+    now = Instant.now()
+    admission = parts.admission
     asking = Asking(secrets.token_hex(12), (caller.key, caller.tenant), serving.model, None, None, now, now)
     body = _payload(request.body, request, caller, serving)
     expected = functools.partial(estimated_prompt, request)
@@ -632,7 +640,8 @@ def _serving(parts: Parts) -> Serving:
 
 async def _encode_images(parts: Parts, caller: Caller, request: Request) -> None:
     """Re-encode the images. Call this within the tenant's slot, so that the work is shared fairly."""
-    pixels, sealed = parts.limits.image_pixels, _serving(parts).sealed
+    pixels = parts.limits.image_pixels
+    sealed = _serving(parts).sealed
     await parts.images.fill_in(request, caller.tenant, pixels=pixels, sealed=sealed)
 
 

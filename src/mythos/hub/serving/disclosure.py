@@ -52,11 +52,15 @@ class DisclosureGuard:
         pseudonym: Callable[[str], str],
         clock: Callable[[], Instant] = Instant.now,
     ) -> None:
-        self._read, self._post, self._pseudonym, self._clock = parents, post, pseudonym, clock
+        self._read = parents
+        self._post = post
+        self._pseudonym = pseudonym
+        self._clock = clock
         self._used: Counter[tuple[int, str]] = Counter()
         for hour, tenant, tokens in used:
             self._used[hour, tenant] += tokens
-        self._parents, self._read_at = parents(), clock()
+        self._parents = parents()
+        self._read_at = clock()
         self._logged_at: dict[tuple[str, str, str], int] = {}
         self._add_up()
 
@@ -68,7 +72,8 @@ class DisclosureGuard:
             self._sums[self._parents.get(tenant, _UNKNOWN)] += tokens
 
     async def _refresh(self) -> None:
-        now, before = self._clock(), self._parents
+        now = self._clock()
+        before = self._parents
         if abs(now.since(self._read_at)) >= _REREAD_SECONDS:
             self._read_at = now
             try:
@@ -131,9 +136,13 @@ class _GuardedEngine:
         return await self.serving.engine.close()
 
     async def generate(self, api: str, body: Body) -> AsyncGenerator[AnswerFrame]:
-        disclosure, serving, tenant = self.disclosure, self.serving, body.get("tenant", "")
+        disclosure = self.disclosure
+        serving = self.serving
+        tenant = body.get("tenant", "")
         await disclosure.admit(serving, tenant, body)  # check again after the wait in the queue
-        limit, hides, counted = serving.parent_tokens, "reasoning" in serving.withheld, 0
+        limit = serving.parent_tokens
+        hides = "reasoning" in serving.withheld
+        counted = 0
         async with contextlib.aclosing(serving.engine.generate(api, body)) as frames:
             async for frame in frames:
                 if frame["kind"] == "done" and limit is not None:

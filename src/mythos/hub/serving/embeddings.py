@@ -71,7 +71,8 @@ class PublicModel:
             await engine.close()
             raise
         lease = {"grant": None, "sealed": False}
-        until, weights = Instant.now().plus(_YEAR), Digest.parse(reply["weights"])
+        until = Instant.now().plus(_YEAR)
+        weights = Digest.parse(reply["weights"])
         return Serving(engine, self.path.stem, weights, "llama.cpp, a public model", lease, until)
 
     def check(self, request: Request) -> None:
@@ -110,8 +111,10 @@ class Embedder:
     """
 
     def __init__(self, opener: PublicModel, *, queue: int, patience: float) -> None:
-        self.keeper, self._model = Keeper(opener, renew=False), opener
-        self._turns, self._patience = FairQueue(_SLOTS, queue), patience
+        self.keeper = Keeper(opener, renew=False)
+        self._model = opener
+        self._turns = FairQueue(_SLOTS, queue)
+        self._patience = patience
 
     async def run(self) -> None:
         """Open the model and keep it open until cancelled. A failure does not stop the hub's other routes."""
@@ -148,7 +151,8 @@ class Embedding:
 
     async def frames(self, serving: Serving, /) -> AsyncGenerator[AnswerFrame]:
         """The whole answer as one piece of text."""
-        reply, lines = self.request.reply, list[str]()
+        reply = self.request.reply
+        lines = list[str]()
         engine = serving.engine.generate("embed", self.request.body)
         async with contextlib.aclosing(engine) as frames:
             async for frame in frames:

@@ -52,7 +52,8 @@ class FairQueue:
     def __init__(
         self, slots: int, queue: int, share: float = 1, tenants: Callable[[], Collection[str]] = tuple
     ) -> None:
-        self._free, self._queue = slots, queue
+        self._free = slots
+        self._queue = queue
         self._most = max(1, int(slots * share))
         self._tenants: Callable[[], Collection[str]] = tenants if share < 1 else tuple
         self._waiting: list[_Ticket] = []
@@ -136,7 +137,8 @@ class FairQueue:
             self._last.clear()
 
     def _order(self, ticket: _Ticket) -> tuple[int, int, int, int]:
-        running, last = self._running, self._last
+        running = self._running
+        last = self._last
         return (
             running.get(ticket.tenant, 0),
             last.get(ticket.tenant, 0),

@@ -57,7 +57,8 @@ class ImageEncoder:
             if isinstance(image, Image):
                 address, size = await self._encode_cached(image, tenant, pixels, sealed=sealed)
                 part["image_url"]["url"] = address
-                pixels_left, bytes_left = pixels_left - size, bytes_left - len(address)
+                pixels_left = pixels_left - size
+                bytes_left = bytes_left - len(address)
                 if pixels_left < 0 or bytes_left < 0:
                     most = (
                         f"{_IMAGES * pixels} pixels"
@@ -111,7 +112,8 @@ def _rewrite(image: Image, pixels: int) -> tuple[str, int] | None:
         mode = "RGBA" if picture.has_transparency_data else "L" if picture.mode in {"1", "L"} else "RGB"
         picture = picture if picture.mode == mode else picture.convert(mode)
         picture.info = {}
-        kind, file = "jpeg" if lossy and mode != "RGBA" else "png", io.BytesIO()
+        kind = "jpeg" if lossy and mode != "RGBA" else "png"
+        file = io.BytesIO()
         picture.save(file, kind, quality=_QUALITY, compress_level=3)
     except PIL.UnidentifiedImageError:
         return None

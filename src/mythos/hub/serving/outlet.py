@@ -45,7 +45,8 @@ class ResponseSender:
     _cut: Callable[[Problem], object]
 
     def __init__(self, send: Send, patience: float) -> None:
-        self._send, self._patience = send, patience
+        self._send = send
+        self._patience = patience
         self._loop = asyncio.get_running_loop()
         self.headers: list[Header] = []
         self.started = False
@@ -69,7 +70,8 @@ class ResponseSender:
 
         All writes share the timer: one for each token would be costly.
         """
-        self._cut, self._last = cut, self._loop.time()
+        self._cut = cut
+        self._last = self._loop.time()
         self._deadline = self._last + seconds
         self._timer = self._loop.call_later(min(seconds, self._patience, KEEP_ALIVE), self._check_timers)
         self._listening = asyncio.create_task(self._listen(receive))
@@ -81,7 +83,8 @@ class ResponseSender:
 
     def keep_alive(self, ping: Callable[[], list[Event]]) -> None:
         """Send the events of `ping` during every long silence. They begin the stream if it has not begun."""
-        self._ping, self._last = ping, self._loop.time()
+        self._ping = ping
+        self._last = self._loop.time()
 
     def expect_frame(self, seconds: float) -> None:
         """Cut the answer if no frame comes in `seconds`. Pings keep the client's own timeout from firing."""
@@ -109,7 +112,8 @@ class ResponseSender:
             self._cut(STALLED)
             return
         if self._ping is not None and not (self._writing or self._pinging) and now >= self._last + KEEP_ALIVE:
-            self._last, self._pinging = now, asyncio.create_task(self._send_ping(self._ping()))
+            self._last = now
+            self._pinging = asyncio.create_task(self._send_ping(self._ping()))
         waits = (self._last + wait - now for wait in (self._patience, KEEP_ALIVE))
         end = min(self._deadline, self._stalls_at)
         due = min(end - now, self._patience, KEEP_ALIVE, *(wait for wait in waits if wait > 0))
@@ -144,7 +148,8 @@ class ResponseSender:
             self._pinging.cancel()
 
     async def _write(self, data: bytes, *, is_recorded: bool = True) -> None:
-        self._writing, self._last = True, self._loop.time()
+        self._writing = True
+        self._last = self._loop.time()
         try:
             if not self.started:
                 await self._start(self._head(200, _EVENTS, _UNBUFFERED))

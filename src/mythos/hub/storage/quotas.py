@@ -74,7 +74,8 @@ class Quotas:
             self._tokens[key].take(self._clock(), tokens)
 
     def _check(self, key: str, quota: Quota) -> None:
-        now, live = self._clock(), self._live.get(key, ())
+        now = self._clock()
+        live = self._live.get(key, ())
         if quota.at_once is not None and len(live) >= quota.at_once:
             raise _over(f"{quota.at_once} answers at once", 1)
         if quota.tokens is not None:
@@ -92,5 +93,6 @@ class Quotas:
 
 
 def _over(limit: str, seconds: float) -> ApiError:
-    message, retry = f"This key is limited to {limit}.", max(1, math.ceil(seconds))
+    message = f"This key is limited to {limit}."
+    retry = max(1, math.ceil(seconds))
     return ApiError(Problem(429, message, "rate_limit_exceeded", kind="rate_limit_error", retry=retry))

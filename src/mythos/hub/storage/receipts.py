@@ -168,7 +168,8 @@ class Receipts:
             It may raise the same errors as the log.
     """
 
-    replica, suffix = 0, ""
+    replica = 0
+    suffix = ""
     before_logging: Callable[[], None] | None = None
 
     def __init__(
@@ -413,7 +414,8 @@ class Receipts:
         if row.transcript is None:
             return await self._erased(row)
         transcript = _decoded(self._vault.unlock(name, row.transcript))
-        salts, opened = transcript["salts"], _opened(transcript)
+        salts = transcript["salts"]
+        opened = _opened(transcript)
         if answer and transcript["facts"].get("hub", {}).get(OPENS_ANSWER):
             opened["answer"] = transcript["answer"] or b""
         if answer and transcript.get(RESPONSE):
@@ -428,7 +430,8 @@ class Receipts:
     async def _erase_here(self, name: str, tenant: str) -> Erased | Pending | Held | None:
         if not isinstance(fetched := await self._fetch_here(name, tenant), bytes):
             return fetched
-        row, now = await self._store.run(self._store.receipt, name), Instant.now()
+        row = await self._store.run(self._store.receipt, name)
+        now = Instant.now()
         if row and row.keep_until and row.keep_until > now.micros:
             return Held(Instant(row.keep_until))
         await self._store.run(self._store.erase_one, name, now)
@@ -510,8 +513,10 @@ class Receipts:
 
 def _leaf(name: str, transcript: _Transcript, answer: bytes, response: CommittedResponse | None) -> bytes:
     """Build the same bytes as `evidence.receipt.leaf_bytes`, without validating the commitments again."""
-    salts, opened = transcript["salts"], _opened(transcript)
-    opened["answer"], opened["request"] = answer, transcript.get("request", b"")
+    salts = transcript["salts"]
+    opened = _opened(transcript)
+    opened["answer"] = answer
+    opened["request"] = transcript.get("request", b"")
     commitments = {
         label: "sha256:" + sha256(salts[label] + mark + opened[label]).hexdigest() for label, mark in _MARKS
     }

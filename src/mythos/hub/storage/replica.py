@@ -148,7 +148,8 @@ class Replica:
     def __init__(self, database: Path, folder: Path) -> None:
         path = private_folder(folder) / "hub.db"
         Store(path).close()  # made, or brought to the format of this release
-        self._own, self._copied = database.with_name(segments.FOLDER), folder / segments.FOLDER
+        self._own = database.with_name(segments.FOLDER)
+        self._copied = folder / segments.FOLDER
         self._db = connect(database, timeout=10)
         self._db.execute("ATTACH ? AS copy", (str(path),))
         self._db.execute("PRAGMA copy.secure_delete=ON")

@@ -84,7 +84,8 @@ class Retention:
     def of(self, tenant: str, granted: int, now: Instant) -> RetentionTerms | None:
         """Decide what is kept of an answer now; None if the grant allows less than the tenant's minimum."""
         least, most = self.tenants.get(tenant, (0, self.most))
-        least, most = max(least, self.least), min(most, granted)
+        least = max(least, self.least)
+        most = min(most, granted)
         if least > most:
             return None
         if not most and not self.audited:

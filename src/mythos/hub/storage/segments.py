@@ -51,7 +51,8 @@ class SegmentFiles:
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._append, data)
 
     def _append(self, data: bytes) -> SegmentLocation:
-        hour, key = Instant.now().micros // _HOUR, secrets.token_bytes(32)
+        hour = Instant.now().micros // _HOUR
+        key = secrets.token_bytes(32)
         locked = AESGCM(key).encrypt(NONCE, data, None)
         current, self._current = self._current, None  # after a failed write, begin another file
         if current is None or current[0] != hour:

@@ -149,7 +149,8 @@ class UsageDatabase:
 
 def use_of(tenant: str, facts: Mapping[str, Any]) -> Use | None:
     """The use that a receipt records, on the day on which the answer ended."""
-    engine, clocks = facts["engine"], facts["clocks"]
+    engine = facts["engine"]
+    clocks = facts["clocks"]
     if clocks["ended"] is None:
         return None
     tokens = engine.get("promptTokens", 0) + engine.get("completionTokens", 0)
@@ -173,7 +174,9 @@ class SiteMonitor:
         *,
         enforces: bool = False,
     ) -> None:
-        self._look, self._cite, self._enforces = look, cite, enforces
+        self._look = look
+        self._cite = cite
+        self._enforces = enforces
         self._refused: frozenset[str] = frozenset()
         self._alerts: Mapping[str, str] = {}
 

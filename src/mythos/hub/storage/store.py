@@ -392,7 +392,8 @@ class Store:
         countries: str | None = None,
     ) -> str:
         """Make a key for a tenant: `mk-ID-SECRET` with 256 bits of secret, of which only a hash is kept."""
-        name, secret = secrets.token_hex(6), secrets.token_urlsafe(32)
+        name = secrets.token_hex(6)
+        secret = secrets.token_urlsafe(32)
         hashed = hashlib.sha256(secret.encode()).digest()
         until = None if ends is None else ends.micros
         row = (name, tenant, scope, hashed, now.micros, until, quota.requests, quota.tokens, quota.at_once)

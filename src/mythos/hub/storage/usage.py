@@ -85,14 +85,18 @@ class UsageRecord:
         clock: Callable[[], Instant] = Instant.now, *, replica: int = 0,
     ) -> None:  # fmt: skip
         self._replica = replica
-        self._store, self._served, self._clock = store, served, clock
+        self._store = store
+        self._served = served
+        self._clock = clock
         self._new: dict[Key, HourlyUsage] = {}
         self._total = HourlyUsage(*store.used()) if store else HourlyUsage()
         # Bytes by hour, for each model's weights and for callers with and without a key.
         self._day: defaultdict[tuple[str, bool], Counter[int]] = defaultdict(Counter)
-        for hour, _, weights, tenant, sent, *_ in store.usage(self._hour() - _DAY) if store else ():
-            self._day[weights, bool(tenant)][hour] += sent
-        self._reserved, self._reserving = 0, asyncio.Lock()
+        if store:
+            for hour, _, weights, tenant, sent, *_ in store.usage(self._hour() - _DAY):
+                self._day[weights, bool(tenant)][hour] += sent
+        self._reserved = 0
+        self._reserving = asyncio.Lock()
         if reserved := store and store.fact(
             _RESERVED
         ):  # the hub was killed, so count all that it had reserved as sent
@@ -245,7 +249,8 @@ def redate_future_usage(store: Store, hour: int) -> int:
 
     Usage that is already logged goes into the hour before, so that it is not logged a second time.
     """
-    stated, rows = int(store.fact(_STATED) or 0), store.usage(hour - 1)
+    stated = int(store.fact(_STATED) or 0)
+    rows = store.usage(hour - 1)
     moved = [(hour - 1 if row[0] <= stated else hour, *row[1:]) for row in rows]
     store.redate_usage(hour, moved, {_STATED: str(hour - 1).encode()} if stated >= hour else {})
     return sum(old != new for old, new in zip(rows, moved, strict=True))

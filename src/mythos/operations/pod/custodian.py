@@ -33,8 +33,10 @@ from mythos.evidence.predicates import Recipe
 from mythos.operations.pod.write import CDI, HARDWARE, SOCKETS
 from mythos.units import Digest
 
-CELL, ATTESTER = SOCKETS / "cell", SOCKETS / "attester"
-_CELL_USER, _ATTESTER_USER = 10_002, 10_003
+CELL = SOCKETS / "cell"
+ATTESTER = SOCKETS / "attester"
+_CELL_USER = 10_002
+_ATTESTER_USER = 10_003
 _SET_DUMPABLE: Final = 4  # prctl(2)
 
 
@@ -43,7 +45,8 @@ class _CheckedChannel(Channel):
 
     def __init__(self, recipe: Digest, line: socket.socket, sock: socket.socket) -> None:
         super().__init__(sock)
-        self._recipe, self._line = recipe, line
+        self._recipe = recipe
+        self._line = line
 
     def send(self, frame: Frame, *, fresh: bool = False) -> None:
         for name in frame.keys() & {"publicKey", "adapterKey"}:

@@ -52,7 +52,8 @@ def card(party: Party, url: str, organisation: str, out: Path, makers: Makers | 
     Raises:
         AttestationError: the evidence is missing or does not show that.
     """
-    nonce, root = secrets.token_hex(32), party.follower(own=False).update().root
+    nonce = secrets.token_hex(32)
+    root = party.follower(own=False).update().root
     with Peer(url, timeout=60) as peer:
         shown = ask(peer, f"/card?nonce={nonce}")
     if "evidence" not in shown:
@@ -62,7 +63,8 @@ def card(party: Party, url: str, organisation: str, out: Path, makers: Makers | 
     key = VerifyKey.parse(str(shown.get("key")))
     known = platforms.with_pods(root, key.name)
     countries = {pod.country for platform in known.values() for pod in platform.pods if pod.hub == key.name}
-    evidence, about = str(shown["evidence"]).encode(errors="replace"), card_about(key)
+    evidence = str(shown["evidence"]).encode(errors="replace")
+    about = card_about(key)
     proven = judge(
         evidence, about, known, Instant.now(), asked=nonce.__eq__, makers=makers, countries=countries
     )

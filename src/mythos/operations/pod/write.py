@@ -33,9 +33,13 @@ from mythos.operations.platforms import ExpectedMeasurement, read_yaml
 from mythos.units import Digest
 
 FRONT_USER: Final = 10_001
-HOME, SOCKETS, SEALED = Path("var/lib/mythos"), Path("run/mythos"), Path("etc/mythos/sealed")
-HARDWARE, CDI, DISK = Path("etc/mythos/hardware"), Path("var/run/cdi"), Path("dev/mythos-state")
-"""Paths in the containers, relative to their working directory, which is `/`."""
+HOME = Path("var/lib/mythos")
+SOCKETS = Path("run/mythos")
+SEALED = Path("etc/mythos/sealed")
+# Paths in the containers, relative to their working directory, which is `/`.
+HARDWARE = Path("etc/mythos/hardware")
+CDI = Path("var/run/cdi")
+DISK = Path("dev/mythos-state")
 
 _IMAGE: Final = re.compile(r"[a-z0-9-]+([.:][a-z0-9-]+)+(/[a-z0-9._-]+)+@sha256:[0-9a-f]{64}")
 _NOT_IN_PODS: Final = frozenset(

@@ -54,12 +54,13 @@ def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, An
     check_paths(settings, TABLE.keys() - {"facts"})
     if hub is None:
         settings = _at_listed_host(home, party, settings, chosen={*read_values(home), *given})
-    for name in ("log", "releases", "directives") if original_of(home) else ():
-        if getattr(settings, name) and name not in given:
-            raise InputError(
-                f"this home is a copy, and {name} in {FILE} names a service of its original",
-                advice=f"Remove that line, or give {TABLE[name].option} to use that service anyway.",
-            )
+    if original_of(home):
+        for name in ("log", "releases", "directives"):
+            if getattr(settings, name) and name not in given:
+                raise InputError(
+                    f"this home is a copy, and {name} in {FILE} names a service of its original",
+                    advice=f"Remove that line, or give {TABLE[name].option} to use that service anyway.",
+                )
     return replace(settings, replica=settings.replica and writable_replica(home, settings.replica))
 
 

@@ -69,11 +69,9 @@ def _rights(folder: Path, region: str | None, home: Home, party: str) -> Rights:
             return {} if had else None
         if region is None:
             return {}
-        here, pack, today = (
-            Place(region, region, third_party=False),
-            pack_of(None, home, party),
-            Instant.now(),
-        )
+        here = Place(region, region, third_party=False)
+        pack = pack_of(None, home, party)
+        today = Instant.now()
         on = today.datetime.date()
         records = read_records(path)
         return {

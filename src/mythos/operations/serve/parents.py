@@ -15,7 +15,8 @@ from mythos.units import Instant
 
 def parents_of(settings: HomeSettings) -> Callable[[], Mapping[str, str]]:
     """Return a function that reads the table of owners. It returns one cached object until that changes."""
-    table, site = settings.owners, settings.site
+    table = settings.owners
+    site = settings.site
     if table is None and site is not None:
         table = site.parent / read_site(site.read_bytes(), where=site.name).owners
     if (path := table) is None:

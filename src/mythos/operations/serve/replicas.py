@@ -26,7 +26,8 @@ def peers_of(
     settings: HomeSettings, key: SigningKey, issuer: Callable[[], SigningKey | None] = lambda: None
 ) -> ReplicaPeers | None:
     """Return the replicas of a hub; None if it is alone."""
-    number, addresses = settings.replica_number, settings.peers
+    number = settings.replica_number
+    addresses = settings.peers
     if not addresses:
         return None
     if number >= len(addresses) or len(set(addresses)) < len(addresses):

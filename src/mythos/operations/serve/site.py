@@ -28,7 +28,8 @@ def site_monitor(home: Home, party: str, site: Path | None, log: str | None) -> 
     from mythos.operations.site_report import Period, SiteFiles
     from mythos.units import Instant
 
-    place, stated = SiteFiles(home, party, site, log), set[Period]()
+    place = SiteFiles(home, party, site, log)
+    stated = set[Period]()
     settings, _ = place.read(Instant.now())
     show = shlex.join(
         ["mythos", "access", "served", "show", str(site), "--home", str(home.path), "--as", party]

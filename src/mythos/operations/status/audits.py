@@ -59,14 +59,15 @@ def _watch_acts(record: Record, view: Follower | None) -> list[WatchAct]:
 
     reading = view.monitor.remembered() if view else None
     repeats = Repeats()
-    for index, data in reading.acts if reading else ():
-        if index in acts or act_of(data) not in WATCH_KINDS:
-            continue
+    if reading:
+        for index, data in reading.acts:
+            if index in acts or act_of(data) not in WATCH_KINDS:
+                continue
 
-        with contextlib.suppress(EvidenceError):  # the log should have refused it
-            entry, _ = admit(record.policy, record.trust_at(index), index, data)
-            if entry.act != Incident.NAME and repeats.judge(entry).trusted:
-                acts[index] = WatchAct.of(entry)
+            with contextlib.suppress(EvidenceError):  # the log should have refused it
+                entry, _ = admit(record.policy, record.trust_at(index), index, data)
+                if entry.act != Incident.NAME and repeats.judge(entry).trusted:
+                    acts[index] = WatchAct.of(entry)
 
     return [acts[index] for index in sorted(acts)]
 

@@ -52,7 +52,8 @@ def _examine_grants(report: Status, approver: Party, survey: Survey, record: Rec
 
         with contextlib.suppress(MythosError):  # a damaged pack of law has a warning of its own
             if warning := thresholds.crossed(approver, granted.request, record):
-                grant, request = short(granted.leaf), granted.request
+                grant = short(granted.leaf)
+                request = granted.request
                 report.warn(
                     f"the grant {grant} of {request.model} to {request.hub.name} needs another look. "
                     f"{warning.text('en')} To end it: mythos grant revoke {grant} --as {approver.name} "

@@ -34,7 +34,8 @@ def prepare_case(journal: Journal) -> dict[str, Any]:
 
 def show_case(journal: Journal, port: int) -> None:
     """Run the example: the verdicts by date, then whom the hub serves before and after a directive."""
-    detail, words = journal.progress.detail, TEXTS["case"]
+    detail = journal.progress.detail
+    words = TEXTS["case"]
     today = Instant.now().datetime.date()
     case = Case.read({}, today)
     sentence = words["sentence"]["en"].format(
@@ -48,10 +49,8 @@ def show_case(journal: Journal, port: int) -> None:
             verdict = verdict_words(Case.read({"on": day, "owners": owners}, today).determine(), "en")
             where = DATA["owners"][owners]["en"]
             detail(f"{day}  companies owned in {where:8} {verdict}")
-    live, model = (
-        Live.read(journal.home.path / "case", journal.home.address("directives")),
-        journal.notes["serving"]["name"],
-    )
+    live = Live.read(journal.home.path / "case", journal.home.address("directives"))
+    model = journal.notes["serving"]["name"]
     name = next(iter(DATA["orders"]))
     columns = [_served(live, port)]
     if refused := [person["en"] for person in DATA["people"] if not columns[0][person["id"]]]:

@@ -54,14 +54,14 @@ _DEFAULTS: Final = {term.name: term.default for term in fields(grants.Terms)}
 
 def seal(journal: Journal, weights: str) -> None:
     """Step 5: encrypt the weights for this hub."""
-    serving, folder = journal.notes["serving"], sealed_folder(journal.home, weights)
-    name, path = serving["name"], serving["path"]
+    serving = journal.notes["serving"]
+    folder = sealed_folder(journal.home, weights)
+    name = serving["name"]
+    path = serving["path"]
 
     def encrypt() -> dict[str, Any]:
-        argv, began = (
-            ("seal", path, "--out", str(folder), "--weights", weights, "--name", name),
-            time.monotonic(),
-        )
+        argv = ("seal", path, "--out", str(folder), "--weights", weights, "--name", name)
+        began = time.monotonic()
         with journal.command("owner", *argv) as owner:
             bar = journal.progress.bytes_bar
             sealed = sealing.seal(owner, Path(path), folder, name=name, weights=weights, stages=bar)
@@ -289,7 +289,8 @@ class GrantManager:
 
     def _predecessor(self) -> GrantRequest | None:
         """Return the request of the hub's most recent grant, for any model."""
-        record, noted = self.view.update(), self.journal.notes.get(CURRENT, {}).get("grant")
+        record = self.view.update()
+        noted = self.journal.notes.get(CURRENT, {}).get("grant")
         for leaf in [*([Digest.parse(noted)] if noted else []), *self._logged(record, any_model=True)[-1:]]:
             if logged := record.act(self._successor(record, leaf), Grant):
                 return logged[1].request
@@ -303,14 +304,17 @@ class GrantManager:
         return leaf
 
     def _current_grant(self) -> CurrentGrant:
-        record, now = self.view.update(), Instant.now()
+        record = self.view.update()
+        now = Instant.now()
         own = Digest.parse(self._journal_entry["grant"])
         leaf = self._successor(record, own)
         self._refuse_revoked(record, leaf)
-        logged, first = record.act(leaf, Grant), record.act(own, Grant)
+        logged = record.act(leaf, Grant)
+        first = record.act(own, Grant)
         if logged is None or first is None:
             raise self._new_grant_error("the log does not have the grant of this home", "not_witnessed")
-        request, verdict = logged[1].request, check(leaf, record, now)
+        request = logged[1].request
+        verdict = check(leaf, record, now)
         until = request.not_after if isinstance(verdict, Refused) else verdict.not_after
         if leaf == own:
             until = min(until, Instant.parse(self._journal_entry["notAfter"]))
@@ -374,7 +378,8 @@ class GrantManager:
         replaces: Digest | None = None,
     ) -> None:
         """Write a request on the terms of the grant `before` it, and send it to the approvers."""
-        journal, egress = self.journal, read_settings(self.journal.home).egress
+        journal = self.journal
+        egress = read_settings(self.journal.home).egress
         named: dict[str, Any] = {
             "weights": self.weights,
             "name": journal.notes["serving"]["name"],
@@ -461,7 +466,8 @@ def _summary(held: CurrentGrant) -> str:
 def _options(terms: grants.Terms, recipe: Path | None) -> Iterator[str]:
     """Yield the options with which `mythos grant request` asks for these terms."""
     for name, default in _DEFAULTS.items():
-        option, value = f"--{name.replace('_', '-')}", getattr(terms, name)
+        option = f"--{name.replace('_', '-')}"
+        value = getattr(terms, name)
         if name == "tenant_uses":
             yield from (f"--tenant-use={tenant}={use}" for tenant, use in (terms.tenant_uses or {}).items())
         elif name in {"withhold", "required", "hardware"}:

@@ -36,10 +36,8 @@ def start_directives(journal: Journal, settings: HomeSettings, *, readmit: bool)
                 "--readmit and --case need the home's own directive service", found=settings.directives
             )
         return {}
-    held, signed = (
-        obedience.stored_directive_size(home, "host"),
-        obedience.acknowledged(read_log(home, None).acts, "host"),
-    )
+    held = obedience.stored_directive_size(home, "host")
+    signed = obedience.acknowledged(read_log(home, None).acts, "host")
     is_bound = obedience.must_enforce(home, "host", None, max(held, signed))
     if not (settings.case or settings.scim or settings.persons or settings.signals or is_bound):
         if signed:

@@ -122,7 +122,8 @@ def _summary_of_trial(facts: LegalFacts) -> str:
 
 def findings(law: Determination) -> set[str]:
     """Return the objections that a determination raises against a grant, for comparison with another."""
-    objection, barring = route_objection(law), Verdict.of(law).applying if law.barred else ()
+    objection = route_objection(law)
+    barring = Verdict.of(law).applying if law.barred else ()
     return {*law.needs, *law.review, *barring, objection[0]} if objection else set()
 
 

@@ -44,7 +44,8 @@ def register_model(journal: Journal, model: str) -> str:
 
 def show_compute(journal: Journal, model: str, facts: LegalFacts) -> None:
     """Step 3: log a shipped model's published compute, and say the figure that the approvers will judge."""
-    weights, name = journal.notes["serving"]["weights"], journal.notes["serving"]["name"]
+    weights = journal.notes["serving"]["weights"]
+    name = journal.notes["serving"]["name"]
     with journal.step(3, "Compute") as result:
         if model != TINY and _preset(model):
             journal.once(f"compute {weights}", lambda: _declare(journal, weights, name, model))

@@ -86,10 +86,12 @@ def hub_country(journal: Journal) -> str | None:
 def move_hub(journal: Journal, country: str) -> None:
     """Publish a trust root that puts the hub in this country."""
     folder = private_folder(journal.home.party("owner") / "trust")
-    draft, signed = folder / "country.json", folder / "country.dsse"
+    draft = folder / "country.json"
+    signed = folder / "country.dsse"
     signed.unlink(missing_ok=True)
     with Party(journal.home, "host") as host:
-        root, keyid = trust_changes.begin(host), host.key_in(host.follower(own=False).update()).id
+        root = trust_changes.begin(host)
+        keyid = host.key_in(host.follower(own=False).update()).id
     moved = replace(root, keys=root.keys | {keyid: replace(root.keys[keyid], country=country)})
     trust_changes.Draft(moved).write(draft)
     for party in ("owner", "approver-b", "host"):
@@ -123,7 +125,8 @@ def _await_witnesses(journal: Journal) -> None:
         LogError: they did not do so in time. The error gives the reason.
     """
     with LogClient(journal.home.address("log")) as client:
-        size, deadline = client.status()["acknowledged"], time.monotonic() + journal.supervisor.patience
+        size = client.status()["acknowledged"]
+        deadline = time.monotonic() + journal.supervisor.patience
         while True:  # the log ends each wait after a minute at most
             try:
                 client.wait(size, timeout=max(0.0, deadline - time.monotonic()))

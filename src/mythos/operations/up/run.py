@@ -63,7 +63,8 @@ class RunningDeployment:
 
     def ask(self, prompt: str | None = None) -> dict[str, Any]:
         """Ask one question and verify its receipt and the dossier. Then run the `--case` example, if set."""
-        journal, port = self.journal, self.settings.port
+        journal = self.journal
+        port = self.settings.port
         question, tokens = (GREETING, 8) if prompt is None else (prompt, TOKENS)
         with asking_key(journal) as key:
             document = ask_and_verify(journal, port, key, question, tokens) | {"ready_s": self.ready_s}
@@ -108,7 +109,8 @@ def running(
     settings = read_settings(home, given)
     journal = Journal.of(home, progress, patience=settings.patience, options=as_options(given))
     check_prerequisites(journal, settings)
-    started, home_lock = time.monotonic(), lock_home(home)
+    started = time.monotonic()
+    home_lock = lock_home(home)
     journal.supervisor.grace += settings.drain
     log = LogClient(home.address("log"))
     try:
@@ -183,7 +185,8 @@ def settle_country(journal: Journal, settings: HomeSettings, record: Record) -> 
     Raises:
         InputError: the route leads to another country.
     """
-    stated, places = hub_country(journal), stated_facts(settings).hub_countries()
+    stated = hub_country(journal)
+    places = stated_facts(settings).hub_countries()
     if stated in places or not places:
         wanted = settings.region or stated
     else:
@@ -205,10 +208,8 @@ def settle_country(journal: Journal, settings: HomeSettings, record: Record) -> 
 
 def _refuse_return_to_old_model(journal: Journal, record: Record, weights: str) -> None:
     """Refuse to start on weights that the hub replaced while it last ran, unless a person names them."""
-    folder, requests = (
-        journal.home.party("host"),
-        {Digest(e.leaf): act.request for e, act in record.all(Grant)},
-    )
+    folder = journal.home.party("host")
+    requests = {Digest(e.leaf): act.request for e, act in record.all(Grant)}
     started = next((leaf for leaf in requests if str(leaf) == last_start(folder).get("grant")), None)
     if started is None or str(requests[started].weights) != weights:
         return

@@ -31,7 +31,8 @@ def new_key(journal: Journal, tenant: str, scope: Scope = "use", days: float | N
 
 
 def _revoke_key(journal: Journal, key: str) -> None:
-    identifier, folder = key.split("-")[1], journal.home.party("host")
+    identifier = key.split("-")[1]
+    folder = journal.home.party("host")
     with (
         journal.command("host", "serve-key", "revoke", identifier),
         open_store(folder, exclusive=False) as store,
@@ -79,7 +80,8 @@ def ask_and_verify(journal: Journal, port: int, key: str, prompt: str, max_token
         )
     with journal.step(9, "Receipt") as result:
         folder = private_folder(journal.home.path / "receipts")
-        receipt, text = folder / f"{answer.receipt}.json", folder / f"{answer.receipt}.answer"
+        receipt = folder / f"{answer.receipt}.json"
+        text = folder / f"{answer.receipt}.answer"
         write_atomic(receipt, fetch_receipt(port, key, answer.receipt, journal.supervisor.patience))
         write_atomic(text, answer.text.encode())
         checked = _verify(journal, receipt, text)

@@ -42,7 +42,8 @@ def switch_version(
     Raises:
         MythosError: the old version goes on serving.
     """
-    settings, current = read_settings(home, given), read_settings(home)
+    settings = read_settings(home, given)
+    current = read_settings(home)
     for name in given.keys() - ENGINE_SETTINGS - {"model", "facts"}:
         if given[name] != getattr(current, name):
             raise InputError(

@@ -40,7 +40,8 @@ def with_model_layouts(drafted: Catalog, allowed: View, decide: Decide | None, c
     Raises:
         NetworkError: the model does not answer.
     """
-    view, notes = view_for(drafted, None), list[Entry]()
+    view = view_for(drafted, None)
+    notes = list[Entry]()
     sheets = [(t.file, f"page {t.page}" if t.page else t.sheet) for t in drafted.tables if t.is_laid_out]
     sheets += [(one.file, one.sheet) for one in drafted.unread if one.what == "file"]
     sheets += [(entry.file, entry.sheet) for entry in drafted.account if entry.what == "text" and entry.sheet]

@@ -98,7 +98,8 @@ def server(call: Call, data: Sequence[str] = ()) -> Server[Any]:
 
     async def call_tool(_context: Any, params: types.CallToolRequestParams) -> types.CallToolResult:
         text, receipt = await call(params.name, dict(params.arguments or {}))
-        result, named = strict_json.loads(text), {"receipt": receipt} if receipt else {}
+        result = strict_json.loads(text)
+        named = {"receipt": receipt} if receipt else {}
         texts = [text, json.dumps(named)] if named else [text]  # the receipt covers the first text
         return types.CallToolResult(
             content=[types.TextContent(type="text", text=text) for text in texts],

@@ -36,7 +36,8 @@ _CLOSED: Final = (
 
 
 def _tables_of_file(view: View, file: str) -> list[Table]:
-    root, found = view.catalog.root, list[Table]()
+    root = view.catalog.root
+    found = list[Table]()
     for table in (table for table in view.catalog.tables if table.format != "postgresql"):
         with suppress(DataError):
             if any(os.path.realpath(path) == os.path.realpath(root / file) for path in files_of(root, table)):
@@ -53,7 +54,8 @@ def _is_open(view: View, table: Table) -> bool:
 
 def _require_open(view: View, decide: Decide | None, file: str) -> Format:
     """Give the format of a file, if the person knows of it and a model may see some sheet of it."""
-    catalog, kind = view.catalog, format_of(file)
+    catalog = view.catalog
+    kind = format_of(file)
     known = {document.file for document in view.documents} | {one.file for one in catalog.unread}
     for table in view.tables:
         with suppress(DataError):
@@ -79,7 +81,9 @@ def open_sheets(view: View, decide: Decide | None, file: str) -> list[str | None
     Raises:
         DataError: none is open, with the code `not_permitted`; or the file cannot be read.
     """
-    catalog, kind, tables = view.catalog, _require_open(view, decide, file), _tables_of_file(view, file)
+    catalog = view.catalog
+    kind = _require_open(view, decide, file)
+    tables = _tables_of_file(view, file)
     names = sheet_names(bounded_bytes(catalog.root / file), file, kind)
     if kind == "document" or catalog.every_sheet_to_model:
         return names
@@ -132,7 +136,8 @@ def with_tables(view: View, source: Table, tables: Sequence[Table]) -> View:
         raise DataError(
             "a person has reviewed this layout, so only the catalogue can change it", code="not_permitted"
         )
-    gone, names = {table.name for table in old}, {table.name.lower() for table in tables}
+    gone = {table.name for table in old}
+    names = {table.name.lower() for table in tables}
     kept = [table for table in view.tables if table.name not in gone]
     if taken := [table.name for table in kept if table.name.lower() in names]:
         raise DataError(
@@ -161,7 +166,8 @@ class Declarations:
 
     def keep(self, source: Table, tables: Sequence[Table]) -> str:
         """Store the tables of a sheet in place of earlier ones, and return them as catalogue YAML."""
-        key, text = [source.file, source.sheet or ""], "\n".join(["tables:", *table_lines(tables), ""])
+        key = [source.file, source.sheet or ""]
+        text = "\n".join(["tables:", *table_lines(tables), ""])
         parse_catalog(text, self._path.parent, today=date.min)  # refuse now what would not parse later
         entries = [*(entry for entry in self._entries() if entry[:2] != key), [*key, text]]
         private_folder(self._path.parent)

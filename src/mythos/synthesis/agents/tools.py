@@ -113,7 +113,8 @@ class Tools:
         return result
 
     def _describe(self, arguments: Mapping[str, Any]) -> Json:
-        view, wanted = self.view, arguments.get("tables")
+        view = self.view
+        wanted = arguments.get("tables")
         language: Language = "ja" if arguments.get("language") == "ja" else "en"
         tables = [t for t in view.tables if not isinstance(wanted, list) or not wanted or t.name in wanted]
         seen = cells_seen(replace(view, tables=tuple(tables)), self._checks)
@@ -146,10 +147,8 @@ class Tools:
 
     def _query(self, arguments: Mapping[str, Any]) -> Json:
         question = _text(arguments, "question", MAX_QUESTION)
-        language, given = (
-            language_of(question),
-            {key: arguments.get(key) for key in ("steps", "show", "quote")},
-        )
+        language = language_of(question)
+        given = {key: arguments.get(key) for key in ("steps", "show", "quote")}
         if not given["steps"]:
             raise DataError("`steps` is missing", expected="a list of {name, sql}", code="reply")
         reply = read_reply(json.dumps(given, ensure_ascii=False))
@@ -200,7 +199,8 @@ class Tools:
         return {"text": quoted.text, **quoted.source}
 
     def _grid(self, arguments: Mapping[str, Any]) -> Json:
-        file, root = _text(arguments, "file", MAX_QUESTION), self.view.catalog.root
+        file = _text(arguments, "file", MAX_QUESTION)
+        root = self.view.catalog.root
         if not arguments.get("sheet"):
             names = open_sheets(self.view, self.decide, file)
             if file.lower().endswith(".pdf"):
@@ -221,7 +221,8 @@ class Tools:
         }
 
     def _declare(self, arguments: Mapping[str, Any]) -> Json:
-        source, root = self._source(arguments), self.view.catalog.root
+        source = self._source(arguments)
+        root = self.view.catalog.root
         tables = declare(root, source, arguments)
         view = with_tables(self.view, source, tables)
         taken = capture(replace(view, tables=tuple(tables)), self._cache)

@@ -52,11 +52,13 @@ def aligned(drawn: Sequence[Line], rules: Rules, taken: Sequence[Area]) -> Itera
 
 
 def _tables(phrases: Line, rules: Rules, taken: Sequence[Area]) -> Iterator[Grid]:
-    lines, floor = [closed_up(line, rules) for line in level(phrases)], 0
+    lines = [closed_up(line, rules) for line in level(phrases)]
+    floor = 0
     for run in _runs(lines, rules, taken):
         top = max(floor, run[0] - _HEADER_LINES)
         own = dict(enumerate(_beside_prose(lines[top : run[-1] + 2], [at - top for at in run]), top))
-        rows, after = [own[at] for at in run], own.pop(run[-1] + 1, [])
+        rows = [own[at] for at in run]
+        after = own.pop(run[-1] + 1, [])
         if len(columns := _columns(rows)) < 2:
             continue
         if gutter := _gutter(columns):
@@ -132,7 +134,8 @@ def _gutter(columns: Line) -> float:
 def _is_table(heads: Sequence[Line], rows: Sequence[Line], columns: Line) -> bool:
     """Distinguish a table from the labels of a chart, and from a number within text."""
     places = [[place(phrase, columns) for phrase in _figures(row)] for row in rows]
-    count, distinct = sum(map(len, places)), sum(len({*row}) for row in places)
+    count = sum(map(len, places))
+    distinct = sum(len({*row}) for row in places)
     is_even = distinct > 0.9 * count and 3 * count > len(rows) * len({at for row in places for at in row})
     is_labelled = 2 * sum(place(row[0], columns) < 2 for row in rows) > len(rows)
     is_headed = count > 1 and sum(map(len, heads)) >= count
@@ -154,7 +157,8 @@ def closed_up(line: Line, rules: Rules) -> Line:
         are_letters = len(ends) == 2 and all(map(_LETTER.fullmatch, ends))
         if are_letters and is_near and not rules.between(middle(last), middle(phrase), last):
             word = closed.pop()
-            text, sources = word["text"] + phrase["text"], [*word.get("of", [word]), phrase]
+            text = word["text"] + phrase["text"]
+            sources = [*word.get("of", [word]), phrase]
             closed.append(word | {"text": text, "x1": phrase["x1"], "of": sources, "words": []})
         else:
             closed.append(phrase)
@@ -184,7 +188,8 @@ def _runs(lines: Sequence[Line], rules: Rules, taken: Sequence[Area]) -> list[li
 
 def _joins(lines: Sequence[Line], run: Sequence[int], at: int, taken: Sequence[Area]) -> bool:
     earlier = [phrase for row in run[-30:] for phrase in _figures(lines[row])]
-    figures, stretch = _figures(lines[at]), lines[run[-1] : at + 1]
+    figures = _figures(lines[at])
+    stretch = lines[run[-1] : at + 1]
     below = [phrase for phrase in figures if any(overlap(phrase, p) > -p["size"] for p in earlier)]
     near = all(b[0]["top"] - a[0]["top"] < 5 * a[0]["size"] for a, b in pairwise(stretch))
     parted = any(height(stretch[0][0]) < area[1] < height(stretch[-1][0]) for area in taken)
@@ -199,7 +204,8 @@ def _joins(lines: Sequence[Line], run: Sequence[int], at: int, taken: Sequence[A
 def _beside_prose(lines: Sequence[Line], run: Sequence[int]) -> list[Line]:
     """Leave out the columns of text that stand to the left and the right of a table."""
     figures = [phrase for at in run for phrase in _figures(lines[at])]
-    left, right = min(phrase["x0"] for phrase in figures), max(phrase["x1"] for phrase in figures)
+    left = min(phrase["x0"] for phrase in figures)
+    right = max(phrase["x1"] for phrase in figures)
     prose = [phrase for line in lines[run[0] : run[-1] + 1] for phrase in line if phrase.get("is_prose")]
     labels = [p["x0"] for at in run for p in lines[at] if p["x1"] <= left and not p.get("is_prose")]
     start = max((p["x1"] for p in prose if p["x1"] < max(labels, default=-math.inf)), default=-math.inf)

@@ -84,13 +84,18 @@ class Block:
     def rows(self, sheet: Sheet, lines: Sequence[Line]) -> Iterator[tuple[int, list[str | None]]]:
         """Read its rows as a person does: each with its number, all of its labels, and its section."""
         skipped = {line.number for line in lines} - {line.number for line in self.body.lines}
-        merges, section, labels = sheet.merges(), None, list[str | None]()
-        scaled, is_outline, previous = self.scaled(sheet), any(self.wholes.values()), 0
+        merges = sheet.merges()
+        section = None
+        labels = list[str | None]()
+        scaled = self.scaled(sheet)
+        is_outline = any(self.wholes.values())
+        previous = 0
         for number, row in enumerate(sheet.rows(), 1):
             if number > self.last:
                 return
             if number in self.sections:
-                section, labels = self.sections[number], []
+                section = self.sections[number]
+                labels = []
             elif number not in skipped and number > self.header[-1].number:
                 cells = {at: seen(cell_text(row[at]) or "") or None for at in self.columns if at < len(row)}
                 for at, run, power in scaled:
@@ -108,7 +113,8 @@ class Block:
                     texts[:blank] = labels[:blank]
                 for at, (text, before) in enumerate(zip(texts[: self.carried + 1], labels, strict=False)):
                     texts[at] = dated(text, before) if text and before else text
-                labels, previous = texts, number
+                labels = texts
+                previous = number
                 whole = self.wholes.get(number)
                 section = None if whole == "" else section
                 yield number, [*texts, *[section] * bool(self.sections), *[whole or None] * is_outline]
@@ -138,7 +144,8 @@ def _side_by_side(lines: list[Line]) -> list[list[Line]]:
         filled = sorted({at for line in band for at in line.cells})
         for gap in [right for left, right in pairwise(filled) if right > left + 1][:_GAPS]:
             if _splits_at(band, gap):
-                top, end = number, number + 1
+                top = number
+                end = number + 1
                 while top and _keeps_gap(bands[top - 1], gap):
                     top -= 1
                 while end < len(bands) and _keeps_gap(bands[end], gap):
@@ -198,7 +205,8 @@ def _stacked(lines: Sequence[Line]) -> Iterator[Block]:
             floor = places[body.lines[-1].number] + 1
     for number, (header, body, top) in enumerate(found):
         end = found[number + 1][2] if number + 1 < len(found) else len(lines)
-        title, below = lines[top : header.start], lines[places[body.lines[-1].number] + 1 : end]
+        title = lines[top : header.start]
+        below = lines[places[body.lines[-1].number] + 1 : end]
         for part in parted(body):
             yield _block(_filled(title), _filled(lines[header.start : header.stop]), part, _filled(below))
 
@@ -215,7 +223,8 @@ def title_above(lines: Sequence[Line], header: int) -> list[Line]:
 
 def _title_from(lines: Sequence[Line], floor: int, header: int) -> int:
     """Find where the title above a header begins. Notes and lines adjoining the table above are excluded."""
-    top, rows = header, 0
+    top = header
+    rows = 0
     for at in range(header - 1, floor - 1, -1):
         line = lines[at]
         if line.cells:
@@ -229,7 +238,8 @@ def _title_from(lines: Sequence[Line], floor: int, header: int) -> int:
             is_row = line.wide and (floor or len(line.values) > 1 or (line.values and len(line.cells) > 3))
             if rows == (_TITLE_ROWS if floor else 2 * _TITLE_ROWS) or adjoins_above or is_note or is_row:
                 break
-            top, rows = at, rows + 1
+            top = at
+            rows = rows + 1
     return top
 
 
@@ -322,7 +332,8 @@ def _wholes(body: Body, sections: dict[int, str]) -> dict[int, str]:
             and is_item
             and line.indents.get(heading.first, math.inf) <= heading.indents[heading.first]
         ):
-            wholes[line.number], heading = "", None
+            wholes[line.number] = ""
+            heading = None
     return wholes
 
 
@@ -342,7 +353,9 @@ def _is_corner(header: Sequence[Line], body: Body) -> bool:
 
 def _paired(names: list[str], is_figure: Sequence[bool]) -> list[str]:
     """Prefix a repeated heading with the unique one before it, as in `May, change, June, change`."""
-    counts, lead, paired = Counter(names), "", list[str]()
+    counts = Counter(names)
+    lead = ""
+    paired = list[str]()
     for name, leads in zip(names, is_figure, strict=True):
         if counts[name] == 1 or not name:
             lead = re.sub(r" ?[(（][^()（）]*[)）]\Z", "", name) * leads  # without its unit
@@ -362,7 +375,8 @@ def _is_plain(line: Line) -> bool:
 
 def distinct_names(given: dict[int, str], *, japanese: bool) -> tuple[list[str], set[int]]:
     """Return unique column names from left to right, and the columns whose name had to be changed."""
-    names, taken = dict[int, str](), {ROW_ID}
+    names = dict[int, str]()
+    taken = {ROW_ID}
     for at, heading in given.items():
         column = f"{letters(at)}列" if japanese else f"column {letters(at)}"
         name = heading or (column if at > min(given) else "項目" if japanese else "label")
@@ -433,7 +447,8 @@ def _sections(body: Body) -> dict[int, str]:
     sections: dict[int, str] = {}
     # The second of two consecutive headings is a subsection. If that recurs, so are the later ones.
     outer = [line.number for line, after in pairwise(headings) if before.get(after.number) == line.number]
-    whole, recurs = "", len(outer) > 1 and outer[0] == headings[0].number
+    whole = ""
+    recurs = len(outer) > 1 and outer[0] == headings[0].number
     for line in headings:
         whole = sections.get(line.number - 1, whole if recurs and line.number not in outer else "")
         sections[line.number] = f"{whole[-100:]} {seen(line.text).rstrip(':：')}".strip()

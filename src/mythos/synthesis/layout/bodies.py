@@ -57,7 +57,9 @@ def body_of(lines: Sequence[Line], header: range) -> Body:
     corners = {cells[left] for cells in repeated if left in cells}
     balance = Counter[int]()  # per column, the number of values minus the number of words
     groups: list[list[Line]] = [[]]
-    previous, stop, doubt = header.stop - 1, len(lines), None
+    previous = header.stop - 1
+    stop = len(lines)
+    doubt = None
     for at in range(header.stop, len(lines)):
         line = lines[at]
         if not line.cells:
@@ -96,7 +98,8 @@ def body_of(lines: Sequence[Line], header: range) -> Body:
 
 def _begins_table(lines: Sequence[Line], at: int, previous: int, balance: Counter[int]) -> bool:
     """Tell whether a line among the rows of a table is the header of another."""
-    line, between = lines[at], lines[previous + 1 : at]
+    line = lines[at]
+    between = lines[previous + 1 : at]
     if (line.values and not between) or not heads(lines, at) or not (below := wide_after(lines, at)):
         return False
     if line.values:
@@ -168,7 +171,8 @@ def _without_footer(rows: list[Line], width: int) -> list[Line]:
 
 def _ends_in_list(rows: Sequence[Line]) -> bool:
     """Tell whether one column of short words runs on below the others, as the longest of several lists."""
-    tail, column = rows[-_FIGURES - 1 :], rows[-1].first
+    tail = rows[-_FIGURES - 1 :]
+    column = rows[-1].first
     is_unbroken = tail[-1].number - tail[0].number == _FIGURES and column > rows[0].first
     return is_unbroken and all(line.words == [column] and len(line.text) < 20 for line in tail)
 
@@ -236,7 +240,8 @@ def _without_statistics(rows: list[Line], measures: set[int]) -> tuple[list[Line
     """Drop averages and the like at the end, and what follows the one total of all rows."""
     totals = [at for at, line in enumerate(rows) if _is_total(line)]
     if len(totals) == 1 and 0 < len(rows) - totals[0] - 1 <= min(totals[0], _FIGURES):
-        above, total = rows[: totals[0]], rows[totals[0]]
+        above = rows[: totals[0]]
+        total = rows[totals[0]]
         sums = {at: sum(line.amount(at) for line in above) for at in measures}
         if len(above) > 1 and any(
             added and abs(added - total.amount(at)) < 0.02 for at, added in sums.items()

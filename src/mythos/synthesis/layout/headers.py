@@ -37,7 +37,8 @@ def wide_after(lines: Sequence[Line], at: int) -> list[Line]:
 
 def heads(lines: Sequence[Line], at: int) -> bool:
     """Tell whether a line could be a header: words, or years and the like that the next row lacks."""
-    line, below = lines[at], wide_after(lines, at)
+    line = lines[at]
+    below = wide_after(lines, at)
     if not line.values:
         return bool(line.words) and not _LEGEND.match(line.text)
     if not below or not line.axis:
@@ -49,7 +50,8 @@ def heads(lines: Sequence[Line], at: int) -> bool:
 def find(lines: Sequence[Line], start: int, floor: int) -> range | None:
     """Find the first header from line `start` on. Its group headings may reach up to line `floor`."""
     for at in range(start, len(lines)):
-        line, below = lines[at], wide_after(lines, at)
+        line = lines[at]
+        below = wide_after(lines, at)
         if not line.cells or not below:
             continue
         cornered = below[0].first < line.first and bool(below[0].values)
@@ -60,7 +62,8 @@ def find(lines: Sequence[Line], start: int, floor: int) -> range | None:
             found = cornered and below[0].values == [line.first] and not below[0].axis
             found = found and below[0].number == line.number + 1
         if found:
-            top, end = at, at + 1
+            top = at
+            end = at + 1
             left = min(row.first for row in (line, *below))
             while top > floor and at - top < 3 and _is_group(lines[top - 1], lines[top], left):
                 top -= 1
@@ -76,7 +79,8 @@ def find(lines: Sequence[Line], start: int, floor: int) -> range | None:
 
 def _annotates(lines: Sequence[Line], at: int) -> bool:
     """Tell whether a row gives the notes or the units of the columns: `Units | Trees | Hectares`."""
-    line, below = lines[at], wide_after(lines, at)
+    line = lines[at]
+    below = wide_after(lines, at)
     over_figures = any(row.numbers & {*line.words[1:]} for row in below)
     are_units = over_figures and not line.values and _UNITS.fullmatch(line.cells[line.first])
     return bool(are_units or _NOTE_MARKS.fullmatch(fold(line.text)))
@@ -146,7 +150,9 @@ def _is_group(line: Line, under: Line, left: int) -> bool:
 
 def _continues_header(lines: Sequence[Line], top: int, at: int) -> bool:
     """Tell whether a line is one more row of the header above it."""
-    line, above, below = lines[at], lines[top:at], wide_after(lines, at)
+    line = lines[at]
+    above = lines[top:at]
+    below = wide_after(lines, at)
     if not line.cells:  # go on past a blank row for a merged cell, or for headings of figures only
         after = next((row for row in lines[at + 1 : at + 3] if row.cells or line.spans), None)
         only_figures = after and after.wide and any(row.first < after.first for row in below)
@@ -202,7 +208,8 @@ def _numbers_columns(line: Line, left: int) -> bool:
 
 def _dates_figures(lines: Sequence[Line], at: int, left: int) -> bool:
     """Tell whether a line has mostly dates and words where the first labelled row below has numbers."""
-    line, below = lines[at], wide_after(lines, at)
+    line = lines[at]
+    below = wide_after(lines, at)
     first = next((row for row in below if left in row.words and 2 * len(row.numbers) > len(row.cells)), None)
     if first is None:
         return False
@@ -226,7 +233,8 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
         }
         header[-1] = replace(header[-1], cells=cells).within(columns[0] + 1, columns[-1] + 1)
     parts: dict[int, list[str]] = {column: [] for column in columns}
-    starts, named = set[int](), {column for line in header for column in (*line.cells, *line.spans)}
+    starts = set[int]()
+    named = {column for line in header for column in (*line.cells, *line.spans)}
     for row, line in enumerate(header):
         starts |= {*line.cells, *line.spans}
         lower = {column for under in header[row + 1 :] for column in under.cells}
@@ -246,12 +254,14 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
             and line.first in line.spans
             and any(line.first in under.cells for under in header[row + 1 : row + 2])
         )
-        reach, groups = len(columns), [column for column in line.cells if column in lower]
+        reach = len(columns)
+        groups = [column for column in line.cells if column in lower]
         # A group heading centred by hand also covers the empty column before it.
         early = (
             not merged and len(groups) > 1 and all(at - 1 in parts and at - 1 not in named for at in groups)
         )
-        cell, counts = "", Counter(line.cells.values())
+        cell = ""
+        counts = Counter(line.cells.values())
         for column, text in line.cells.items():
             # A single `人` may be the end of a vertically written word, not a unit.
             cell = f"({text})" if row and text in {"人", "名"} and counts[text] > 1 else dated(text, cell)
@@ -262,7 +272,8 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
             if not merged and column in lower and "単位" not in cell and not is_wrapped:
                 # A group extends to the next one. The last group is as wide as the one before it.
                 until = min((other for other in starts if other > column), default=column + reach)
-                last, reach = max(other for other in lower if other < until), until - column
+                last = max(other for other in lower if other < until)
+                reach = until - column
             for other in range(column, last + 1):
                 if (
                     other in parts

@@ -34,7 +34,8 @@ def find(
     above: Sequence[Line], first: Line, columns: Line, start: int, rules: Rules
 ) -> tuple[list[Line], list[Line]]:
     """Split the lines above the first figures (from column `start` on) into headings and row labels."""
-    size, labels = first[-1]["size"], middle(columns[0])
+    size = first[-1]["size"]
+    labels = middle(columns[0])
     edge = columns[start]["x0"] - size
 
     def over(line: Line) -> Line:
@@ -44,9 +45,11 @@ def find(
         rule = rules.below(line[-1])
         return rule["top"] < height(below[0]) and rule["x0"] < labels
 
-    found, covered = [first], set[int]()
+    found = [first]
+    covered = set[int]()
     for line in reversed(above):
-        heads, is_whole = over(line), 2 * len(covered) >= len(columns) - start
+        heads = over(line)
+        is_whole = 2 * len(covered) >= len(columns) - start
         crosses = any(phrase not in heads and phrase["x1"] > edge + 2 * size for phrase in line)
         is_far = found[0][0]["top"] - line[0]["bottom"] > (1.6 if is_whole else 4) * line[0]["size"]
         is_outside = is_ruled_off(line, found[0]) and not rules.between(labels, middle(columns[-1]), line[0])
@@ -77,13 +80,14 @@ def find(
 def named(heads: Sequence[Line], columns: Line, rules: Rules) -> tuple[list[str], Line]:
     """Return the column names, and the columns including any that have a heading but no figures."""
     heads, columns = [[piece for p in line for piece in _shared(p, columns)] for line in heads], [*columns]
-    for phrase in heads[-1] if heads else ():
-        nearest = columns[place(phrase, columns)]
-        is_taken = overlap(phrase, nearest) <= 0 and any(overlap(p, nearest) > 0 for p in heads[-1])
-        left, right = sorted((middle(phrase), middle(nearest)))
-        is_apart = rules.between(left, right, phrase) or not rules.between(0, math.inf, phrase)
-        if is_taken and is_apart and phrase["x0"] > columns[0]["x1"]:
-            insort(columns, phrase | {"figures": False}, key=middle)
+    if heads:
+        for phrase in heads[-1]:
+            nearest = columns[place(phrase, columns)]
+            is_taken = overlap(phrase, nearest) <= 0 and any(overlap(p, nearest) > 0 for p in heads[-1])
+            left, right = sorted((middle(phrase), middle(nearest)))
+            is_apart = rules.between(left, right, phrase) or not rules.between(0, math.inf, phrase)
+            if is_taken and is_apart and phrase["x0"] > columns[0]["x1"]:
+                insort(columns, phrase | {"figures": False}, key=middle)
     return _names(heads, columns, rules), columns
 
 
@@ -106,7 +110,8 @@ def _names(heads: Sequence[Line], columns: Line, rules: Rules) -> list[str]:
         names = _names(heads[:-1], columns, rules)
         if len({*names[1:]} - {""}) == len(names) - 1:
             return names  # the numbers of columns add nothing
-    names, phrases = [""] * len(columns), [phrase for line in heads for phrase in line]
+    names = [""] * len(columns)
+    phrases = [phrase for line in heads for phrase in line]
     for line in reversed(heads):
         spans = [
             _ruled_span(phrase, phrases, columns, names, rules) or _span(phrase, line, columns, names)
@@ -121,7 +126,8 @@ def _names(heads: Sequence[Line], columns: Line, rules: Rules) -> list[str]:
 
 def _ruled_span(phrase: Box, others: Line, columns: Line, names: Sequence[str], rules: Rules) -> list[int]:
     """List the columns of a heading that has its own ruled cell or its own line below it."""
-    rule, x = rules.below(phrase), middle(phrase)
+    rule = rules.below(phrase)
+    x = middle(phrase)
     left = max([rule["x0"], *rules.between(-math.inf, x, phrase)])
     right = min([rule["x1"], *rules.between(x, math.inf, phrase)])
     span = [at for at, column in enumerate(columns) if left < middle(column) < right]
@@ -142,7 +148,8 @@ def _ruled_span(phrase: Box, others: Line, columns: Line, names: Sequence[str], 
 
 def _span(phrase: Box, line: Line, columns: Line, names: Sequence[str]) -> list[int]:
     """List the columns of a heading: those below it, or one cycle of repeating subheadings."""
-    own, counts = place(phrase, columns), Counter(names)
+    own = place(phrase, columns)
+    counts = Counter(names)
     cycles: list[list[int]] = [[]]
     for at, name in enumerate(names):
         if not name or counts[name] < 2:

@@ -29,8 +29,10 @@ def parents(lines: Sequence[Line], measures: set[int]) -> dict[int, Line]:
     columns = Counter(at for line in lines for at, indent in line.indents.items() if indent > 1)
     if not columns or not measures or lines[-1].number > HEAD:
         return {}
-    ((column, _),), above = columns.most_common(1), list[Line]()
-    labelled, parts = [line for line in lines if column in line.indents], dict[int, list[Line]]()
+    ((column, _),) = columns.most_common(1)
+    above = list[Line]()
+    labelled = [line for line in lines if column in line.indents]
+    parts = dict[int, list[Line]]()
     if column in measures or 3 * len(labelled) < 2 * len(lines):
         return {}
     for line in labelled:
@@ -58,7 +60,8 @@ def _may_hold(whole: Line, parts: Sequence[Line], measures: set[int]) -> bool:
     """Tell whether a row can be the parent: its figures reach the parts' sum, or lie in their range."""
     fits = list[bool]()
     for at in [at for at in whole.values if at in measures and at > whole.words[0] and whole.amount(at)][:6]:
-        own, amounts = whole.amount(at), [part.amount(at) for part in parts]
+        own = whole.amount(at)
+        amounts = [part.amount(at) for part in parts]
         if abs(sum(amounts) - own) <= abs(own) * ROUNDING:
             return True
         fits.append(0 <= sum(amounts) <= own or min(amounts) <= own <= max(amounts))
@@ -69,7 +72,8 @@ def paths(lines: Sequence[Line], above: dict[int, Line]) -> dict[int, str]:
     """Map each row to its parent's name, or to the path of all ancestors if that name is ambiguous."""
     nearest = {row: name for row, line in above.items() if (name := name_of(line.text))}
     keys = [(nearest[row.number], row.cells[row.words[0]]) for row in lines if row.number in nearest]
-    for row in sorted(nearest) if len({*keys}) < len(keys) else ():
-        if outer := nearest.get(above[row].number):
-            nearest[row] = outer[-200:] + PATH + nearest[row]
+    if len({*keys}) < len(keys):
+        for row in sorted(nearest):
+            if outer := nearest.get(above[row].number):
+                nearest[row] = outer[-200:] + PATH + nearest[row]
     return nearest

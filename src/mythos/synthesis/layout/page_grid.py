@@ -39,7 +39,8 @@ def _figure_columns(lines: Sequence[Line]) -> Line:
 
 def _places(line: Line, figures: Line, margin: float) -> dict[tuple[int, int], str]:
     """Give each phrase a place: odd numbers are columns of figures, and even ones the gaps between them."""
-    row, taken = dict[tuple[int, int], str](), Counter[int]()
+    row = dict[tuple[int, int], str]()
+    taken = Counter[int]()
     for phrase in line:
         place = 2 * bisect(figures, phrase["x0"], key=middle)
         is_label = phrase is line[0] and (not figures or 2 * phrase["x0"] < margin + figures[0]["x0"])

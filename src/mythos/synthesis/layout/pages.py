@@ -23,7 +23,9 @@ MAX_NESTED: Final = 500
 """The deepest nesting of HTML. The parser's work grows quadratically, and browsers limit it too."""
 MAX_ELEMENTS: Final = 1_000_000
 """The most elements in an HTML or Word document, and the most cells in one of its tables."""
-STRUCK, HIDDEN, PICTURES = "struck-out text", "hidden text", "pictures"
+STRUCK = "struck-out text"
+HIDDEN = "hidden text"
+PICTURES = "pictures"
 _LINKED_STYLES: Final = "linked style sheets, so text that they hide is read"
 _UNKNOWN_SELECTORS: Final = "style rules that cannot be evaluated, so text that they hide is read"
 _NO_ELEMENT: Final = re.compile(r"::|:(?:before|after)\Z")
@@ -109,7 +111,8 @@ class Reading:
             self._last = earlier, spans, end
             return
         self._last = table, merged, end
-        caption, over = list[str](), (self.lines if over is None else over)[-6:]
+        caption = list[str]()
+        over = (self.lines if over is None else over)[-6:]
         for line in reversed([line.strip("#* ") for line in over[-5:] if line.strip()][-3:]):
             if "|" in line or (caption and (len(line) > 120 or line.endswith((".", "。")))):
                 break
@@ -123,7 +126,9 @@ class Reading:
     @contextlib.contextmanager
     def page(self) -> Generator[None]:
         """Wrap the reading of a page. Mark the previous table as cut if unread rows of it follow here."""
-        start, last, count = len(self.lines), self._last, len(self.tables)
+        start = len(self.lines)
+        last = self._last
+        count = len(self.tables)
         length = len(last[0]) if last else 0
         yield
         if last and start - last[2] <= 4 and len(last[0]) == length:
@@ -191,13 +196,15 @@ def raised(text: str, before: str) -> str:
 
 def read_markdown(text: str) -> Reading:
     """Read Markdown or plain text, without comments and what is struck out."""
-    kept, at = list[str](), 0
+    kept = list[str]()
+    at = 0
     while (start := text.find("<!--", at)) >= 0 and (end := text.find("-->", start)) >= 0:
         kept.append(text[at:start])
         at = end + 3
     text, struck = re.subn(r"(?<!~)~~[^~\n]+~~(?!~)|<(del|s)>[^<]*</\1>", "", "".join(kept) + text[at:])
     reading = Reading(left=Counter({STRUCK: struck, HIDDEN: len(kept)}))
-    lines, at = text.replace("\r\n", "\n").split("\n"), 0
+    lines = text.replace("\r\n", "\n").split("\n")
+    at = 0
     while at < len(lines):
         end = at + 1
         if "|" in lines[at] and end < len(lines) and _RULE.fullmatch(" ".join(lines[end].split())):
@@ -227,7 +234,8 @@ def read_html(text: str, file: str) -> Reading:
     # In a browser, the end of a line of the source is a space, except within `pre`.
     pieces = re.split(r"(?i)(?=</?pre\b)", text)
     text = "".join(piece if piece[:4].lower() == "<pre" else re.sub(r"\s+", " ", piece) for piece in pieces)
-    tree, reading = LexborHTMLParser(text), Reading()
+    tree = LexborHTMLParser(text)
+    reading = Reading()
     _drop_unseen(tree, file, reading.left)
     if tree.body is None:
         return reading

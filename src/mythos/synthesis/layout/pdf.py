@@ -44,7 +44,8 @@ def read_pdf(data: bytes, file: str) -> Reading:
     from pdfplumber.utils.exceptions import PdfminerException
 
     logging.getLogger("pdfminer").setLevel(logging.ERROR)  # it warns of harmless flaws
-    reading, blank = Reading(), list[str]()
+    reading = Reading()
+    blank = list[str]()
     edges: list[float] = []
     try:
         with pdfplumber.open(io.BytesIO(data)) as opened:
@@ -71,7 +72,8 @@ def _draw(page: Any, reading: Reading) -> None:
     from pdfminer.pdfinterp import PDFPageInterpreter
     from pdfplumber.page import PDFPageAggregatorWithMarkedContent
 
-    turns, hidden = Counter[int](), reading.left[HIDDEN]
+    turns = Counter[int]()
+    hidden = reading.left[HIDDEN]
 
     class Inked(PDFPageInterpreter):
         def do_scn(self) -> None:
@@ -106,7 +108,8 @@ def _draw(page: Any, reading: Reading) -> None:
     device = Visible(page.pdf.rsrcmgr, pageno=page.page_number)
     Inked(page.pdf.rsrcmgr, device).process_page(page.page_obj)
     if turn := max(turns, key=turns.__getitem__, default=0):  # a wide table is printed sideways
-        page.page_obj.rotate, reading.left[HIDDEN] = (page.page_obj.rotate + turn) % 360, hidden
+        page.page_obj.rotate = (page.page_obj.rotate + turn) % 360
+        reading.left[HIDDEN] = hidden
         Inked(page.pdf.rsrcmgr, device).process_page(page.page_obj)
     page._layout = device.get_result()  # noqa: SLF001 (where pdfplumber keeps its own)
 
@@ -193,7 +196,8 @@ def _deduplicated(letters: Iterable[Box], reading: Reading) -> Iterator[Box]:
     """Yield normalised characters, without the duplicates that are overprinted to look bold."""
     printed: dict[tuple[str, int], list[Box]] = {}
     for letter in letters:
-        text, x = letter["text"], round(letter["x0"])
+        text = letter["text"]
+        x = round(letter["x0"])
         if not any(
             abs(other["x0"] - letter["x0"]) < 0.4 * letter["width"]
             and abs(other["top"] - letter["top"]) < 0.2 * letter["height"]

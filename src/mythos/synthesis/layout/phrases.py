@@ -45,7 +45,8 @@ class Rules:
 
     def below(self, box: Box) -> Box:
         """Find the nearest rule under a box. Without one, return a zero-length rule infinitely far down."""
-        x, start = middle(box), bisect(self.across, height(box), key=lambda rule: rule["top"])
+        x = middle(box)
+        start = bisect(self.across, height(box), key=lambda rule: rule["top"])
         under = (rule for rule in self.across[start:] if rule["x0"] < x < rule["x1"])
         return next(under, {"x0": x, "x1": x, "top": math.inf})
 
@@ -124,17 +125,21 @@ def _follows(last: Box, box: Box) -> bool:
 
 def _words(letters: Sequence[Box], rules: Rules) -> list[Box]:
     words: list[Box] = []
-    superscript, space = "", None
+    superscript = ""
+    space = None
     for letter in letters:
-        text, size = letter["text"].strip(), max(letter["height"], 1)  # some fonts emit " ." for "."
+        text = letter["text"].strip()  # some fonts emit " ." for "."
+        size = max(letter["height"], 1)
         if not text:
             space = space or letter
             continue
         if words:
             last = words[-1]
-            gap, rise = letter["x0"] - last["x1"], last["bottom"] - letter["bottom"]
+            gap = letter["x0"] - last["x1"]
+            rise = last["bottom"] - letter["bottom"]
             if size < 0.85 * last["size"] and 0.2 < rise / last["size"] < 0.8 and abs(gap) < last["size"]:
-                superscript, last["x1"] = superscript + text, letter["x1"]
+                superscript = superscript + text
+                last["x1"] = letter["x1"]
                 continue
             if superscript:
                 last["text"], superscript = last["text"] + raised(superscript, last["text"]), ""
@@ -162,7 +167,8 @@ def _is_ruled(last: Box, box: Box, rules: Rules) -> bool:
 
 def _starts_cell(words: Sequence[Box], word: Box, rules: Rules) -> bool:
     """Tell whether a word begins another cell than the words before it."""
-    before, text = " ".join(other["text"] for other in words[-6:]), word["text"]
+    before = " ".join(other["text"] for other in words[-6:])
+    text = word["text"]
     gap = (word["x0"] - words[-1]["x1"]) / word["size"]
     # A sign stands at the left of its column, far from its figure.
     if (_SIGN.fullmatch(before) and not _SIGN.fullmatch(text)) or (text in ")%" and is_figure(before)):

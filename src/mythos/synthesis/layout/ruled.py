@@ -70,7 +70,8 @@ def ruled(letters: Sequence[Box], rules: Rules, earlier: Sequence[float]) -> Ite
     if sides := [side for cells in tables for side in _open_sides(_area(cells), rules)]:
         tables = _tables([*edges, *sides])
     for cells in tables:
-        area, lefts = _area(cells), sorted({cell[0] for cell in cells})
+        area = _area(cells)
+        lefts = sorted({cell[0] for cell in cells})
         rows = _rows(cells, lefts, [letter for letter in letters if inside(letter, area)], rules)
         texts = [[text for text, *_ in row if text] for row in rows]
         figures = [text for row in texts[:1] for text in row[1:] if is_figure(text)]
@@ -117,7 +118,8 @@ def _open_sides(area: Area, rules: Rules) -> Iterator[Box]:
 def _rows(boxes: Sequence[Area], lefts: list[float], own: Sequence[Box], rules: Rules) -> list[list[Cell]]:
     """Read a grid's cells. Return no rows if its cells seem to hold several rows or columns each."""
     tops = sorted({box[1] for box in boxes})
-    rows, crowded = list[list[Cell]](), 0
+    rows = list[list[Cell]]()
+    crowded = 0
     for top in tops:
         cells = {box[0]: box for box in boxes if box[1] == top}
         bottom = max(box[3] for box in cells.values())

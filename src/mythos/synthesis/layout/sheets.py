@@ -225,9 +225,14 @@ class Line:
 
 def lines_of(sheet: Sheet) -> list[Line]:
     """List the lines needed for layout analysis. Long runs of regular rows are skipped."""
-    merges, lines = sheet.merges(), list[Line]()
+    merges = sheet.merges()
+    lines = list[Line]()
     waiting = deque[tuple[int, Sequence[Any]]](maxlen=_AROUND)
-    until, room, length, filled, unused = HEAD, _MAX_CELLS, 0, set[int](), list[int]()
+    until = HEAD
+    room = _MAX_CELLS
+    length = 0
+    filled = set[int]()
+    unused = list[int]()
     for number, row in enumerate(sheet.rows(), 1):
         waiting.append((number, row))
         if number > until and sheet.last_rows and not unused and len(filled) > 2:
@@ -243,7 +248,8 @@ def lines_of(sheet: Sheet) -> list[Line]:
                 lines.append(line_of(*waiting.popleft(), merges, sheet.look))
                 filled.update(lines[-1].cells)
                 room -= len(lines[-1].cells) + 1
-            length, unused = len(row), [at for at in range(len(row)) if at not in filled]
+            length = len(row)
+            unused = [at for at in range(len(row)) if at not in filled]
     return lines + [line_of(*last, merges, sheet.look) for last in waiting]
 
 
@@ -256,7 +262,8 @@ def line_of(number: int, row: Sequence[Any], merges: dict[int, list[Range]], loo
         spans[left] = right
         for at in range(left + (top + 1 == number), min(right + 1, len(row))):
             cells.pop(at, None)
-    values, words = list[int](), list[int]()
+    values = list[int]()
+    words = list[int]()
     for at, cell in cells.items():
         text = _FLAGGED.sub(r"\1", _MARK.sub("", fold(cell[:60])))
         if _NUMBER.fullmatch(text) or _DAY.fullmatch(text):

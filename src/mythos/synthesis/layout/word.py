@@ -115,7 +115,8 @@ class _Reader:
             self._table(block) if block.tag == f"{_W}tbl" else self.read(block)
 
     def _text(self, paragraph: Any) -> str:
-        pieces, superscript = [""], ""
+        pieces = [""]
+        superscript = ""
         for run in _within(paragraph, "r"):
             if (why := self._unseen(run, paragraph)) is not None:
                 self.reading.left[why] += 1

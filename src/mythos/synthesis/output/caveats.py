@@ -73,7 +73,9 @@ class _Usage:
     def __init__(
         self, answer: Mapping[str, Any], queries: Sequence[exp.Query], table: Table, cells: QuerySandbox
     ) -> None:
-        self._table, self._cells, self._language = table, cells, answer["language"]
+        self._table = table
+        self._cells = cells
+        self._language = answer["language"]
         own = {table.name.lower(): table}
         queries = [query for query in queries if any(label_filters(query, table))]
         self._queries = queries
@@ -112,7 +114,8 @@ class _Usage:
         """Join the words of the file that may scale the figures: the title, and headings with brackets."""
         texts = [self._cells.capture.captions.get(self._table.name, "")]
         # The heading of the label column may hold the unit, especially if the other headings are periods.
-        corner, is_laid_out = self._table.columns[0], self._table.is_laid_out
+        corner = self._table.columns[0]
+        is_laid_out = self._table.is_laid_out
         is_name = re.fullmatch(r"[^\W\dA-Z]+|[A-Z]?[a-z]+(?:[ _][A-Z]?[a-z]+)*", corner.name) is not None
         by_period = any(re.search(r"\d", name) for name in self._columns)
         may_scale = (is_laid_out and (by_period or not is_name)) or (is_draft and by_period and not is_name)
@@ -193,8 +196,12 @@ def with_caveats(
     if answer["kind"] == "refusal":
         reasons = [one.why for one in files if one.why not in answer["why"]]
         return answer | {"why": "; ".join(filter(None, [answer["why"], *reasons]))}
-    queries, tables, language = _queries(answer), tables_read(answer, view), answer["language"]
-    doubts, captions, left = list[str](answer.get("doubts", ())), list[str](), list[UnreadPart]()
+    queries = _queries(answer)
+    tables = tables_read(answer, view)
+    language = answer["language"]
+    doubts = list[str](answer.get("doubts", ()))
+    captions = list[str]()
+    left = list[UnreadPart]()
     for table in tables:
         usage = _Usage(answer, queries, table, cells)
         own = list(usage.left_out())
@@ -268,7 +275,8 @@ def _with_line(
     """Add a line of remarks. Their text is a cell of the answer, since it may contain numbers."""
     if not items:
         return answer
-    ref, language = f"r{len(answer['refs']) + 1}", answer["language"]
+    ref = f"r{len(answer['refs']) + 1}"
+    language = answer["language"]
     text = rendered((" | " if kind == "captions" else "; ").join(dict.fromkeys(shown)), None, language)
     source = {"expression": "unread", "capture": capture, "remark": kind, "items": list(dict.fromkeys(items))}
     return answer | {
@@ -278,7 +286,8 @@ def _with_line(
 
 
 def _zone(queries: Sequence[exp.Query], view: View) -> str | None:
-    tables, zone = {table.name.lower(): table for table in view.tables}, view.catalog.time_zone
+    tables = {table.name.lower(): table for table in view.tables}
+    zone = view.catalog.time_zone
     for query in queries:
         if query.find(exp.UnixToTime):
             return "UTC"

@@ -17,9 +17,12 @@ SCHEMA: Final = "https://vega.github.io/schema/vega-lite/v5.json"
 MAX_BARS: Final = 60
 MAX_POINTS: Final = 200
 _COLOUR: Final = "#4269d0"
-_WIDTH, _HEIGHT = 560, 220
-_CELLS, _NAMES = 5, 7
-"""How many value labels fit side by side above a line chart, and how many period names below it."""
+_WIDTH = 560
+_HEIGHT = 220
+_CELLS = 5
+"""How many value labels fit side by side above a line chart."""
+_NAMES = 7
+"""How many period names fit below a line chart."""
 
 
 def chart(answer: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -120,10 +123,8 @@ def _line(rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     last = len(rows) - 1
     places = [row["at"] for row in rows]
     by_priority = [numbers.index(max(numbers)), numbers.index(min(numbers)), last, 0, *range(last)]
-    with_value, with_name = (
-        _spread(by_priority, places, _CELLS),
-        _spread([0, last, *range(last)], places, _NAMES),
-    )
+    with_value = _spread(by_priority, places, _CELLS)
+    with_name = _spread([0, last, *range(last)], places, _NAMES)
     values: list[dict[str, Any]] = []
     run = 0
     for n, row in enumerate(rows):
@@ -137,7 +138,8 @@ def _line(rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
         "scale": {"zero": False, "nice": False, "padding": 36},
     }
     mark = {"type": "line", "color": _COLOUR, "point": {"color": _COLOUR, "size": 28}}
-    cell, name = _text("shown", dy=-11), _text("label", baseline="top")
+    cell = _text("shown", dy=-11)
+    name = _text("label", baseline="top")
     cell |= {"transform": [{"filter": "datum.told"}]}
     cell["encoding"]["y"] = up
     halo = {**cell, "mark": {**cell["mark"], "stroke": "white", "strokeWidth": 4}}

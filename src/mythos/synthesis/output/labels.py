@@ -24,7 +24,8 @@ def bucket_label(day: date, bucket: str, language: Language) -> str:
 
 def period_label(period: Period, language: Language) -> str:
     """Write a period as it was named, or else by its first and last day."""
-    start, end = period.start, period.end
+    start = period.start
+    end = period.end
     if start is None or end is None:
         return _first_and_last_day(period, language)
 

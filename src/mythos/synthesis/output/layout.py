@@ -35,7 +35,8 @@ class Line:
 
 def blocks(answer: Mapping[str, Any]) -> Iterator[Grid | Line]:
     """Split an answer into tables and lines. A single value, with or without its label, is a line."""
-    parts, done = list(answer["parts"]), 0
+    parts = list(answer["parts"])
+    done = 0
     shown = {part["cell"]: part["shown"] for part in parts if "cell" in part}
     for table in answer.get("tables", ()):
         numbers = [column["numbers"] for column in table["columns"]]

@@ -33,9 +33,11 @@ def checked_name(output: exp.Expr, question: str, tables: Tables | None = None) 
             return ""
         output = earlier
     name = fold(re.sub(r"(?<=[a-z])(?=[A-Z][a-z])|_", " ", output.alias))
-    parts, asked = list(_computed_from(output.this)), fold(question).lower()
+    parts = list(_computed_from(output.this))
+    asked = fold(question).lower()
     names = " ".join(part.name for part in parts if isinstance(part, exp.Column))
-    claimed, given = _numbers([_EACH.sub("", name)]), _numbers([asked, names])
+    claimed = _numbers([_EACH.sub("", name)])
+    given = _numbers([asked, names])
     # A sheet that covers one year may name it only in its title.
     titles = [place[0].description.en for part in parts if (place := resolve(part, tables or {}))]
     years = {int(year) for title in titles for year in re.findall(r"(?<!\d)(?:19|20)\d\d(?= ?年|\Z)", title)}

@@ -129,7 +129,8 @@ class Phrases:
         return f"({self.read_as(query)})"
 
     def _ranked(self, tree: exp.Select) -> Iterable[str]:
-        order, limit = tree.args.get("order"), tree.args.get("limit")
+        order = tree.args.get("order")
+        limit = tree.args.get("limit")
         if order is not None and (limit is not None or tree.args.get("group") is None):
             first: exp.Ordered = order.expressions[0]
             phrase = self.of(selected(first.this, tree))
@@ -197,7 +198,8 @@ class Phrases:
         if (order := window.args.get("order")) is None:
             return ""
         key = order.expressions[0]
-        rising, falling = (" by rising {}", "（{}の昇順）"), (" by falling {}", "（{}の降順）")
+        rising = (" by rising {}", "（{}の昇順）")
+        falling = (" by falling {}", "（{}の降順）")
         return (falling if key.args.get("desc") else rising)[self._is_japanese].format(self.of(key))
 
     def names_simply(self, output: exp.Expr) -> bool:
@@ -244,9 +246,11 @@ class Phrases:
     def _of_time(self, one: exp.Expr) -> str:
         match one:
             case exp.TimestampTrunc() | exp.DateTrunc():
-                unit, of = one.args["unit"], one.this
+                unit = one.args["unit"]
+                of = one.this
             case exp.Extract():
-                unit, of = one.this, one.expression
+                unit = one.this
+                of = one.expression
             case exp.DateDiff():
                 ends = self.of(one.expression), self.of(one.this)
                 return self._either("{2}s from {0} to {1}", "{0}から{1}までの期間（{2}）").format(
@@ -379,7 +383,8 @@ class Readings(Phrases):
         return checked_name(output, self._question) if self._question and is_computed else ""
 
     def _output(self, output: exp.Expr) -> str:
-        phrase, name = self.of(output), self._name(output)
+        phrase = self.of(output)
+        name = self._name(output)
         computed = sum(bool(self._name(other)) for other in (output.parent_select or output).expressions)
         is_needed = name and (self._has_steps or computed > 1) and phrase != f"“{name}”"
         return f"“{name}” = {phrase}" if is_needed else phrase
@@ -405,7 +410,8 @@ def _marked(one: exp.Expr) -> exp.Expr | None:
     """The condition of `CASE WHEN … THEN 1 ELSE 0 END`."""
     if not isinstance(one, exp.Case) or len(one.args["ifs"]) != 1 or one.this is not None:
         return None
-    then, other = one.args["ifs"][0].args["true"], one.args.get("default")
+    then = one.args["ifs"][0].args["true"]
+    other = one.args.get("default")
     numbers = [float(each.name) for each in (then, other) if isinstance(each, exp.Literal) and each.is_number]
     return one.args["ifs"][0].this if numbers == [1.0, 0.0] else None
 

@@ -64,7 +64,8 @@ def write(answer: Answer, result: TracedResult, tables: Sequence[Table], questio
 
 def _lines(answer: Answer, result: TracedResult, columns: Sequence[OutputColumn]) -> None:
     """Write a result as text parts: a heading without numerals, then a line for each row."""
-    single, is_charted = len(result.rows) == 1, len(columns) == 2 and not answer.rows
+    single = len(result.rows) == 1
+    is_charted = len(columns) == 2 and not answer.rows
     labels = next((at for at, column in enumerate(columns) if column.is_number), len(columns) - 1)
     if not single and len(columns) > 1:
         labels = max(labels, 1)
@@ -120,7 +121,8 @@ class OutputColumn:
     """One column of a result: its `title` in a table, its `heading` in a line, and how values are written."""
 
     def __init__(self, output: exp.Expr, tables: Sequence[Table], language: Language, named: str) -> None:
-        bare, by_name = origin(output), {table.name.lower(): table for table in tables}
+        bare = origin(output)
+        by_name = {table.name.lower(): table for table in tables}
         self._column = shown_column(bare, by_name)
         self._unit = unit_of(output, by_name)
         self._language: Language = language

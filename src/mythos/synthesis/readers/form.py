@@ -156,8 +156,9 @@ def sql_of(question: str, tables: Sequence[Table], texts: Texts, today: date) ->
         return None  # ambiguous: by time or by size
     candidates: dict[str, bool] = {}
     alone = len(tables) == 1
-    for pattern, plain in _PARAPHRASES if alone else ():
-        normalized = re.sub(pattern, plain, normalized)
+    if alone:
+        for pattern, plain in _PARAPHRASES:
+            normalized = re.sub(pattern, plain, normalized)
     for table in tables:
         names = _names(table, texts)
         if alone:
@@ -343,8 +344,9 @@ def _aliases(name: str, node: Table | Column, japanese: dict[str, list[str]]) ->
     if not node.description.ja:
         for key in (short, short.removesuffix("s")):
             yield from japanese.get(key, ())
-        for english in () if short.isascii() else (one for one in japanese if short in japanese[one]):
-            yield from (english, f"{english}s")
+        if not short.isascii():
+            for english in (one for one in japanese if short in japanese[one]):
+                yield from (english, f"{english}s")
 
 
 def _tokenize(question: str, names: dict[str, Token], today: date) -> list[Token] | None:
@@ -371,7 +373,8 @@ def _tokenize(question: str, names: dict[str, Token], today: date) -> list[Token
                 and last.start >= period.end
                 and re.search(r"から|[〜~]|\bfrom \Z", to[0] + question[:at])
             ):
-                period, end = replace(period, end=last.end), to.end() + len(last.text)
+                period = replace(period, end=last.end)
+                end = to.end() + len(last.text)
                 end += len("まで") * question.startswith("まで", end)
             elif re.search(r"\b(?:from|to|by) \Z", question[:at]):
                 return None  # one end of a longer period
@@ -492,7 +495,8 @@ def _looked_up(spec: _QuerySpec, table: Table) -> str | None:
     """Build a lookup: the price or age of a named row, or the row with the highest or lowest value."""
     if spec.measure is None or spec.made or spec.counted != "*":
         return None
-    number, adds = _number(spec.measure), adds_up(spec.measure) != "no"
+    number = _number(spec.measure)
+    adds = adds_up(spec.measure) != "no"
     labels = [column for column in table.columns if column.name in spec.values and _is_label(column)]
     named = labels or _names_key(spec, table)
     if named and not spec.rank and not spec.which and spec.group is None and not (adds and _dates(table)):
@@ -581,7 +585,9 @@ def _within(table: Table, period: Period) -> str:
 
 def _is_unambiguous(spec: _QuerySpec, table: Table) -> bool:
     """Whether the pieces can mean one thing only."""
-    made, measure, group = spec.made, spec.measure, spec.group
+    made = spec.made
+    measure = spec.measure
+    group = spec.group
     if (spec.which and group is None) or (spec.rank == "min" and isinstance(group, str)):
         return False
     if made and spec.rank and group is None:
@@ -600,7 +606,9 @@ def _is_unambiguous(spec: _QuerySpec, table: Table) -> bool:
 
 
 def _to_sql(spec: _QuerySpec, table: Table) -> str | None:
-    measure, group, made = spec.measure, spec.group, spec.made
+    measure = spec.measure
+    group = spec.group
+    made = spec.made
     if not _is_unambiguous(spec, table):
         return None
     if measure is None and made in {"sum", "avg"}:
@@ -609,11 +617,14 @@ def _to_sql(spec: _QuerySpec, table: Table) -> str | None:
             return None
         measure = numbers[0]
     if measure is None:
-        value, name = f"COUNT({spec.counted})", "count"
+        value = f"COUNT({spec.counted})"
+        name = "count"
     elif spec.rank and group is None:
-        value, name = f"{spec.rank.upper()}({_number(measure)})", "value"
+        value = f"{spec.rank.upper()}({_number(measure)})"
+        name = "value"
     else:
-        value, name = f"{made.upper() or 'SUM'}({_number(measure)})", "value"
+        value = f"{made.upper() or 'SUM'}({_number(measure)})"
+        name = "value"
     if isinstance(group, Column) and group.name in {key.column for key in table.foreign_keys}:
         return None  # the names of the groups are in another table
     key = _key(group, table)

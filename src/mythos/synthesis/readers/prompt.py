@@ -119,7 +119,8 @@ def read_reply(text: str) -> Reply:
     steps = [Step("answer", sql)] if isinstance(sql := fields.get("sql"), str) and sql.strip() else []
     for number, step in enumerate(_list(fields.get("steps")), 1):
         step_fields = cast("dict[str, Any]", step) if isinstance(step, dict) else {"sql": step}
-        name, sql = str(step_fields.get("name") or f"step{number}"), step_fields.get("sql")
+        name = str(step_fields.get("name") or f"step{number}")
+        sql = step_fields.get("sql")
         if not isinstance(sql, str) or not _NAME.fullmatch(name):
             raise DataError("a step needs a name of letters and its sql", found=name[:40], code="reply")
         steps.append(Step(name, sql, name in _list(fields.get("show"))))

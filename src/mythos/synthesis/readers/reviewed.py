@@ -66,7 +66,9 @@ class ConfirmedQuestionStore:
         texts: Texts,
         today: date,
     ) -> None:
-        self._file, self._texts, self._today = file, texts, today
+        self._file = file
+        self._texts = texts
+        self._today = today
         self._tables = {table.name.lower(): table for table in tables}
         self._listed = list(listed)
         self._own = [] if file is None else [_reviewed(line) for line in _lines(file)]
@@ -125,11 +127,13 @@ class ConfirmedQuestionStore:
 
     def _fitted(self, known: ConfirmedQuestion, question: str) -> tuple[Step, ...] | None:
         """The steps with this question's values for their parameters; none if it is another question."""
-        original, confirmed_on = _plain(known.question), known.on or self._today
+        original = _plain(known.question)
+        confirmed_on = known.on or self._today
         trees = [parse(step.sql) for step in known.steps]
         literals = [one for tree in trees for one in tree.find_all(exp.Literal)]
         slots: list[_Slot] = []
-        pattern, at = "", 0
+        pattern = ""
+        at = 0
         for slot in sorted(
             self._slots(original, trees, literals, confirmed_on), key=lambda slot: (slot.start, -slot.end)
         ):
@@ -195,7 +199,8 @@ class ConfirmedQuestionStore:
 
 def _bounds(period: Period) -> list[str | None]:
     """How a query may write a period: its first day, its last, the day after, or its calendar year."""
-    start, end = period.start, period.end
+    start = period.start
+    end = period.end
     is_year = (start, end) == (date(start.year, 1, 1), date(start.year + 1, 1, 1))
     return [str(start), str(end - timedelta(1)), str(end), str(start.year) if is_year else None]
 

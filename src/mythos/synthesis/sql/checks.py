@@ -60,7 +60,8 @@ class Checks:
     """Checks queries over one person's tables and cells."""
 
     def __init__(self, tables: Sequence[Table], cells: QuerySandbox) -> None:
-        self._tables, self._cells = {table.name.lower(): table for table in tables}, cells
+        self._tables = {table.name.lower(): table for table in tables}
+        self._cells = cells
         self._joins = Joins(self._tables, cells)
         self._pitfalls = Pitfalls(self._tables, cells, self.texts)
         self._texts: dict[Place, frozenset[str]] = {}
@@ -145,7 +146,8 @@ class Checks:
                 self._samples[place] = values[:_MAX_SAMPLE] + more
 
         if place not in self._samples:
-            name, self._samples[place] = quote(column.name), []
+            name = quote(column.name)
+            self._samples[place] = []
             sql = f"SELECT {name}, COUNT(*) OVER () FROM {quote(table.name)} WHERE {name} IS NOT NULL"
             with suppress(DataError):
                 rows = self._cells.run(f"{sql} GROUP BY 1 ORDER BY 1 LIMIT {_MAX_SAMPLE}").rows

@@ -135,7 +135,8 @@ def compute(tree: exp.Query, cells: QuerySandbox, *, limit: int = 1_000) -> Trac
 
 def tied(tree: exp.Query, cells: QuerySandbox) -> int:
     """How many rows a LIMIT cuts off that rank equal with the last one kept; at most `MAX_TIED`."""
-    order, limit = tree.args.get("order"), tree.args.get("limit")
+    order = tree.args.get("order")
+    limit = tree.args.get("limit")
     if not isinstance(tree, exp.Select) or order is None or limit is None or not limit.expression.is_int:
         return 0
     keys = [selected(key.this, tree).copy() for key in order.expressions]
@@ -179,7 +180,8 @@ class _HelperColumns:
     """Helper columns added to a query's own."""
 
     def __init__(self, tree: exp.Select, taken: Capture) -> None:
-        self._tree, self._own = tree, len(tree.expressions)
+        self._tree = tree
+        self._own = len(tree.expressions)
         self.made: list[exp.Expr] = []
         shown = [p.unalias() for p in tree.expressions]
         grouped = tree.args.get("group") is not None
@@ -236,7 +238,8 @@ class _HelperColumns:
                 return self._add(one)
 
     def _mean(self, of: exp.Expr, wrapped: _Wrap) -> Formula:
-        total, count = exp.Sum(this=of.copy()), exp.Count(this=of.copy())
+        total = exp.Sum(this=of.copy())
+        count = exp.Count(this=of.copy())
         return ("Div", self._add(wrapped(total)), self._add(wrapped(count)))
 
 

@@ -56,7 +56,8 @@ def check_constants(tree: exp.Query, context: str, quoted: str = "") -> None:
     Raises:
         DataError: with the code `check`.
     """
-    given, data = _numbers(context), _numbers(quoted)
+    given = _numbers(context)
+    data = _numbers(quoted)
     given |= {factor for n in given for factor in (n / 100, 1 + n / 100, 1 - n / 100)}  # "with 10 % tax"
     given |= _numbers("0 1 100")
     for select in tree.find_all(exp.Select):
@@ -79,7 +80,8 @@ def _numbers(text: str) -> set[Decimal]:
 
 
 def _is_allowed(constant: exp.Literal, select: exp.Select, given: set[Decimal], quoted: set[Decimal]) -> bool:
-    parent, text = constant.parent, re.sub(r"\{\{\w+\.\w+\}\}|\A\d{4}-\d\d-\d\d\Z", "", constant.name)
+    parent = constant.parent
+    text = re.sub(r"\{\{\w+\.\w+\}\}|\A\d{4}-\d\d-\d\d\Z", "", constant.name)
     is_option = isinstance(parent, _WITH_OPTIONS) and constant.arg_key != "this"
     is_option |= isinstance(parent, exp.RegexpReplace) and constant.arg_key == "expression"
     if (

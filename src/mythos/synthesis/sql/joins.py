@@ -31,7 +31,8 @@ class Joins:
     def __init__(
         self, tables: Tables, cells: QuerySandbox, origins: Mapping[Place, Place | None] | None = None
     ) -> None:
-        self._tables, self._cells = tables, cells
+        self._tables = tables
+        self._cells = cells
         self._origins = origins or {}
         self._keys: dict[Place, Place] = {
             (name, key.column.lower()): (key.table.lower(), key.references.lower())
@@ -71,14 +72,16 @@ class Joins:
     def losses(self, scope: Scope) -> Iterator[str]:
         """Report joins that drop rows with a misspelt or unknown key, even rows that were grouped first."""
         for equal in filter(is_join, scope.find_all(exp.EQ)):
-            join, sides = equal.find_ancestor(exp.Join), (equal.this, equal.expression)
+            join = equal.find_ancestor(exp.Join)
+            sides = (equal.this, equal.expression)
             for child, parent in (sides, sides[::-1]):
                 joined = {"LEFT": [parent], "RIGHT": [child], "FULL": sides}.get(
                     join.side if join else "", ()
                 )
                 if join is not None and any(side.table == join.alias_or_name for side in joined):
                     continue  # the outer join keeps the child's rows
-                one, other = self._place(origin(child)), self._place(parent)
+                one = self._place(origin(child))
+                other = self._place(parent)
                 if one and other and one[0] != other[0] and self._has_orphans(one, other, origin(child)):
                     yield Finding(
                         f"Some values of {'.'.join(one)} are not in {other[0]}: their rows are left out.",
@@ -91,7 +94,8 @@ class Joins:
 
     def _has_orphans(self, one: Place, other: Place, child: exp.Expr) -> bool:
         """Whether a column refers to a key, and the selected rows have values that the key lacks."""
-        alias, where = child.text("table"), (child.parent_select or child).args.get("where")
+        alias = child.text("table")
+        where = (child.parent_select or child).args.get("where")
         tests = (
             [] if where is None else where.this.flatten() if isinstance(where.this, exp.And) else [where.this]
         )
@@ -100,7 +104,8 @@ class Joins:
             for test in tests
             if {column.table for column in test.find_all(exp.Column)} == {alias}
         ]
-        cell, rows = child.sql("duckdb"), f"{quote(one[0])} AS {quote(alias)}"
+        cell = child.sql("duckdb")
+        rows = f"{quote(one[0])} AS {quote(alias)}"
         stray = (
             f"NOT EXISTS (SELECT 1 FROM {quote(other[0])} AS parent WHERE parent.{quote(other[1])} = {cell})"
         )
@@ -111,7 +116,8 @@ class Joins:
 
     def is_unique(self, places: Sequence[Place]) -> bool:
         """Whether no two rows of a table agree in these columns."""
-        table, columns = places[0][0], sorted({column for _, column in places})
+        table = places[0][0]
+        columns = sorted({column for _, column in places})
         if columns == sorted(name.lower() for name in self._tables[table].primary_key):
             return True
         filled = " AND ".join(f"{quote(column)} IS NOT NULL" for column in columns)
@@ -145,7 +151,8 @@ class Joins:
 
     def _points(self, one: Place, other: Place) -> bool:
         """Whether most cells of a column occur exactly once in another."""
-        (table, column), (parent, key) = map(quote, one), map(quote, other)
+        (table, column) = map(quote, one)
+        (parent, key) = map(quote, other)
         matched = f"count(*) FILTER (WHERE {column} IN (SELECT {key} FROM {parent}))"
         return self.is_unique([other]) and self._holds(
             f"SELECT 2 * {matched} >= count({column}) FROM {table}"

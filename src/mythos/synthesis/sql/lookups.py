@@ -43,7 +43,8 @@ def ambiguous_labels(cells: QuerySandbox, scope: Scope, source: Tables, question
     uses_figures = any(used.is_figure for node in scope.columns for used in inputs(node, tables))
     with suppress(DataError):
         for table, column, text in labels:
-            name, place = text.meta.get("placeholder", text.name), f"{table.name}.{column.name}"
+            name = text.meta.get("placeholder", text.name)
+            place = f"{table.name}.{column.name}"
             if _adds_namesakes(cells, select, text):
                 yield Finding(
                     f"'{name}' matches that name, and other cells of {place} that are counted with it.",
@@ -71,7 +72,8 @@ def _is_heading(cells: QuerySandbox, table: Table, column: Column, text: exp.Lit
 
 
 def _adds_namesakes(cells: QuerySandbox, select: exp.Select, text: exp.Literal) -> bool:
-    test, name = text.parent, text.name.strip("%")
+    test = text.parent
+    name = text.name.strip("%")
     if not isinstance(test, exp.Like | exp.ILike) or "%" in name or test.this in group_keys(select):
         return False
     if not any(total.parent_select is select for total in folds(select)):

@@ -159,18 +159,19 @@ def _values(table: Table, column: Column, texts: Texts, context: tuple[str, str,
     )
     values = list(texts(table, column))
     is_prose = len(values) > _MAX_CATEGORIES and any("。" in text for text in values)
-    for text in values if len(values) > 1 and not is_prose else ():  # a constant column selects nothing
-        named = any(
-            stands(way, question) and way not in names and way not in description
-            for way in column.spellings(text)
-        )
-        if named and text.lower() not in written:
-            place = f"{table.name}.{column.name}"
-            yield _unused(
-                text,
-                f"The question names {text!r}, a value of {place}, and the query does not use it.",
-                f"質問にある「{text}」（{place} の値）がクエリで使われていません。",
+    if len(values) > 1 and not is_prose:  # a constant column selects nothing
+        for text in values:
+            named = any(
+                stands(way, question) and way not in names and way not in description
+                for way in column.spellings(text)
             )
+            if named and text.lower() not in written:
+                place = f"{table.name}.{column.name}"
+                yield _unused(
+                    text,
+                    f"The question names {text!r}, a value of {place}, and the query does not use it.",
+                    f"質問にある「{text}」（{place} の値）がクエリで使われていません。",
+                )
 
 
 def _open_ranges(tree: exp.Query, question: str, tables: dict[str, Table]) -> Iterator[str]:
@@ -195,10 +196,11 @@ def _open_ranges(tree: exp.Query, question: str, tables: dict[str, Table]) -> It
 def hints(tree: exp.Query) -> Iterator[str]:
     """Tell a query's author about each rank or other window that an inner step computes and nothing uses."""
     used = {column.name.lower() for column in tree.find_all(exp.Column)}
-    for output in () if tree.is_star else tree.find_all(exp.Alias):
-        is_inner = isinstance(output.this, exp.Window) and output.find_ancestor(exp.CTE, exp.Subquery)
-        if is_inner and output.alias.lower() not in used:
-            yield f"{output.alias} is computed and never used: is a condition missing?"
+    if not tree.is_star:
+        for output in tree.find_all(exp.Alias):
+            is_inner = isinstance(output.this, exp.Window) and output.find_ancestor(exp.CTE, exp.Subquery)
+            if is_inner and output.alias.lower() not in used:
+                yield f"{output.alias} is computed and never used: is a condition missing?"
 
 
 def _occurs(word: str, names: str) -> bool:
@@ -232,7 +234,8 @@ def called(tables: Iterable[Table]) -> str:
 def names_one(question: str, table: Table, others: Sequence[Table]) -> bool:
     """Whether a question names a table by a word that is not one of the others'."""
     words = [w for w in _WORD.findall(fold(question).lower()) if len(w) > 2 or not w.isascii()]
-    own, theirs = called([table]), called(others)
+    own = called([table])
+    theirs = called(others)
     return any(_occurs(word, own) and not _occurs(word, theirs) for word in words)
 
 

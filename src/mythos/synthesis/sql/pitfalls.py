@@ -78,7 +78,9 @@ class Pitfalls:
     """Finds pitfalls in one SELECT of a qualified query. Each check yields one sentence per finding."""
 
     def __init__(self, tables: Tables, cells: QuerySandbox, texts: Texts) -> None:
-        self._tables, self._cells, self._texts = tables, cells, texts
+        self._tables = tables
+        self._cells = cells
+        self._texts = texts
         self._heads: dict[str, set[str]] = {}
 
     def of_counts(self, scope: Scope, source: Tables, grains: Sequence[str]) -> Iterator[str]:
@@ -115,10 +117,8 @@ class Pitfalls:
         asked = _COUNTED if isinstance(totals[0], exp.Count) else _AVERAGED
         for alias in grains:
             for column in source[alias].columns:
-                thing, cell = (
-                    _IDENTIFIER.fullmatch(spoken(column.name)),
-                    f"{quote(alias)}.{quote(column.name)}",
-                )
+                thing = _IDENTIFIER.fullmatch(spoken(column.name))
+                cell = f"{quote(alias)}.{quote(column.name)}"
                 named = thing and re.search(asked.format(re.escape(thing[1])), question.lower())
                 if named and self._holds(totals[0], f"COUNT({cell}) > COUNT(DISTINCT {cell})"):
                     yield Finding(
@@ -135,28 +135,35 @@ class Pitfalls:
         apart = {(one.table, one.name) for test in tests for one in test.find_all(exp.Column)}
         used = [(one.table, column_of(one, self._tables)) for one in scope.columns if one.table in source]
         numbers = {at: c.name for at, c in used if c and c.is_figure}
-        for alias, name in numbers.items() if ranks or scope.find(exp.AggFunc) else ():
-            table, total = source[alias], f"SUM({quote(name)}) FILTER"
-            marked = any(column.kind == "sums" for column in table.columns)  # `subtotals` looks at these
-            for column in () if marked else table.columns:
-                free = column.type == "text" and (alias, column.name.lower()) not in apart
-                for text in self._texts(table, column) if free and table.format != "parquet" else ():
-                    if text.lower() not in _WHOLE:
-                        continue
-                    whole = f"{quote(column.name)} = {literal(text)}"
-                    equal = f"ABS({total} (WHERE {whole}) / {total} (WHERE NOT {whole}) - 1) < 0.02"
-                    probe = f"SELECT COUNT(*) FROM {quote(table.name)} HAVING {equal}"
-                    if self._finds(probe):
-                        yield Finding(
-                            f"In {table.name}.{column.name}, '{text}' is the sum of the others.",
-                            f"{table.name}.{column.name} の「{text}」はほかの行の合計です。",
-                        )
+        if ranks or scope.find(exp.AggFunc):
+            for alias, name in numbers.items():
+                table = source[alias]
+                total = f"SUM({quote(name)}) FILTER"
+                marked = any(column.kind == "sums" for column in table.columns)  # `subtotals` looks at these
+                if not marked:
+                    for column in table.columns:
+                        free = column.type == "text" and (alias, column.name.lower()) not in apart
+                        if free and table.format != "parquet":
+                            for text in self._texts(table, column):
+                                if text.lower() not in _WHOLE:
+                                    continue
+                                whole = f"{quote(column.name)} = {literal(text)}"
+                                equal = (
+                                    f"ABS({total} (WHERE {whole}) / {total} (WHERE NOT {whole}) - 1) < 0.02"
+                                )
+                                probe = f"SELECT COUNT(*) FROM {quote(table.name)} HAVING {equal}"
+                                if self._finds(probe):
+                                    yield Finding(
+                                        f"In {table.name}.{column.name}, '{text}' is the sum of the others.",
+                                        f"{table.name}.{column.name} の「{text}」はほかの行の合計です。",
+                                    )
 
     def are_shares(self, total: exp.Sum, table: Table, named: exp.Column, column: Column) -> bool:
         """Whether a sum adds shares of one whole: of the table, or of one value of another column."""
         if column.unit != "%" and not _SHARE.search(spoken(column.name)):
             return False
-        name, whole = quote(column.name), f"SUM({quote(column.name)})"
+        name = quote(column.name)
+        whole = f"SUM({quote(column.name)})"
         is_whole = f"{whole} BETWEEN 99 AND 101 OR {whole} BETWEEN 0.99 AND 1.01"  # shares are rounded
         rows = f"SELECT COUNT(*) FROM {quote(table.name)} WHERE {name} IS NOT NULL"
         if self._finds(f"{rows} HAVING {is_whole}"):
@@ -176,7 +183,8 @@ class Pitfalls:
             return
         tests = [*filter(None, [select.args.get("where")]), *group_keys(select)]
         for alias, table in source.items():
-            key, heads = table.columns[0].name, self._first_line_only(table)
+            key = table.columns[0].name
+            heads = self._first_line_only(table)
             chosen = {c.name.lower() for test in tests for c in test.find_all(exp.Column) if c.table == alias}
             used = {c.name.lower() for c in scope.columns if c.table == alias}
             if heads & chosen and used - heads - {key.lower()}:
@@ -225,7 +233,8 @@ class Pitfalls:
             column = column_of(named, self._tables)
             if column is None or named.table not in source:
                 continue
-            table, cell = source[named.table].name, named.sql("duckdb")
+            table = source[named.table].name
+            cell = named.sql("duckdb")
             rows = f"SELECT 1 FROM {quote(table)} AS {quote(named.table)} WHERE "
             if column.is_text and all(_excludes(test, named) for test in own):
                 if self._finds(f"{rows}{cell} IS NULL"):

@@ -19,7 +19,8 @@ def rewrite(tree: exp.Query, cells: QuerySandbox) -> None:
     for column in list(filter(_is_used_as_number, tree.find_all(exp.Column))):
         place = source_of(column, tables)
         if place is not None and place[1].type == "code":
-            table, name = quote(place[0].name), quote(place[1].name)
+            table = quote(place[0].name)
+            name = quote(place[1].name)
             other = f"CAST(TRY_CAST({name} AS BIGINT) AS VARCHAR) IS DISTINCT FROM {name}"
             if not cells.run(f"SELECT 1 FROM {table} WHERE {other} LIMIT 1").rows:
                 column.replace(exp.cast(column, "BIGINT"))
@@ -83,7 +84,8 @@ def _complete_group(select: exp.Select, tables: Tables) -> None:
 
 def _is_used_as_number(column: exp.Column) -> bool:
     """Whether numeric order or value matters: as text, the highest of the ids 1 to 77 is 9."""
-    parent, select = column.parent, column.parent_select
+    parent = column.parent
+    select = column.parent_select
     if select is None or parent is None:
         return False
     if isinstance(parent, exp.Ordered):

@@ -147,7 +147,8 @@ class QuerySandbox:
 
     def _ask(self, message: dict[str, Any]) -> dict[str, Any]:
         process = self._running()
-        stdin, stdout = cast("IO[bytes]", process.stdin), cast("IO[bytes]", process.stdout)
+        stdin = cast("IO[bytes]", process.stdin)
+        stdout = cast("IO[bytes]", process.stdout)
         try:
             stdin.write(json.dumps(message).encode() + b"\n")
             stdin.flush()

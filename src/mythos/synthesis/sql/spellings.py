@@ -57,7 +57,8 @@ def corrected(
         missing = [text for text in texts if not _matches(table, column, text, cells)]
         if not missing:
             continue
-        values, listed = _frequent(table, column, cells), {text.name for text in texts}
+        values = _frequent(table, column, cells)
+        listed = {text.name for text in texts}
         others = {cell.lower(): cell for cell in values if cell not in listed}
         japanese = language_of(" ".join(values)) == "ja"
         all_missing = len(missing) == len(texts) and not _is_spare(texts[0], tables, cells)
@@ -66,7 +67,8 @@ def corrected(
             near = [others[cell] for cell in get_close_matches(text.name.lower(), others, cutoff=0.75)]
             is_meant = bool(near) or (_is_named(text, asked) and not _is_respelt(text, tables, cells, asked))
             if (all_missing or is_meant) and text.name not in _alternatives(text, tables, cells):
-                name, place = text.meta.get("placeholder", text.name), f"{table.name}.{column.name}"
+                name = text.meta.get("placeholder", text.name)
+                place = f"{table.name}.{column.name}"
                 why = ", whose cells are in Japanese." if japanese and name.isascii() else "."
                 why = _elsewhere(table, column, text, tables, cells) or why
                 doubt = UnmatchedFinding(
@@ -104,7 +106,8 @@ def _sibling_tests(text: exp.Literal, tables: Tables) -> list[tuple[Table, Colum
     either = text.parent or text
     while isinstance(either.parent, exp.Or | exp.Paren):
         either = either.parent
-    beside, union = [*text_filters(either, tables)], text.find_ancestor(exp.Union)
+    beside = [*text_filters(either, tables)]
+    union = text.find_ancestor(exp.Union)
     while union is not None and isinstance(union.parent, exp.Union):
         union = union.parent
     return beside + [test for test in (text_filters(union, tables) if union else ()) if test[2] == [text]]
@@ -131,7 +134,8 @@ def _elsewhere(table: Table, column: Column, text: exp.Literal, tables: Tables, 
 
 def _matches(table: Table, column: Column, text: exp.Literal, cells: QuerySandbox) -> bool:
     """Whether a literal or pattern matches a cell. The literal is changed to the cell's spelling."""
-    test, name = text.parent or text, quote(column.name)
+    test = text.parent or text
+    name = quote(column.name)
     operator = "LIKE" if isinstance(test, exp.Like | exp.ILike) else "="
     condition = f"lower({name}) {operator} lower({literal(fold(text.name))})"
     with suppress(DataError):

@@ -34,7 +34,8 @@ def mixed_subtotals(cells: QuerySandbox, scope: Scope, source: Tables) -> Iterat
                 mixes = _mixes(cells, select, {t.name.lower(): t for t in source.values()}, extra_columns)
                 loses = _loses(cells, select, column.name, extra_columns)
             except DataError:
-                mixes, loses = True, False
+                mixes = True
+                loses = False
             if loses:
                 yield Finding(
                     f"The test of {quote(column.name)} drops a row that its label selects, and its parts.",
@@ -96,9 +97,10 @@ def _rows(cells: QuerySandbox, extra_columns: Sequence[str], query: exp.Select, 
 def _without(select: exp.Select, drops: Callable[[exp.Expr], bool]) -> exp.Select:
     """Make a query of the rows that a SELECT would read without some of its conditions."""
     rows = ungrouped(select)
-    for test in list(rows.args["where"].find_all(exp.Predicate)) if rows.args.get("where") else ():
-        if test.parent_select is rows and drops(test):
-            (test.parent if isinstance(test.parent, exp.Not) else test).replace(exp.true())
+    if rows.args.get("where"):
+        for test in list(rows.args["where"].find_all(exp.Predicate)):
+            if test.parent_select is rows and drops(test):
+                (test.parent if isinstance(test.parent, exp.Not) else test).replace(exp.true())
     rows.set("expressions", [])
     return rows
 
@@ -139,7 +141,8 @@ def _mixes(cells: QuerySandbox, select: exp.Select, tables: Tables, extra_column
         return any(c.is_figure for side in sides for c in inputs(side, tables))
 
     # A sum may pass a threshold that none of its parts reaches.
-    chosen, offered = _without(select, lambda _: False), _without(select, by_amount)
+    chosen = _without(select, lambda _: False)
+    offered = _without(select, by_amount)
     ranks = select.args.get("limit") is not None
     totals = [total for total in folds(select) if total.parent_select is select]
     for total in totals:

@@ -29,7 +29,8 @@ _SPARE_MB: Final = 2_048
 
 def main() -> None:
     """Open the database, sandbox this process, and answer queries until standard input closes."""
-    path, megabytes = sys.argv[1], int(sys.argv[2])
+    path = sys.argv[1]
+    megabytes = int(sys.argv[2])
     try:
         database = _opened(path, megabytes)
     except (duckdb.Error, OSError) as error:

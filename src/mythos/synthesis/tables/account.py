@@ -57,7 +57,8 @@ def survey(path: Path, file: str, kind: Format) -> Iterator[UntypedTable | Entry
         columns = tuple(Column(str(column[0])) for column in described or ())
         yield UntypedTable(Table(path.stem, file, kind, columns), entries=(Entry(file, "rows"),))
         return
-    data, whole = bounded_bytes(path), Table(path.stem, file, kind, ())
+    data = bounded_bytes(path)
+    whole = Table(path.stem, file, kind, ())
     if kind == "xlsx":
         yield from _workbook(data, whole)
     elif kind == "document":
@@ -100,7 +101,8 @@ def _no_header(place: str) -> DataError:
 
 
 def _workbook(data: bytes, whole: Table) -> Iterator[UntypedTable | Entry | UnreadPart]:
-    book, cuts = workbook(data, whole.file), dict[str, Cut]()
+    book = workbook(data, whole.file)
+    cuts = dict[str, Cut]()
     yield from (Entry(whole.file, "left out", name, text="a chart or a macro") for name in book.others)
     yield from (
         Entry(whole.file, "hidden", name, text="the sheet: read all the same") for name in book.hidden
@@ -205,7 +207,8 @@ def _draft_table(table: Table, cut: Cut, block: Block) -> UntypedTable:
     )
     corner = "" if block.columns[0] in block.body.measures else block.names[0]
     units = [line.text for line in block.below if re.search("(?i)単位|thousands|millions", line.text)]
-    look, top = cut.sheet.look, block.header[-1].number
+    look = cut.sheet.look
+    top = block.header[-1].number
     blank = {line.number for line in cut.lines if not line.cells}
     if hidden := [row for row in look.hidden_rows if top < row <= block.last and row not in blank]:
         rows = write_rows(hidden) if len(hidden) <= _MAX_LISTED else f"{min(hidden)}-"

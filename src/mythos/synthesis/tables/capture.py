@@ -334,7 +334,9 @@ class _Builder:
     ) -> None:
         self._database = database
         self._table = table
-        self._root, self._zone, self._spool = view.catalog.root, view.catalog.time_zone, view.catalog.spool
+        self._root = view.catalog.root
+        self._zone = view.catalog.time_zone
+        self._spool = view.catalog.spool
         self._digest, self._fetched = read
         self._beside = layouts_beside(table, view.catalog.tables)
         self._tenants = {*view.catalog.tenants, *(person.tenant for person in view.catalog.people)}
@@ -344,7 +346,8 @@ class _Builder:
         self._bracketed: dict[str, str] = {}
         self._deciding: set[str | None] = set()
         self._skips_bad_cells = False
-        self.staged, self.caption = StagedTable("raw"), ""
+        self.staged = StagedTable("raw")
+        self.caption = ""
 
     def build(self, seen: Table, person: Person, has_visible_parents: str | None) -> list[UnreadPart]:
         """Create the table with the person's rows, and return what could not be read of them."""
@@ -635,7 +638,8 @@ class _Builder:
         except DataError as error:
             if self._skips_bad_cells:
                 return None
-            folded, place = fold(text), (column, text.strip(), f"{name} = {literal(text)}")
+            folded = fold(text)
+            place = (column, text.strip(), f"{name} = {literal(text)}")
             spared = column.is_figure and column.name not in self._deciding and len(self._left) < _MAX_UNREAD
             # In a formatted sheet, words among figures are marks or headings.
             is_word = self._table.is_laid_out and not re.search(r"\d", folded)
@@ -704,7 +708,8 @@ class _Builder:
 
     def _deduplicated(self) -> str:
         """The typed rows after the table's rule for rows that share a primary key."""
-        rule, keys = self._table.duplicates, ", ".join(map(quote, self._table.primary_key))
+        rule = self._table.duplicates
+        keys = ", ".join(map(quote, self._table.primary_key))
         if not keys:
             return "SELECT * FROM typed"
         if rule is None:

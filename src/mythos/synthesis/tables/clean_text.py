@@ -31,12 +31,14 @@ def clean_rows(data: bytes, encoding: str, delimiter: str) -> int:
     """
     if not encoding.startswith("utf-8") or b"\0" in data:
         return 0
-    mark, plain = delimiter.encode(), data.replace(b'"', b"")
+    mark = delimiter.encode()
+    plain = data.replace(b'"', b"")
     header = plain[: plain.find(b"\n")].rstrip(b"\r")
     is_repeated = plain.find(header[header.find(mark) :], len(header)) >= 0
     data = _mask_quoted_cells(data.removeprefix(codecs.BOM_UTF8), mark) if b'"' in data else data
     header = data[: data.find(b"\n")]
-    marks, breaks = header.count(mark), data.count(b"\n")
+    marks = header.count(mark)
+    breaks = data.count(b"\n")
     rows = breaks + (not data.endswith(b"\n"))
     if rows < MIN_ROWS or not marks or data.count(mark) != marks * rows:
         return 0
@@ -55,7 +57,8 @@ def _mask_quoted_cells(data: bytes, mark: bytes) -> bytes:
     lines = io.BytesIO(data)
     while chunk := lines.read(_CHUNK_BYTES) + lines.readline():
         parts = chunk.split(b'"')
-        inside, outside = b'"'.join([b"", *parts[1::2]]), b"\0".join(parts[::2])
+        inside = b'"'.join([b"", *parts[1::2]])
+        outside = b"\0".join(parts[::2])
         if len(parts) % 2 == 0 or b"\n" in inside or b"\r" in inside or b'" ' in inside:
             return b""
         # Each run of zero bytes must be a whole cell. It is longer than one where a cell has doubled quotes.

@@ -198,7 +198,9 @@ class _Cells:
     """The cells of a column that are not blank. `{0}` stands for a text, and `n` for its count."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection, rows: str, cell: str) -> None:
-        self._database, self._rows, self._cell = database, rows, cell
+        self._database = database
+        self._rows = rows
+        self._cell = cell
 
     @cached_property
     def _counts(self) -> str:
@@ -281,7 +283,8 @@ def _read(cells: _Cells, column: Column, clean: int) -> tuple[Column, list[Any]]
         if clean > len(bounds):  # else they are the labels of classes
             counts = {text: count for text, count in counts.items() if text not in bounds}
         column, values, wrong = _values(column, counts)
-        good, bad = clean + sum(counts.values()) - sum(wrong), sum(wrong)
+        good = clean + sum(counts.values()) - sum(wrong)
+        bad = sum(wrong)
         if not good or (bad > 0.1 * good and (len(wrong) > 1 or bad >= good)):
             return None
         if len(frequencies) < most:

@@ -107,7 +107,8 @@ def decimal_mark(text: str) -> Decimals | None:
     digits = _bare(text)
     if digits is None or not re.search("[.,]", digits):
         return None
-    points, commas = digits.count("."), digits.count(",")
+    points = digits.count(".")
+    commas = digits.count(",")
     if points and commas:
         return "." if digits.rfind(".") > digits.rfind(",") else ","
     mark: Decimals = "." if points else ","

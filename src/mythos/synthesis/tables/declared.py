@@ -104,7 +104,8 @@ class DeclaredTable:
     """
 
     def __init__(self, grid: Grid, table: Table) -> None:
-        self._grid, self._table = grid, table
+        self._grid = grid
+        self._table = table
         self._layout = layout = table.layout or Layout("")
         self.placed = placed = place(layout, grid)
         self._stored = [column for column in table.columns if not (column.of_file or column.is_of_sums)]
@@ -206,7 +207,8 @@ class DeclaredTable:
         figures = [sign * n for sign, cell in cells if (n := self._grid.figure(cell, column)) is not None]
         if total is None:
             return None
-        difference, sizes = total - sum(figures), [total, *figures]
+        difference = total - sum(figures)
+        sizes = [total, *figures]
         slack = sum(map(abs, sizes)) * Decimal("1e-12")  # a workbook stores binary fractions
         if self._layout.rounded:
             place_value = Decimal(1).scaleb(min(0, *(int(n.as_tuple().exponent) for n in sizes)))
@@ -238,7 +240,8 @@ class DeclaredTable:
 
     def rows(self) -> Iterator[tuple[int, list[str | None]]]:
         """Read each row with its number: a text for each column that the sheet holds."""
-        filled_down, before = columns(self._layout.fill_down), dict[int, str]()
+        filled_down = columns(self._layout.fill_down)
+        before = dict[int, str]()
         for row in self.numbers:
             labels: dict[int, str] = {}
             is_new_group = False
@@ -289,7 +292,8 @@ class DeclaredTable:
     @property
     def ignored_lines(self) -> list[Line]:
         """The ignored cells among its rows and below them, in its own columns."""
-        left, right = min(a.left for a in self.placed.range), max(a.right for a in self.placed.range)
+        left = min(a.left for a in self.placed.range)
+        right = max(a.right for a in self.placed.range)
         rows = {row for row, at in self.ignored - self.used if left <= at <= right} - set(self.numbers)
         first = self.numbers[0] if self.numbers else 0
         return [self._grid.lines[row].within(left, right + 1) for row in sorted(rows) if row > first]
@@ -319,13 +323,17 @@ class DeclaredTable:
 
     def _unmarked(self) -> Iterator[int]:
         checked = self._checked[:3]
-        count, sums = 0, [Decimal(0)] * len(checked)
-        for row in self.numbers if checked else ():
-            figures = [self._grid.figure(self._cell(row, c), c) or Decimal(0) for c in checked]
-            labels = ("".join(self._grid.label((row, at)).lower().split()) for at in self._labels)
-            is_sum = count > 1 and figures == sums and sum(len(f"{abs(n):.0f}") for n in sums if n) > 2
-            if row in self.placed.totals or is_sum or any(re.fullmatch(TOTAL, label) for label in labels):
-                yield from [row] * (row not in self.placed.totals)
-                count, sums = 0, [Decimal(0)] * len(checked)
-            else:
-                count, sums = count + 1, [a + b for a, b in zip(sums, figures, strict=True)]
+        count = 0
+        sums = [Decimal(0)] * len(checked)
+        if checked:
+            for row in self.numbers:
+                figures = [self._grid.figure(self._cell(row, c), c) or Decimal(0) for c in checked]
+                labels = ("".join(self._grid.label((row, at)).lower().split()) for at in self._labels)
+                is_sum = count > 1 and figures == sums and sum(len(f"{abs(n):.0f}") for n in sums if n) > 2
+                if row in self.placed.totals or is_sum or any(re.fullmatch(TOTAL, label) for label in labels):
+                    yield from [row] * (row not in self.placed.totals)
+                    count = 0
+                    sums = [Decimal(0)] * len(checked)
+                else:
+                    count = count + 1
+                    sums = [a + b for a, b in zip(sums, figures, strict=True)]

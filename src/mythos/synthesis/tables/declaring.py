@@ -164,8 +164,10 @@ def _typed(root: Path, table: Table, given: Json, tables: Sequence[Table], grid:
         stage(database, "raw", root, table, beside=layouts_beside(table, tables))
         judged = judge(database, "raw", table)
         judged = one_mark(database, "raw", judged)[0] if table.format == "csv" else judged
-    declared, labels = DeclaredTable(grid, table), columns((table.layout or Layout("")).labels)
-    signs, made = dict[str, frozenset[str]](), list[Column]()
+    declared = DeclaredTable(grid, table)
+    labels = columns((table.layout or Layout("")).labels)
+    signs = dict[str, frozenset[str]]()
+    made = list[Column]()
     for column, own in zip(table.columns, judged, strict=True):
         places = columns(column.from_)
         cells = [cell for cell in declared.body if cell[1] in places]

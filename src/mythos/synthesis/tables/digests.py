@@ -23,8 +23,10 @@ from mythos.units import Digest
 _SETTLED_NS: Final = 2_000_000_000
 MAX_KEPT: Final = 24
 """The most captures, and the most indexes, in one cache folder. The least recently used are evicted."""
-WORDS, UNREAD = ".words.json", ".unread.json"
-"""The suffixes of a capture's side files: its distinct cell values, and what could not be read."""
+WORDS = ".words.json"
+"""The suffix of the file with a capture's distinct cell values."""
+UNREAD = ".unread.json"
+"""The suffix of the file that lists what a capture could not read."""
 KEPT_SECONDS: Final = 30 * 86_400
 """An unused capture is deleted after this time, so that rows deleted at the source do not linger."""
 

@@ -134,15 +134,21 @@ def doubted(table: Table, *doubts: Doubt) -> Table:
 def with_released_doubts(table: Table) -> Table:
     """Convert the sentences that release 0.3 wrote into `doubt` to `doubts`. The owner's own text stays."""
     doubts: list[Doubt] = []
-    en, ja = table.doubt.en, table.doubt.ja
-    for name, kind in KINDS.items() if en or ja else ():
-        text = ".+?" if name in {"unit", "format"} else r"[A-Z\d, ]+"
-        english, japanese = _pattern(kind.en, text) + r"(?= [A-Z“]|\s*\Z)", _pattern(kind.ja, text)
-        for found in list(re.finditer(english, en)) or re.finditer(japanese, ja):
-            fields = found.groupdict()
-            doubt = Doubt(name, f"{fields['row']}-" if "row" in fields else "", text=fields.get("text", ""))
-            doubts.append(replace(doubt, columns=_released_columns(table, name, fields.get("column"))))
-        en, ja = re.sub(english, "", en), re.sub(japanese, "", ja)
+    en = table.doubt.en
+    ja = table.doubt.ja
+    if en or ja:
+        for name, kind in KINDS.items():
+            text = ".+?" if name in {"unit", "format"} else r"[A-Z\d, ]+"
+            english = _pattern(kind.en, text) + r"(?= [A-Z“]|\s*\Z)"
+            japanese = _pattern(kind.ja, text)
+            for found in list(re.finditer(english, en)) or re.finditer(japanese, ja):
+                fields = found.groupdict()
+                doubt = Doubt(
+                    name, f"{fields['row']}-" if "row" in fields else "", text=fields.get("text", "")
+                )
+                doubts.append(replace(doubt, columns=_released_columns(table, name, fields.get("column"))))
+            en = re.sub(english, "", en)
+            ja = re.sub(japanese, "", ja)
     return replace(doubted(table, *doubts), doubt=Words(ja.strip(), en.strip())) if doubts else table
 
 

@@ -107,10 +107,13 @@ def observe(look: SheetFormatting, text: bytes, styles: Styles) -> None:
         look.hidden_rows.extend(map(int, _HIDDEN_ROW.findall(text)))
         look.hidden_columns.extend((int(a) - 1, int(b)) for a, b in _HIDDEN_COLUMNS.findall(text))
     signs, indents = styles
-    for cell, style in _LABEL.findall(text) if indents else ():
-        if style in indents:
-            look.indents[cell.decode()] = indents[style]
-    for column, row, style in _FIGURE.findall(text) if signs else ():
-        runs, sign = look.signs.setdefault(column.decode(), []), signs.get(style or b"0", "")
-        first = min(runs.pop()[0], int(row)) if runs and runs[-1][2] == sign else int(row)
-        runs.append((first, int(row), sign))
+    if indents:
+        for cell, style in _LABEL.findall(text):
+            if style in indents:
+                look.indents[cell.decode()] = indents[style]
+    if signs:
+        for column, row, style in _FIGURE.findall(text):
+            runs = look.signs.setdefault(column.decode(), [])
+            sign = signs.get(style or b"0", "")
+            first = min(runs.pop()[0], int(row)) if runs and runs[-1][2] == sign else int(row)
+            runs.append((first, int(row), sign))

@@ -46,7 +46,8 @@ class Grid:
         self.sheet = sheet
         self.lines: dict[int, Line] = {}
         self.stored: dict[int, Sequence[Any]] = {}
-        merges, room = sheet.merges(), MAX_CELLS
+        merges = sheet.merges()
+        room = MAX_CELLS
         for number, row in enumerate(sheet.rows(), 1):
             self.stored[number] = row
             if (line := line_of(number, row, merges, sheet.look)).cells:
@@ -153,7 +154,8 @@ def shown(grid: Grid, rows: Sequence[range] = (), *, whole: bool = False) -> lis
         texts.append(text if whole or len(text) < _MAX_SHOWN // 5 else f"{text[: _MAX_SHOWN // 5]}…")
     if whole or sum(map(len, texts)) <= _MAX_SHOWN:
         return texts
-    first, last = _fitting(texts, 3 * _MAX_SHOWN // 4), _fitting(texts[::-1], _MAX_SHOWN // 4)
+    first = _fitting(texts, 3 * _MAX_SHOWN // 4)
+    last = _fitting(texts[::-1], _MAX_SHOWN // 4)
     hidden = write_rows(range(wanted[first].number, wanted[-last - 1].number + 1))
     return [
         *texts[:first],
@@ -171,7 +173,8 @@ def _fitting(texts: Sequence[str], room: int) -> int:
 
 def _shown_cells(grid: Grid, line: Line) -> Iterator[str]:
     for at in line.cells:
-        cell, text = (line.number, at), grid.text((line.number, at))
+        cell = (line.number, at)
+        text = grid.text((line.number, at))
         if isinstance(stored := grid.stored[line.number][at], int | float):
             signs = [sign for *_, sign in grid.sheet.look.runs(at, line.number - 1, line.number)]
             text = f"{stored * 100:.10g}%" if HUNDREDTHS in signs else f"{stored:.12g}"

@@ -156,7 +156,8 @@ def draft(folder: Path, *, today: date, cache: Path | None = None) -> Catalog:
             used(working)
         with suppress(FileNotFoundError):
             cached = strict_json.loads(kept.read_bytes())
-            tables, unread = parse_catalog(cached["catalog"], folder, today=today).tables, cached["unread"]
+            tables = parse_catalog(cached["catalog"], folder, today=today).tables
+            unread = cached["unread"]
             return Catalog(
                 folder, today, tables, documents, everybody_sees_all=True,
                 unread=(*refused, *(UnreadPart(**entry) for entry in unread)),
@@ -192,7 +193,9 @@ def format_of(file: str) -> Format | None:
 
 def _files(folder: Path) -> tuple[list[Path], list[UnreadPart]]:
     """List the files in and below a folder, and those that no catalogue could name."""
-    files, refused, root = list[Path](), list[UnreadPart](), folder.resolve()
+    files = list[Path]()
+    refused = list[UnreadPart]()
+    root = folder.resolve()
 
     def refuse(path: Path, why: str) -> None:
         name = os.fsencode(path.relative_to(folder)).decode(errors="backslashreplace")
@@ -304,10 +307,11 @@ def _surveyed(folder: Path, file: str, spool: Spool) -> _Findings:
         return _unread_file(file, error)
 
     untyped = tuple(part for part in parts if isinstance(part, UntypedTable))
-    for each in untyped[:MAX_TABLES] if format_of(file) != "parquet" else ():
-        with suppress(Exception):  # read while the file is cached; `stage` reports any error
-            if clean_relation(data := bounded_bytes(path), each.table, path) is None:
-                spool.read(data, each.table, file)
+    if format_of(file) != "parquet":
+        for each in untyped[:MAX_TABLES]:
+            with suppress(Exception):  # read while the file is cached; `stage` reports any error
+                if clean_relation(data := bounded_bytes(path), each.table, path) is None:
+                    spool.read(data, each.table, file)
 
     unread = tuple(part for part in parts if isinstance(part, UnreadPart))
     return _Findings(untyped, unread=unread, account=tuple(part for part in parts if isinstance(part, Entry)))
@@ -390,7 +394,8 @@ def _judged(
     spool: Spool,
 ) -> tuple[list[Table], list[Entry]]:
     """Infer a table's types and units, and list the total rows that were taken out of it."""
-    table, rows = found.table, staged.name
+    table = found.table
+    rows = staged.name
     if staged.ragged:
         raise next(iter(staged.ragged.values()))
     columns = judge(database, rows, table)
@@ -480,7 +485,8 @@ def _two_readings(folder: Path, table: Table, cells: Mapping[str, str]) -> Itera
     japanese = any(re.search("[ぁ-ヿ一-鿿]", column.name) for column in table.columns)
     if cells and not japanese and delimiter_of(data, encoding_of(data, table.encoding, path.name)) == ";":
         for name, text in cells.items():
-            whole, both = re.sub("[.,]", "", text), re.sub(",", ".", text)
+            whole = re.sub("[.,]", "", text)
+            both = re.sub(",", ".", text)
             error = DataError(
                 f"{table.file}: column {name}: {text} could be {whole} or {both}",
                 advice="Write a catalog.yaml, and say at the column: decimal: '.' or ','.",
@@ -509,7 +515,8 @@ def _joined(folder: Path, tables: Sequence[UntypedTable]) -> Iterator[UntypedTab
             (pattern, table.sheet, table.header_row, table.block, names, title, apart, found.signs), []
         ).append(found)
     for (pattern, *_), alike in forms.items():
-        files, first = {found.table.file for found in alike}, alike[0].table
+        files = {found.table.file for found in alike}
+        first = alike[0].table
         digits = re.sub(r"\d", "[0-9]", glob.escape(first.file))  # `*.csv` would match `areas.csv` too
         matched = (
             p
@@ -533,7 +540,8 @@ def _named(tables: Sequence[UntypedTable]) -> Iterator[UntypedTable]:
     def plain(text: str) -> str:
         return re.sub(r"\W+", "_", fold(text)).strip("_").lower() or "data"
 
-    counts, taken = Counter(plain(found.table.name) for found in tables), set[str]()
+    counts = Counter(plain(found.table.name) for found in tables)
+    taken = set[str]()
     for found in tables:
         name = plain(found.table.name)
         if counts[name] > 1:

@@ -92,14 +92,16 @@ def _by_year(first_row: FirstRow, table: Table, rows: str) -> tuple[str, ...]:
     """
     years = [at for at, column in enumerate(table.columns) if column.kind == "year"]
     kinds = [at for at, column in enumerate(table.columns) if column.type == "text"]
-    for at in kinds if len(years) == 1 else ():
-        kind, year = quote(str(at)), quote(str(years[0]))
-        count, pairs, categories, year_count = first_row(
-            f"SELECT count(*), count(DISTINCT ({kind}, {year})), count(DISTINCT {kind}), "
-            f"count(DISTINCT {year}) FROM {rows}",
-        )
-        if count == pairs == categories * year_count and min(categories, year_count) > 1:
-            return table.columns[at].name, table.columns[years[0]].name
+    if len(years) == 1:
+        for at in kinds:
+            kind = quote(str(at))
+            year = quote(str(years[0]))
+            count, pairs, categories, year_count = first_row(
+                f"SELECT count(*), count(DISTINCT ({kind}, {year})), count(DISTINCT {kind}), "
+                f"count(DISTINCT {year}) FROM {rows}",
+            )
+            if count == pairs == categories * year_count and min(categories, year_count) > 1:
+                return table.columns[at].name, table.columns[years[0]].name
     return ()
 
 
@@ -138,7 +140,8 @@ def _owner(
 
 def _refers(name: str, key: _Key) -> bool:
     """Whether a column is named as another table or its key, perhaps after a role: `home_store_id`."""
-    plain, other = _plain(name), _plain(key.column)
+    plain = _plain(name)
+    other = _plain(key.column)
     if _KEY.sub("", plain) == "":  # `id` is each table's own
         return False
     with_role = _KEY.sub("", other) != "" and fold(name).lower().endswith(f"_{fold(key.column).lower()}")

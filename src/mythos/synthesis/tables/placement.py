@@ -85,10 +85,12 @@ class _Moves:
     """How far each row of a layout has moved."""
 
     def __init__(self, layout: Layout, grid: Grid) -> None:
-        self._range, self._end = areas(layout.range), grid.height + 1
+        self._range = areas(layout.range)
+        self._end = grid.height + 1
         if not self._range:
             raise DataError("its range is empty")
-        self._rows, self._shifts = [0], [0]
+        self._rows = [0]
+        self._shifts = [0]
         anchors = sorted((area, text) for cells, text in layout.anchors.items() for area in areas(cells))
         for row, own in groupby(anchors, lambda anchor: anchor[0].top):
             self._find(row, list(own), grid)
@@ -103,7 +105,8 @@ class _Moves:
 
     def _find(self, row: int, anchors: list[tuple[Area, str]], grid: Grid) -> None:
         """Find a row's anchors where they are expected, else in the nearest row below, else above."""
-        expected, previous = row + self._shifts[-1], self._rows[-1] + self._shifts[-1]
+        expected = row + self._shifts[-1]
+        previous = self._rows[-1] + self._shifts[-1]
         for candidate in chain(range(expected, self._end), range(min(expected, self._end) - 1, previous, -1)):
             if all(fold(_anchor_text(grid, area, candidate)) == fold(text) for area, text in anchors):
                 self._rows.append(row)
@@ -114,15 +117,14 @@ class _Moves:
 
     def rows(self, rows: range, *, exact: bool = True) -> range:
         """Return the current numbers of some rows. Rows beyond the end of the sheet are cut off."""
-        first, last = (
-            self._row(rows[0], is_end=False, exact=exact),
-            self._row(rows[-1], is_end=True, exact=exact),
-        )
+        first = self._row(rows[0], is_end=False, exact=exact)
+        last = self._row(rows[-1], is_end=True, exact=exact)
         return range(first, min(last, max(first, self._end)) + 1)
 
     def _row(self, row: int, *, is_end: bool, exact: bool) -> int:
         at = bisect(self._rows, row) - 1
-        above, shift = self._rows[at], self._shifts[at]
+        above = self._rows[at]
+        shift = self._shifts[at]
         if row == above or at + 1 == len(self._rows) or self._shifts[at + 1] == shift:
             return row + shift
         below = self._rows[at + 1]
@@ -146,7 +148,8 @@ def _anchor_text(grid: Grid, area: Area, row: int) -> str:
 def with_anchors(layout: Layout, grid: Grid) -> Layout:
     """Record the text of the cells around a table, so that it can be found after rows are added."""
     placed = place(replace(layout, anchors={}, grows=False), grid)
-    left, right = min(area.left for area in placed.range), max(area.right for area in placed.range)
+    left = min(area.left for area in placed.range)
+    right = max(area.right for area in placed.range)
     labels = columns(layout.labels) or [left]
     rows = sorted({row for row, _ in grid.cells(placed.range)})
     anchors = {row: Area(row, row, min(labels), max(labels)) for row in placed.totals}

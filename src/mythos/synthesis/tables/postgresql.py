@@ -302,7 +302,8 @@ def _translating_errors(service: str, what: str) -> Generator[None]:
         yield
     except (psycopg.Error, UnicodeError) as error:
         # Quote the server's message only if it cannot contain a cell, which may be another tenant's.
-        state, detail = getattr(error, "sqlstate", None) or "", str(error).strip().partition("\n")[0][:200]
+        state = getattr(error, "sqlstate", None) or ""
+        detail = str(error).strip().partition("\n")[0][:200]
         if isinstance(error, psycopg.errors.QueryCanceled):
             advice = f"It took over {STATEMENT_SECONDS} s: name a smaller view, or export it to Parquet."
         elif isinstance(error, psycopg.OperationalError):
@@ -310,7 +311,8 @@ def _translating_errors(service: str, what: str) -> Generator[None]:
         elif state[:2] in {"42", "3F"}:
             advice = "Correct `file` and `columns` in the catalogue, or grant SELECT on it to the role."
         else:
-            detail, advice = f"SQLSTATE {state}", "Read the table with psql as the same role."
+            detail = f"SQLSTATE {state}"
+            advice = "Read the table with psql as the same role."
         raise DataError(f"{what} cannot be read", found=detail, advice=advice) from error
 
 

@@ -64,7 +64,8 @@ def propose(root: Path, tables: Sequence[Table]) -> list[Table]:
     """Declare the drafted tables of one sheet. The list is empty if their layouts would read other cells."""
     tables = [table for table in tables if not table.totals]
     with suppress(Exception):  # whatever goes wrong here, the tables stay as the rules drafted them
-        data, sheet = bounded_bytes(root / tables[0].file), sheet_name(root, tables[0])
+        data = bounded_bytes(root / tables[0].file)
+        sheet = sheet_name(root, tables[0])
         found = [_found(data, table) for table in tables]
         if found[0][0].lines[-1].number > _MAX_ROWS:
             return []
@@ -202,7 +203,8 @@ def _cells_of(line: Line) -> list[Cell]:
 def _range(cut: Cut, block: Block) -> Iterator[Area]:
     """Cover the rows of a block, around the lines that it skips."""
     own = {line.number for line in block.body.lines}
-    left, right = block.columns[0], block.columns[-1]
+    left = block.columns[0]
+    right = block.columns[-1]
     lines = [
         line
         for line in cut.lines
@@ -228,9 +230,11 @@ def _groups(cut: Cut, block: Block) -> Iterator[dict[str, str]]:
             members[cells] = [n for n in range(row + 1, end) if n in rows and rows[n][len(block.columns)]]
         yield {cells: f"{own[0]}-{own[-1]}" if own else "" for cells, own in members.items()}
     if any(block.wholes.values()):
-        parents, members = outlines.parents(block.body.lines, block.body.measures), {}
+        parents = outlines.parents(block.body.lines, block.body.measures)
+        members = {}
         for row, path in block.wholes.items():
-            chain, child = list[str](), row
+            chain = list[str]()
+            child = row
             while path and child in parents and len(chain) <= path.count(outlines.PATH):
                 chain.insert(0, address((parents[child].number, parents[child].first)))
                 child = parents[child].number
@@ -243,29 +247,31 @@ def _with_parts(table: Table, layout: Layout, grid: Grid, totals: Mapping[int, s
     """Declare the totals: with their parts where the figures agree, and else with `?`."""
     figures = [column for column in table.columns if column.is_figure and column.from_]
     best = replace(layout, totals=dict.fromkeys(map(str, totals), ALL))
-    for rounded in (False, True) if totals else ():
-        declared = DeclaredTable(grid, replace(table, layout=replace(layout, rounded=rounded)))
-        proven: dict[str, str] = {}
-        adds: list[Column] = list(figures)
-        for row in totals:
-            for parts in _candidates(row, totals, areas(layout.range)):
-                differences: list[tuple[Column, Decimal | None]] = [
-                    (c, declared.difference(row, [(1, rows) for rows in parts], c)) for c in adds
-                ]
-                agreeing = [column for column, difference in differences if difference == 0]
-                if agreeing and 2 * len(agreeing) >= (len(adds) if proven else 1):
-                    proven[str(row)] = write_rows(part for rows in parts for part in rows)
-                    adds = [column for column, difference in differences if not difference]
-                    break
-        if len(proven) > sum(parts != ALL for parts in best.totals.values()):
-            listed = " ".join(column.from_ for column in adds)
-            best = replace(layout, totals={**best.totals, **proven}, adds=listed, rounded=rounded)
+    if totals:
+        for rounded in (False, True):
+            declared = DeclaredTable(grid, replace(table, layout=replace(layout, rounded=rounded)))
+            proven: dict[str, str] = {}
+            adds: list[Column] = list(figures)
+            for row in totals:
+                for parts in _candidates(row, totals, areas(layout.range)):
+                    differences: list[tuple[Column, Decimal | None]] = [
+                        (c, declared.difference(row, [(1, rows) for rows in parts], c)) for c in adds
+                    ]
+                    agreeing = [column for column, difference in differences if difference == 0]
+                    if agreeing and 2 * len(agreeing) >= (len(adds) if proven else 1):
+                        proven[str(row)] = write_rows(part for rows in parts for part in rows)
+                        adds = [column for column, difference in differences if not difference]
+                        break
+            if len(proven) > sum(parts != ALL for parts in best.totals.values()):
+                listed = " ".join(column.from_ for column in adds)
+                best = replace(layout, totals={**best.totals, **proven}, adds=listed, rounded=rounded)
     return replace(table, layout=best)
 
 
 def _candidates(row: int, totals: Mapping[int, str], within: Sequence[Area]) -> Iterator[list[range]]:
     """List the plain rows that a total may add: those that the rules found, those above, and those below."""
-    top, end = within[0].top, within[-1].bottom + 1
+    top = within[0].top
+    end = within[-1].bottom + 1
     above = max((other + 1 for other in totals if other < row), default=top)
     below = min((other for other in totals if other > row), default=end)
     spans = [range(above, row), range(top, row), range(row + 1, below), range(top, end)]

@@ -108,8 +108,10 @@ class RowsBelowHeader:
         if header is None:
             raise _no_header(self._table, self._file)
         number, places = header
-        names, width = head[number], len(head[number])
-        rows, line = chain(head[number + 1 :], self._rows), number + 2
+        names = head[number]
+        width = len(head[number])
+        rows = chain(head[number + 1 :], self._rows)
+        line = number + 2
         while batch := list(islice(rows, BATCH)):
             numbers: Sequence[int] = range(line, line + len(batch))
             line += len(batch)
@@ -263,9 +265,10 @@ def block_rows(data: bytes, table: Table, file: str) -> tuple[Batches, list[str]
     """
     each, block = find_block(data, table, file)
     width = max(line.length for line in block.header)
-    for line in block.body.lines if each.sheet.delimited else ():
-        if line.wide and (max(line.cells) >= width or line.length < min(width, block.columns[-1] + 1)):
-            raise _ragged(file, line.number, line.length, width)
+    if each.sheet.delimited:
+        for line in block.body.lines:
+            if line.wide and (max(line.cells) >= width or line.length < min(width, block.columns[-1] + 1)):
+                raise _ragged(file, line.number, line.length, width)
     places = [list(map(fold, block.names)).index(fold(column.name)) for column in table.columns]
     rows = block.rows(each.sheet, each.lines)
     batches = (
@@ -558,7 +561,8 @@ def _name(cell: object) -> str:
 
 def _grouped(groups: Sequence[str], names: Sequence[str], under: set[str]) -> list[str]:
     """Prefix the names in `under` with their groups. A unit below a heading is appended in brackets."""
-    made, group = list[str](), ""
+    made = list[str]()
+    group = ""
     for above, name in zip([*groups, *[""] * len(names)], names, strict=False):
         group = above or group
         if above and re.fullmatch("[-ymdYMD/.年月日 ]+", name):

@@ -158,7 +158,9 @@ def _load_clean(
 def _read_declared(data: bytes, table: Table, file: str, beside: Sequence[Table]) -> _Read:
     grid = grid_of(data, file, table.format, table.sheet, table.encoding)
     declared = read_declared(grid, table, beside, file)
-    rows, after, sums = dict(declared.rows()), declared.ignored_lines, declared.sums()
+    rows = dict(declared.rows())
+    after = declared.ignored_lines
+    sums = declared.sums()
     batches = [_batch([*rows], [*zip(*rows.values(), strict=True)])] if rows else []
     # Totals stay among the rows if a column marks them.
     is_marked = any(column.kind == "sums" for column in table.columns)
@@ -410,7 +412,8 @@ def _insert_from(
 
 def _totals(database: duckdb.DuckDBPyConnection, name: str, width: int, since: int) -> dict[int, str]:
     """Find the totals among the rows from `since` on: each one's number in its file, and its label."""
-    marks, joined = r"\s　:：*＊※■●【】", f"concat_ws('|', {', '.join(quote(str(i)) for i in range(width))})"
+    marks = r"\s　:：*＊※■●【】"
+    joined = f"concat_ws('|', {', '.join(quote(str(i)) for i in range(width))})"
     first = f"regexp_replace(regexp_extract({joined}, '[^|{marks}][^|]*'), '[{marks}]', '', 'g')"
     labelled = database.execute(
         f"SELECT * FROM {name} WHERE regexp_full_match(lower({first}), '{TOTAL}') AND rid > {since}"

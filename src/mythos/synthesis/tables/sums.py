@@ -114,10 +114,9 @@ def sums_among(rows: Sequence[Row], *, by_label: bool) -> dict[int, str]:
         left = stack
     if not several:  # equal neighbours prove nothing by themselves
         found.clear()
-    for row, parts in (
-        list(_distant_sums(rows, found, keys[0])) if keys and len(rows) <= _MAX_DISTANT_ROWS else ()
-    ):
-        mark(row, parts)
+    if keys and len(rows) <= _MAX_DISTANT_ROWS:
+        for row, parts in list(_distant_sums(rows, found, keys[0])):
+            mark(row, parts)
     called = [row.number for row in rows if (by_label or found) and row.is_called_total]
     called = called if len(called) < len(rows) else []
     called += [row.number for row in rows if by_label and any(map(_RECENT_TOTAL.fullmatch, row.labels[:1]))]
@@ -126,7 +125,8 @@ def sums_among(rows: Sequence[Row], *, by_label: bool) -> dict[int, str]:
 
 def named_sums(rows: Sequence[Row], sums: Mapping[int, str]) -> list[tuple[int, int, str]]:
     """List the first and the last part of each sum that has a name of its own, such as a city's."""
-    by_number, named = {row.number: row for row in rows}, list[tuple[int, int, str]]()
+    by_number = {row.number: row for row in rows}
+    named = list[tuple[int, int, str]]()
     for number, parts in sums.items():
         if parts != ALL and number in by_number:
             first, last = map(int, parts.split("-"))
@@ -142,7 +142,8 @@ def _distant_sums(
     """Find the subtotals that are far from their parts, such as regions listed after all prefectures."""
     leaves = [row for row in rows if row.number not in found and not row.is_called_total]
     added = [0.0, *accumulate(row.figures[key] for row in leaves)]
-    ends, far = {round(total, 2): at for at, total in enumerate(added)}, dict[int, Sequence[Row]]()
+    ends = {round(total, 2): at for at, total in enumerate(added)}
+    far = dict[int, Sequence[Row]]()
     for row in (row for row in rows if row.number not in found and row.figures[key] >= 10):
         for start, total in enumerate(added):
             parts = leaves[start : ends.get(round(total + row.figures[key], 2), 0)]
@@ -173,14 +174,16 @@ def _averages(rows: Sequence[Row], *, repeats: bool) -> list[int]:
         whole = {label for label in row.labels[:2] if _EVERYWHERE.fullmatch(fold(label)) or label in nation}
         own = {other.number: other for other in rows if not whole.isdisjoint(other.labels[:2])}
         if len(own) <= (len(rows) / 3 if repeats else 1):
-            wholes, called = wholes | whole, called | own
+            wholes = wholes | whole
+            called = called | own
     if not called or 3 * len(called) > len(rows):
         return []
     columns = zip(*(row.figures for row in rows if row.number not in called), strict=True)
     bounds = [(min(column), max(column)) for column in columns]
 
     def is_amid(row: Row) -> bool:
-        may_exceed, pairs = not wholes.isdisjoint(row.labels), zip(row.figures, bounds, strict=True)
+        may_exceed = not wholes.isdisjoint(row.labels)
+        pairs = zip(row.figures, bounds, strict=True)
         amid = [low <= own and (may_exceed or own <= high) for own, (low, high) in pairs if own]
         return 2 * sum(amid) >= len(amid) and (may_exceed or bool(amid))
 
@@ -202,7 +205,8 @@ def _places(rows: Sequence[Row], labels: set[str]) -> tuple[set[str], set[str]]:
 def _run(row: Row, stack: Sequence[Row], keys: Iterable[int]) -> int:
     """Count the nearest rows whose sum this one holds."""
     for key in (key for key in keys if row.figures[key] >= 10):
-        own, total = row.figures[key], 0.0
+        own = row.figures[key]
+        total = 0.0
         for count, part in enumerate(reversed(stack), 1):
             total += part.figures[key]
             if total > own + count or part.figures[key] < 0:

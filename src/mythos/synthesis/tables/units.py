@@ -120,7 +120,8 @@ def with_caption(table: Table, caption: str) -> Table:
 
 def _of_headings(figures: Sequence[Column]) -> tuple[dict[str, Column], list[str]]:
     """Give columns the unit in their own heading; list the units that may be meant for others, too."""
-    given, lost = dict[str, Column](), list[str]()
+    given = dict[str, Column]()
+    lost = list[str]()
     stated = {column.name: _stated(column.name) for column in figures}
     # Headings that differ in digits alone are of one series, and a unit over the first is that of all.
     without_unit = {re.sub(r"\d", "0", name) for name, own in stated.items() if own is None}
@@ -148,7 +149,8 @@ def _of_headings(figures: Sequence[Column]) -> tuple[dict[str, Column], list[str
 
 def _measured(column: Column, stated: _StatedUnit, *, counted: bool) -> Column | None:
     """Give a column its table's unit unless that is meant for other columns. Return None if unsure."""
-    name, unit = column.name, stated.unit
+    name = column.name
+    unit = stated.unit
     if is_scaled(unit) and _is_money(column):
         if _PER_UNIT.search(name) or (counted and _PAY.search(name)):
             return column
@@ -200,7 +202,8 @@ def without_doubtful_currency(table: Table, title: str) -> Table:
     is_understood = not re.search(r"\w", _ENGLISH.sub("", _spelled(title))) or _JAPANESE.search(fold(title))
     if is_understood or (stated and stated.times > 1):
         return table
-    columns, currencies = list[Column](), dict[str, list[str]]()
+    columns = list[Column]()
+    currencies = dict[str, list[str]]()
     for column in table.columns:
         # A heading that names the currency, and nothing after it, is that column's whole caption.
         is_own = re.search(rf"[(\[【]{MONEY.pattern}[)\]】]\Z", fold(column.name), re.IGNORECASE)
@@ -214,10 +217,12 @@ def without_doubtful_currency(table: Table, title: str) -> Table:
 
 def with_formats(table: Table, signs: Mapping[str, frozenset[str]]) -> Table:
     """Take a column's unit from its number format. Add a doubt if its cells have different formats."""
-    columns, mixed = list[Column](), list[str]()
+    columns = list[Column]()
+    mixed = list[str]()
     for column in table.columns:
         shown = signs.get(column.name, ()) if column.type in {"integer", "decimal"} else ()
-        named, changes = {*shown} - {""}, dict[str, Any]()
+        named = {*shown} - {""}
+        changes = dict[str, Any]()
         if {*shown} == {HUNDREDTHS}:
             changes = {"unit": "%", "scale": Decimal(100)}
         elif named == {HUNDREDTHS}:  # these cells are read as they are shown
@@ -229,8 +234,9 @@ def with_formats(table: Table, signs: Mapping[str, frozenset[str]]) -> Table:
         elif len(shown) == 1 and named and column.unit is None:
             changes = {"unit": named.pop()}
         columns.append(replace(column, **changes))
-    for name in mixed if len(mixed) < 4 else ():
-        table = doubted(table, Doubt("percentages", columns=(name,)))
+    if len(mixed) < 4:
+        for name in mixed:
+            table = doubted(table, Doubt("percentages", columns=(name,)))
     if len(mixed) >= 4:  # one doubt instead of one per column
         table = doubted(table, Doubt("percentage rows", columns=tuple(mixed)))
     return replace(table, columns=tuple(columns))
@@ -241,7 +247,8 @@ def with_unit_columns(database: duckdb.DuckDBPyConnection, rows: str, table: Tab
     currency = measure = None
     for at, column in enumerate(table.columns):
         if column.is_text:
-            cell, name = f"trim(CAST({quote(str(at))} AS VARCHAR))", spoken(fold(column.name))
+            cell = f"trim(CAST({quote(str(at))} AS VARCHAR))"
+            name = spoken(fold(column.name))
             found = database.execute(
                 f"SELECT DISTINCT {cell} FROM (SELECT DISTINCT {quote(str(at))} FROM {rows} OFFSET 0) "
                 f"WHERE {cell} <> '' LIMIT 40"

@@ -51,7 +51,8 @@ _FORMULA: Final = re.compile(
 """A formula whose stored result is missing, or is the 0 that some libraries write in place of one."""
 _RECALCULATE: Final = re.compile(rb"""fullCalcOnLoad=["'](?:1|true)""")
 _ATTRIBUTE: Final = re.compile(rb"""([\w:]+)\s*=\s*["']([^"']*)["']""")
-_DIGITS, _LETTERS = b"0123456789", b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+_DIGITS = b"0123456789"
+_LETTERS = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 _SHARED: Final = "xl/sharedStrings.xml"
 _OLE: Final = bytes.fromhex("d0cf11e0a1b11ae1")
 _MEMORY: Final = 3 << 30
@@ -69,7 +70,8 @@ class Workbook:
     def __init__(self, data: bytes, file: str) -> None:
         from python_calamine import CalamineError, CalamineWorkbook, SheetTypeEnum, SheetVisibleEnum
 
-        self._file, self.has_formats = file, True
+        self._file = file
+        self.has_formats = True
         self.cuts: dict[str, Any] = {}  # the tables found in each sheet: a draft and a capture need them
         self._looks = {} if data.startswith(_OLE) else _measured(data, file)
         self._marked = {} if data.startswith(_OLE) else _marked(data)
@@ -143,7 +145,9 @@ class _IsolatedWorkbook(Workbook):
             finally:
                 child.end(process)
         self._rows, self._merged, self.others, self.hidden, looks = read
-        self._file, self.sheets, self.has_formats = file, list(self._rows), looks is not None
+        self._file = file
+        self.sheets = list(self._rows)
+        self.has_formats = looks is not None
         self.cuts = {}
         shown: dict[str, dict[str, Any]] = looks or {}
         self._looks = {name: SheetFormatting(**look) for name, look in shown.items()}
@@ -159,7 +163,8 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_AS, (_MEMORY, _MEMORY))
     resource.setrlimit(resource.RLIMIT_CPU, (_SECONDS, _SECONDS))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    book, looks = Workbook(data := sys.stdin.buffer.read(), "workbook"), None
+    book = Workbook(data := sys.stdin.buffer.read(), "workbook")
+    looks = None
     rows = {name: list(book.rows(name)) for name in book.sheets}
     with suppress(Exception):  # xlrd is stricter and may raise anything; the account notes the loss
         looks = {name: asdict(look) for name, look in looks_of_binary(data).items()}
@@ -171,7 +176,8 @@ def _spread(
     rows: Iterable[list[Any]], merged: list[Range], errors: dict[tuple[int, int], str]
 ) -> Iterator[list[Any]]:
     """Rows with the values of merged cells in all of them, and with errors as a person sees them."""
-    waiting, open_ranges = iter(merged), list[tuple[int, int, int, Any]]()
+    waiting = iter(merged)
+    open_ranges = list[tuple[int, int, int, Any]]()
     following = next(waiting, None)
     wrong = {row for row, _ in errors}
     # The reader leaves out the last rows and columns if they hold nothing but formulas without results.
@@ -202,7 +208,8 @@ def _measured(data: bytes, file: str) -> dict[str, SheetFormatting]:
             names = set(archive.namelist())
             if "xl/workbook.xml" not in names or {"xl/workbook.bin", "content.xml"} & names:
                 raise DataError(f"{file} is not an Excel workbook", expected=".xlsx")
-            looks, styles = dict[str, SheetFormatting](), styles_of(archive)
+            looks = dict[str, SheetFormatting]()
+            styles = styles_of(archive)
             is_computed = not _RECALCULATE.search(archive.read("xl/workbook.xml"))
             for info in archive.infolist():
                 with archive.open(info) as part:
@@ -217,15 +224,16 @@ def _marked(data: bytes) -> dict[Any, str]:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         shared = archive.read(_SHARED) if _SHARED in archive.namelist() else b""
     marked: dict[Any, str] = {}
-    for item in shared.split(b"</si>") if b"superscript" in shared or b"<strike" in shared else ():
-        whole = seen = ""
-        for run in item.decode(errors="replace").split("</r>")[:-1][:100]:
-            text = unescape(run.rpartition("</t>")[0].rpartition(">")[2])
-            whole += text
-            if not re.search('<strike(?: val="(?:1|true)")? ?/>', run):
-                seen += raised(text, seen) if '"superscript"' in run else text
-        if seen != whole:
-            marked[whole] = seen
+    if b"superscript" in shared or b"<strike" in shared:
+        for item in shared.split(b"</si>"):
+            whole = seen = ""
+            for run in item.decode(errors="replace").split("</r>")[:-1][:100]:
+                text = unescape(run.rpartition("</t>")[0].rpartition(">")[2])
+                whole += text
+                if not re.search('<strike(?: val="(?:1|true)")? ?/>', run):
+                    seen += raised(text, seen) if '"superscript"' in run else text
+            if seen != whole:
+                marked[whole] = seen
     return marked
 
 
@@ -245,8 +253,13 @@ def _parts(archive: zipfile.ZipFile) -> dict[str, str]:
 
 
 def _measure(part: IO[bytes], file: str, styles: Styles, *, is_computed: bool) -> SheetFormatting:
-    pending, read, row, column, wide = b"", 0, 0, 0, False
-    look, uncomputed = SheetFormatting(), set[bytes]()
+    pending = b""
+    read = 0
+    row = 0
+    column = 0
+    wide = False
+    look = SheetFormatting()
+    uncomputed = set[bytes]()
     while chunk := part.read(_CHUNK):
         wide = wide if read else chunk.startswith(_WIDE_XML)  # as Power Query and Power Pivot write theirs
         read += len(chunk)
@@ -260,11 +273,14 @@ def _measure(part: IO[bytes], file: str, styles: Styles, *, is_computed: bool) -
         if b'"e"' in text and len(look.errors) < MAX_ERRORS:
             for letters, digits, error_text in _ERROR.findall(text):
                 look.errors[int(digits) - 1, _ordinal(letters) - 1] = error_text.decode(errors="replace")
-        for letters, digits, zero in _FORMULA.findall(text) if b"f>" in text or b"f " in text else ():
-            # One such cell refuses its column, so beyond the limit only a further column matters.
-            if not (zero and is_computed) and (len(look.errors) < MAX_ERRORS or letters not in uncomputed):
-                look.errors[int(digits) - 1, _ordinal(letters) - 1] = NO_VALUE
-                uncomputed.add(letters)
+        if b"f>" in text or b"f " in text:
+            for letters, digits, zero in _FORMULA.findall(text):
+                # One such cell refuses its column, so beyond the limit only a further column matters.
+                if not (zero and is_computed) and (
+                    len(look.errors) < MAX_ERRORS or letters not in uncomputed
+                ):
+                    look.errors[int(digits) - 1, _ordinal(letters) - 1] = NO_VALUE
+                    uncomputed.add(letters)
         observe(look, text, styles)
         styles = styles._replace(indents={}) if row > HEAD else styles  # indents matter only in short tables
         pending = text[-_OVERLAP:]

@@ -38,7 +38,9 @@ class Passages:
     """Searches and quotes the documents that one person may use."""
 
     def __init__(self, view: View, cache: Path, decide: Decide) -> None:
-        self._view, self._cache, self._decide = view, cache, decide
+        self._view = view
+        self._cache = cache
+        self._decide = decide
 
     @cached_property
     def index(self) -> Index | None:
@@ -92,7 +94,8 @@ class Passages:
         first = len(data[:start].decode())
         first, last = whole_sentences(whole, first, first + len(text), document.file)
         first = _with_header(whole, first)
-        text, start = whole[first:last], len(whole[:first].encode())
+        text = whole[first:last]
+        start = len(whole[:first].encode())
         span = [start, start + len(text.encode())]
         source = {
             "file": passage.file,

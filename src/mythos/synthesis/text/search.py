@@ -189,7 +189,8 @@ class Index:
         """
         from tantivy import Occur, Query
 
-        schema, size = self._index.schema, searcher.num_docs
+        schema = self._index.schema
+        size = searcher.num_docs
         fields: list[Any] = []
         for field, cut in query_fields.items():
             parts: list[Any] = []

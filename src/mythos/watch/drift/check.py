@@ -116,7 +116,9 @@ class DriftCheck:
     def run(self, now: Instant) -> DriftReport | None:
         """Check the requests since the last check. None without an end use to compare them with."""
         watcher = self.watcher
-        history, folder, weights = watcher.history, watcher.folder, watcher.weights
+        history = watcher.history
+        folder = watcher.folder
+        weights = watcher.weights
         if not self.most or not (history.grant(weights).end_use or self.assumed):
             return None
         start = max(folder.first_key, now.plus(-history.grant(weights).retention_days * 86_400))
@@ -162,11 +164,15 @@ class DriftCheck:
 
     def _follow(self, state: State, drawn: Sequence[tuple[Batch, int]], now: Instant) -> Counter[str]:
         """Feed the drawn requests to the monitor; count the opened ones."""
-        watcher, scorer = self.watcher, self.scorer()
-        grant, secret = watcher.history.grant(watcher.weights), watcher.folder.secret
+        watcher = self.watcher
+        scorer = self.scorer()
+        grant = watcher.history.grant(watcher.weights)
+        secret = watcher.folder.secret
         if state.classifier != (digest := str(Digest.of(scorer.classifier.to_bytes()))):
-            state.classifier, state.monitor = digest, Monitor()  # the old scores are not comparable
-        counts, closed = Counter[str](), list[int]()
+            state.classifier = digest
+            state.monitor = Monitor()  # the old scores are not comparable
+        counts = Counter[str]()
+        closed = list[int]()
         for done, (batch, place) in enumerate(drawn, 1):
             opened = open_request(watcher.hub, batch, place)
             self.progress(done, len(drawn))

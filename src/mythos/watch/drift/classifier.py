@@ -67,7 +67,8 @@ class Classifier:
             gradient = rows.T @ (shares * (chance - labels)) + _PENALTY * weights
             hessian = (rows.T * (shares * chance * (1 - chance))) @ rows + _PENALTY * np.eye(len(weights))
             weights -= np.linalg.solve(hessian, gradient)
-        scores, topic_weight = scale @ weights[:-1], 0.0
+        scores = scale @ weights[:-1]
+        topic_weight = 0.0
         if topics:
             nearness = np.array([topics.sensitivity(vector) for vector in scale])
             topic_weight = float(_TOPIC_SPREAD * scores.std() / nearness.std())

@@ -71,7 +71,9 @@ class CusumRun:
             self.suspects = (*self.suspects, request)[-_MOST_SUSPECTS:]
         self.total += math.log(ratio)
         if self.total <= 0:
-            self.total, self.length, self.suspects = 0.0, 0, ()
+            self.total = 0.0
+            self.length = 0
+            self.suspects = ()
 
 
 @dataclass
@@ -127,13 +129,16 @@ class Detector:
 
     def restart(self) -> None:
         """Set both sums to zero."""
-        self.change, self.level = CusumRun(), CusumRun()
+        self.change = CusumRun()
+        self.level = CusumRun()
 
     def hold(self, run: CusumRun) -> None:
         """Stop testing until `release`, and forget the scores of the run that raised the alarm."""
         del self.earlier[-run.length :]
         self._sorted = sorted(self.earlier)
-        self.held, self.peak, self.learning = True, list(self.recent), 2 * _WINDOW
+        self.held = True
+        self.peak = list(self.recent)
+        self.learning = 2 * _WINDOW
         self.restart()
 
     def release(self, *, harmless: bool) -> None:
@@ -162,6 +167,7 @@ class Detector:
 def rank_ratio(earlier: list[int], score: int) -> float:
     """The likelihood ratio of a score's rank among sorted scores. Without a change its mean is at most 1."""
     ranks = len(earlier) + 1
-    start, end = 1 - (bisect_right(earlier, score) + 1) / ranks, 1 - bisect_left(earlier, score) / ranks
+    start = 1 - (bisect_right(earlier, score) + 1) / ranks
+    end = 1 - bisect_left(earlier, score) / ranks
     mass = sum(math.exp(-start / tail) - math.exp(-end / tail) for tail in _TAILS) / len(_TAILS)
     return 1 - _SHARE + _SHARE * mass / (end - start)

@@ -52,11 +52,13 @@ def open_encoder(path: Path, threads: int = 0) -> Generator[Encoder]:
     with tempfile.TemporaryDirectory(prefix="mythos-") as folder:
         params = library.CommonParams()
         params.model.path = str(path)
-        params.hostnames, params.api_keys = [f"{folder}/llama.sock"], [secrets.token_hex(32)]
+        params.hostnames = [f"{folder}/llama.sock"]
+        params.api_keys = [secrets.token_hex(32)]
         params.ui = params.warmup = params.fit_params = False
         params.offline = params.embedding = True
         params.verbosity = params.cache_ram_mib = 0
-        params.cpuparams.n_threads, params.n_parallel = threads or cores(), 1
+        params.cpuparams.n_threads = threads or cores()
+        params.n_parallel = 1
         params.n_ctx = params.n_batch = params.n_ubatch = _CONTEXT
         try:
             server = library.Server(params)

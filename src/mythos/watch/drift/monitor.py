@@ -22,7 +22,8 @@ class Scorer:
     def __init__(self, encoder: Encoder, classifier: Classifier) -> None:
         classifier.check(encoder)
         self.classifier = classifier
-        self._encoder, self._topics = encoder, Topics(encoder)
+        self._encoder = encoder
+        self._topics = Topics(encoder)
 
     def score(self, text: str, key: bytes = b"") -> ScoredRequest:
         """Score a text. Without `key`, nobody can test a guess at the text against its fingerprint."""
