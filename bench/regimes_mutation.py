@@ -22,7 +22,7 @@ from typing import Any
 from mythos.errors import RegimeError
 from mythos.regimes import Pack, shipped
 from mythos.regimes.cases import Question, questions
-from mythos.regimes.determine import evaluate
+from mythos.regimes.evaluation import evaluate
 from mythos.regimes.facts import Facts
 from mythos.regimes.pack import HERE, load
 from mythos.regimes.scalar import day

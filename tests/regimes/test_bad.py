@@ -8,8 +8,8 @@ import pytest
 from mythos.errors import MythosError, RegimeError
 from mythos.regimes import check, determine, shipped
 from mythos.regimes.pack import load
+from mythos.regimes.parsing import read
 from mythos.regimes.scalar import day
-from mythos.regimes.shape import read
 
 BAD = Path(__file__).parents[1] / "bad" / "regimes"
 TODAY = day("2026-11-23", "today")

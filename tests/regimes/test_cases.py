@@ -8,7 +8,7 @@ import pytest
 
 from mythos.regimes import check, lint, shipped
 from mythos.regimes.cases import questions, uncovered, unknown_facts
-from mythos.regimes.determine import evaluate
+from mythos.regimes.evaluation import evaluate
 from mythos.regimes.facts import Facts
 from mythos.regimes.pack import load
 

@@ -8,10 +8,10 @@ import pytest
 from mythos.regimes import shipped
 from mythos.regimes.derived import DERIVED
 from mythos.regimes.facts import Facts
-from mythos.regimes.truth import Seen
+from mythos.regimes.truth import ValueRange
 
 
-def derive(name: str, given: dict[str, Any] | None = None, **facts: Any) -> Seen:
+def derive(name: str, given: dict[str, Any] | None = None, **facts: Any) -> ValueRange:
     return DERIVED[name].function(Facts.parse(facts, shipped().vocabulary), given or {})
 
 

@@ -18,10 +18,10 @@ from mythos.home.law import keep, law_file, law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.regimes import Leg, shipped
+from mythos.regimes.changes import amendments
 from mythos.regimes.determine import state_of
 from mythos.regimes.pack import HERE, Edition, amended
 from mythos.regimes.signed import Signed
-from mythos.regimes.sweep import amendments
 from mythos.units import Digest, Instant
 
 NOW = Instant.parse("2026-12-26T00:00:00Z")

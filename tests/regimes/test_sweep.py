@@ -7,8 +7,9 @@ import pytest
 
 from mythos.errors import InputError
 from mythos.regimes import shipped
+from mythos.regimes.changes import changes
 from mythos.regimes.picture import draw
-from mythos.regimes.sweep import changes, own_compute, sweep
+from mythos.regimes.sweep import own_compute, sweep
 
 FACTS = {
     "us_state_nexus_ca": True,

@@ -21,7 +21,7 @@ from mythos.home.party import Party
 
 if TYPE_CHECKING:
     from mythos.regimes import Pack
-    from mythos.regimes.sweep import Change
+    from mythos.regimes.changes import Change
 
 QUIET: Final = ("not_examined", "below_threshold", "excluded", "out_of_scope", "not_in_force")
 
@@ -251,8 +251,8 @@ def diff(facts: Path | None, route: str | None, pack: Pack, **days: date) -> Non
     mythos regimes diff --from 2026-10-31 --to 2026-12-21 --facts facts.yaml --route US:SG:hardware
     """
     from mythos.operations.regimes import changes_for, read_question
+    from mythos.regimes.changes import changes
     from mythos.regimes.determine import state_of
-    from mythos.regimes.sweep import changes
 
     if facts is None and route is not None:
         raise click.UsageError("--route needs --facts FILE")

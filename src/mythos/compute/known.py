@@ -21,7 +21,7 @@ from mythos.compute.stated import StatedCompute
 from mythos.errors import ComputeError
 from mythos.regimes import Counts
 from mythos.regimes.facts import Facts
-from mythos.regimes.largest import CountedCompute
+from mythos.regimes.largest_compute import CountedCompute
 from mythos.units import Digest, Flop, Instant
 
 _STATED: Final = "stated"

@@ -17,7 +17,7 @@ from mythos.regimes import Instrument
 from mythos.regimes.derived import DERIVED
 from mythos.regimes.facts import Facts
 from mythos.regimes.instrument import Condition
-from mythos.regimes.truth import Seen, compare
+from mythos.regimes.truth import ValueRange, compare
 from mythos.units import Digest
 
 
@@ -102,7 +102,7 @@ def limits(instrument: Instrument, change: Modification, **known: Any) -> tuple[
     stated = {name: Fraction(value) for name, value in change.facts.items()}
     facts = Facts(stated | known)
     most = change.added.most
-    added = Seen(
+    added = ValueRange(
         Fraction(change.added.least), None if most is None else Fraction(most), frozenset({"mod_flop"})
     )
     results: list[Limit] = []

@@ -14,7 +14,7 @@ from mythos.access import Decision, Directive, Directives, Entities, Model, Pers
 from mythos.access.people import read_entities, read_persons
 from mythos.regimes import Determination, Finding, Leg, Pack, bars, determine_route, shipped
 from mythos.regimes.deployment import Customer, Deployment, about_party
-from mythos.regimes.determine import BINDING
+from mythos.regimes.evaluation import BINDING
 from mythos.regimes.verdict import Verdict
 from mythos.texts import TEXTS, phrase
 from mythos.units import Instant

@@ -11,7 +11,7 @@ from mythos.compute.figure import power
 from mythos.console.case import DATA, Case
 from mythos.regimes import Instrument, Pack, shipped
 from mythos.regimes.conditions import comparisons, stops, ways_out
-from mythos.regimes.largest import TOTALS, CountedCompute
+from mythos.regimes.largest_compute import TOTALS, CountedCompute
 from mythos.regimes.own_rules import OwnRules
 from mythos.texts import Phrase, phrase
 from mythos.units import Flop

@@ -15,7 +15,7 @@ from mythos.console.page import render
 from mythos.console.story import Story
 from mythos.console.visitor import Visitor
 from mythos.regimes import Pack, shipped
-from mythos.regimes.determine import Line
+from mythos.regimes.evaluation import Line
 from mythos.regimes.verdict import KINDS, review_words
 from mythos.texts import Language, phrase, translated
 from mythos.units import Flop, Instant

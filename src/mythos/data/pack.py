@@ -20,7 +20,7 @@ from mythos.regimes.facts import FactType
 from mythos.regimes.instrument import Instrument, Words
 from mythos.regimes.pack import Pack as Law
 from mythos.regimes.pack import digest_of, load
-from mythos.regimes.shape import read
+from mythos.regimes.parsing import read
 from mythos.units import Digest
 
 HERE: Final = Path(__file__).parent / "packs"

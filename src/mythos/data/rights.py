@@ -18,9 +18,9 @@ from typing import Any, Final, Literal, get_args
 from mythos.data.pack import Pack
 from mythos.errors import DataError, InputError, RegimeError
 from mythos.evidence.canonical_json import canonical
-from mythos.regimes.determine import Finding, evaluate
+from mythos.regimes.evaluation import Finding, evaluate
 from mythos.regimes.facts import Facts
-from mythos.regimes.shape import read
+from mythos.regimes.parsing import read
 from mythos.units import Digest
 
 Purpose = Literal["train", "retrieve", "quote", "export"]

@@ -22,12 +22,12 @@ from mythos.home.party import Party
 from mythos.home.settings import read_settings
 from mythos.regimes import Leg, Pack, shipped
 from mythos.regimes import check as check_cases
+from mythos.regimes.changes import Change, amendments
 from mythos.regimes.deployment import CUSTOMERS, Customer, Deployment, route_legs
 from mythos.regimes.pack import HERE, Edition, load
+from mythos.regimes.parsing import read
 from mythos.regimes.report import ACTS
-from mythos.regimes.shape import read
 from mythos.regimes.signed import ACT, MAX_BYTES, Signed, unknown_publisher
-from mythos.regimes.sweep import Change, amendments
 from mythos.units import Digest, Instant
 
 _LOG = logging.getLogger(__name__)

@@ -27,7 +27,8 @@ from mythos.regimes.deployment import (
     with_defaults,
     without_party,
 )
-from mythos.regimes.determine import BINDING, matters
+from mythos.regimes.determine import matters
+from mythos.regimes.evaluation import BINDING
 from mythos.regimes.instrument import STALE_AFTER_DAYS
 from mythos.regimes.verdict import KINDS, Verdict, at_stake, fact_words
 from mythos.texts import TEXTS, Language, Phrase, phrase

@@ -17,7 +17,7 @@ from mythos.operations.regimes import LoggedDetermination, append, warn_of_unkno
 from mythos.operations.typed_facts import fact_label
 from mythos.regimes import Finding, Instrument
 from mythos.regimes.deployment import Customer
-from mythos.regimes.determine import BINDING
+from mythos.regimes.evaluation import BINDING
 from mythos.regimes.instrument import Obligation
 from mythos.regimes.report import document
 from mythos.regimes.scalar import number

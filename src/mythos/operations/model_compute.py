@@ -31,7 +31,7 @@ from mythos.operations import stated_figures
 from mythos.operations.regimes import LegalCase
 from mythos.regimes import Counts, Pack, shipped
 from mythos.regimes.facts import Facts
-from mythos.regimes.largest import CountedCompute, with_compute
+from mythos.regimes.largest_compute import CountedCompute, with_compute
 from mythos.texts import Phrase, phrase
 from mythos.units import Digest
 from mythos.wording.terms import Term, say

@@ -24,7 +24,7 @@ from mythos.regimes import Finding, Leg, Pack
 from mythos.regimes.arrival import with_arrivals
 from mythos.regimes.conditions import Way, stops, ways_out
 from mythos.regimes.deployment import CUSTOMERS, route_legs
-from mythos.regimes.largest import TOTALS
+from mythos.regimes.largest_compute import TOTALS
 from mythos.regimes.own_rules import OwnRules
 from mythos.regimes.terms import TERMS
 from mythos.texts import Phrase, phrase

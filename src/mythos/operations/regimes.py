@@ -21,6 +21,7 @@ from mythos.home.law import law_of
 from mythos.home.party import Party
 from mythos.regimes import Determination, Leg, Pack
 from mythos.regimes.arrival import with_arrivals
+from mythos.regimes.changes import Change, changed_outcomes
 from mythos.regimes.coverage import ROUTE_FACTS
 from mythos.regimes.deployment import (
     CUSTOMERS,
@@ -31,10 +32,10 @@ from mythos.regimes.deployment import (
 )
 from mythos.regimes.determine import excusing, read_route
 from mythos.regimes.pack import load
+from mythos.regimes.parsing import read
 from mythos.regimes.picture import draw
 from mythos.regimes.report import ACTS, act, document
-from mythos.regimes.shape import read
-from mythos.regimes.sweep import Change, Row, changed_outcomes, own_compute, sweep
+from mythos.regimes.sweep import Row, own_compute, sweep
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant
 

@@ -17,12 +17,18 @@ gives the same outcome. Where the legal text is ambiguous, the outcome is `needs
 block a route while they are unknown (`unstated:` in a clause); a rule that lacks one is `not_examined`.
 `bars` lists what blocks a route. An empty list does not mean permitted: read `Determination.verdict()`.
 
-    shape, scalar, facts    strict parsing of rule files, of exact numbers and dates, and of typed facts
+    parsing, scalar, facts  strict parsing of YAML documents, of exact numbers and dates, and of typed facts
     truth, derived          three-valued logic over ranges; facts that are computed from other facts
-    instrument, pack        one rule; the built-in rules together with a user's own
+    instrument, rule_file   one rule; the checks on its file
+    pack                    the built-in rules together with a user's own
     coverage, signed        which areas of law a route touches and which were examined; signed packs
-    deployment              the legs of a model, an operator with its site, and customers
-    determine, report       the evaluator; its result as JSON or as a statement for the log
+    deployment, arrival     the legs of a model, an operator with its site, and customers; those of a grant
+    evaluation, determine   one rule on one set of facts; all rules on a route
+    report                  the result as JSON or as a statement for the log
+    largest_compute         makes rules judge the logged compute where it is above the stated one
+    own_rules, terms        an approver's own rules; the terms of a request that they read
+    conditions              what a request would have to change to satisfy such a rule
+    changes                 what changes between two dates, or between two packs
     verdict                 the overall verdict and the note on the age of the law, in English and Japanese
     cases, sweep, picture   test cases for rules; outcomes across dates and training compute; their chart
 """
@@ -30,7 +36,8 @@ block a route while they are unknown (`unstated:` in a clause); a rule that lack
 from __future__ import annotations
 
 from mythos.regimes.cases import check, lint
-from mythos.regimes.determine import Bar, Determination, Finding, Leg, bars, determine, determine_route
+from mythos.regimes.determine import Bar, Determination, Leg, bars, determine, determine_route
+from mythos.regimes.evaluation import Finding
 from mythos.regimes.instrument import Counts, Instrument
 from mythos.regimes.pack import Pack, shipped
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from mythos.regimes.determine import Leg
-from mythos.regimes.pack import Pack
+from mythos.regimes.pack import Pack, restricted_countries, stated_flag
 
 
 def with_arrivals(route: Sequence[Leg], facts: Mapping[str, object], pack: Pack) -> tuple[Leg, ...]:
@@ -13,25 +13,32 @@ def with_arrivals(route: Sequence[Leg], facts: Mapping[str, object], pack: Pack)
 
     A grant is refused if the trust root puts its hub anywhere else, so the hub's country is among them.
     """
-    places = [leg.to for leg in route if leg.act != "api"] or [leg.from_ for leg in route]
-    moved = [leg for leg in route if leg.act == "weights"]
-
-    origins = [leg.from_ for leg in moved]
-    if pack.vocabulary["us_developer"].parse(facts.get("us_developer"), "us_developer"):
+    transfers = [leg for leg in route if leg.act == "weights"]
+    origins = [leg.from_ for leg in transfers]
+    if stated_flag(facts, "us_developer", pack):
         origins.append("US")
 
     arrivals: list[Leg] = []
-    for place in dict.fromkeys(places):
-        senders = {leg.from_ for leg in moved if leg.to == place}
-        abroad = [origin for origin in origins if origin != place]
-        if senders - {place}:
+    for country in _possible_hub_countries(route):
+        senders = {leg.from_ for leg in transfers if leg.to == country}
+        if senders - {country}:
             continue
 
-        if abroad:
-            arrivals.append(Leg(abroad[0], place, "weights"))
+        foreign_origins = [origin for origin in origins if origin != country]
+        if foreign_origins:
+            arrivals.append(Leg(foreign_origins[0], country, "weights"))
         elif not senders:
             # The weights are taken to be at home, but in a restricted country the owner has to say so.
-            is_restricted = place in pack.places["us-ear-d5-macau"].codes
-            arrivals.append(Leg("" if is_restricted else place, place, "weights"))
+            origin = "" if country in restricted_countries(pack) else country
+            arrivals.append(Leg(origin, country, "weights"))
 
     return (*arrivals, *route)
+
+
+def _possible_hub_countries(route: Sequence[Leg]) -> list[str]:
+    """List where a route delivers something; if it has only answers, where those come from."""
+    countries = [leg.to for leg in route if leg.act != "api"]
+    if not countries:
+        countries = [leg.from_ for leg in route]
+
+    return list(dict.fromkeys(countries))

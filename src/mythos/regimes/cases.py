@@ -10,12 +10,13 @@ from typing import Any, ClassVar, Final
 
 from mythos.errors import InputError
 from mythos.regimes.deployment import CUSTOMERS, customers_in, determine_case
-from mythos.regimes.derived import DERIVED
-from mythos.regimes.determine import determine_route, evaluate, read_route, without_defaults
-from mythos.regimes.facts import Facts
+from mythos.regimes.derived import type_of
+from mythos.regimes.determine import determine_route, read_route, without_defaults
+from mythos.regimes.evaluation import evaluate
+from mythos.regimes.facts import ORDERED_TYPES, Facts
 from mythos.regimes.instrument import Instrument
 from mythos.regimes.pack import Pack, load, with_terms
-from mythos.regimes.shape import read, wrong
+from mythos.regimes.parsing import invalid_field, read
 
 Day = date
 _VERDICT: Final = "the verdict"
@@ -72,6 +73,10 @@ class Question:
     route: str = ""
     verdict: str = ""
 
+    def is_about(self, instrument: Instrument) -> bool:
+        """Whether it expects an outcome of this instrument."""
+        return any(expected.instrument == instrument.id for expected in self.expect)
+
 
 @dataclass(frozen=True, slots=True)
 class Failure:
@@ -91,12 +96,16 @@ def questions(document: Any, where: str) -> Iterator[Question]:
         RegimeError: the document is not a valid file of cases; the error names the field.
     """
     body: dict[str, Any] = read(dict[str, Any], document, where)
-    for case in read(tuple[Case, ...], body.get("cases") or None, f"{where}.cases"):
+    cases = read(tuple[Case, ...], body.get("cases") or None, f"{where}.cases")
+
+    for case in cases:
         yield Question(case.id, None, case.date, case.facts, case.expect, case.route, case.verdict)
-        for n, variant in enumerate(case.variants):
+
+        for number, variant in enumerate(case.variants):
             facts = {**case.facts, **variant.set}
-            on, route = variant.date or case.date, variant.route or case.route
-            yield Question(case.id, n, on, facts, variant.expect, route, variant.verdict)
+            on = variant.date or case.date
+            route = variant.route or case.route
+            yield Question(case.id, number, on, facts, variant.expect, route, variant.verdict)
 
 
 def check(document: Any, pack: Pack, where: str = "cases") -> dict[str, Any]:
@@ -105,43 +114,59 @@ def check(document: Any, pack: Pack, where: str = "cases") -> dict[str, Any]:
     An instrument that is not known, an outcome that does not exist and wrong facts fail; nothing is skipped.
     """
     pack = with_terms(pack)
-    checked, failed = 0, list[Failure]()
+    checked = 0
+    failures: list[Failure] = []
+
     for question in questions(document, where):
-        wanted = [(expected.instrument, expected.outcome) for expected in question.expect]
-        wanted += [(_VERDICT, question.verdict)] if question.verdict else []
-        if not wanted:
-            raise wrong(f"{where}: {question.case}.expect", "at least one instrument, or a verdict", "none")
-        for name, expected in wanted:
+        for name, expected in _expectations(question, where):
             checked += 1
-            actual = _actual(name, question, pack)
-            if not set(actual) & set(map(str.strip, expected.split("|"))):
-                failed.append(Failure(question.case, question.variant, name, expected, actual[0]))
+            accepted = {answer.strip() for answer in expected.split("|")}
+            answers = _answers(name, question, pack)
+            if accepted.isdisjoint(answers):
+                failures.append(Failure(question.case, question.variant, name, expected, answers[0]))
+
     return {
         "checked": checked,
-        "passed": checked - len(failed),
-        "failed": [asdict(failure) for failure in failed],
+        "passed": checked - len(failures),
+        "failed": [asdict(failure) for failure in failures],
     }
+
+
+def _expectations(question: Question, where: str) -> list[tuple[str, str]]:
+    """Pair each instrument that a test case names, and its verdict, with the expected answer."""
+    expectations = [(expected.instrument, expected.outcome) for expected in question.expect]
+    if question.verdict:
+        expectations.append((_VERDICT, question.verdict))
+
+    if not expectations:
+        raise invalid_field(
+            f"{where}: {question.case}.expect", "at least one instrument, or a verdict", "none"
+        )
+    return expectations
 
 
 def unknown_facts(document: Any, pack: Pack, where: str) -> list[str]:
     """List the facts of a file of cases that no rule reads. With a misspelt one, a case passes by chance."""
-    vocabulary = with_terms(pack).vocabulary
-    names: set[str] = set()
+    stated_names: set[str] = set()
     for question in questions(document, where):
-        customers = customers_in(question.facts)
-        names.update(question.facts, *(customer.facts for customer in customers))
+        stated_names.update(question.facts)
+        for customer in customers_in(question.facts):
+            stated_names.update(customer.facts)
 
-    return sorted(name for name in names - {*vocabulary, CUSTOMERS} if not name.endswith("_note"))
+    known_names = {*with_terms(pack).vocabulary, CUSTOMERS}
+    return sorted(name for name in stated_names - known_names if not name.endswith("_note"))
 
 
-def _actual(name: str, question: Question, pack: Pack) -> tuple[str, ...]:
+def _answers(name: str, question: Question, pack: Pack) -> tuple[str, ...]:
     """Return the verdict or an instrument's outcome, followed by any other answer that counts as right."""
     if name != _VERDICT and all(rule.id != name for rule in pack.instruments):
         return ("unknown instrument",)
+
     try:
         legs = read_route(question.route, question.facts.get("transfer"))
         if name == _VERDICT:
             return (determine_case(legs, question.facts, question.on, pack).verdict().kind,)
+
         if legs:
             findings = determine_route(legs, question.facts, question.on, pack).findings
             return tuple(finding.outcome for finding in findings if finding.instrument.id == name)
@@ -163,37 +188,63 @@ def lint(folder: Path, pack: Pack) -> list[str]:
     Raises:
         RegimeError: a file is wrong.
     """
-    combined = with_terms(pack.with_folder(folder))
-    files = {path.name: load(path) for path in sorted((folder / "cases").glob("*.yaml"))}
-    problems = [
-        f"{one['case']}: {one['instrument']} is {one['got']}, expected {one['expected']}"
-        for name, document in files.items()
-        for one in check(document, combined, name)["failed"]
-    ]
-    for name, document in files.items():
-        problems += [
-            f"{name}: no rule reads the fact {fact}" for fact in unknown_facts(document, combined, name)
-        ]
+    pack = with_terms(pack.with_folder(folder))
+    case_files = {path.name: load(path) for path in sorted((folder / "cases").glob("*.yaml"))}
 
-    all_questions = [question for name, document in files.items() for question in questions(document, name)]
-    user_rules = [instrument for instrument in combined.instruments if instrument.user]
-    return problems + [problem for one in user_rules for problem in uncovered(one, all_questions, combined)]
+    problems: list[str] = []
+    all_questions: list[Question] = []
+    for name, document in case_files.items():
+        problems += _problems_in_cases(document, pack, name)
+        all_questions += questions(document, name)
+
+    for instrument in pack.instruments:
+        if instrument.user:
+            problems += uncovered(instrument, all_questions, pack)
+
+    return problems
+
+
+def _problems_in_cases(document: Any, pack: Pack, file_name: str) -> Iterator[str]:
+    """Describe each test case of a file that fails, and each fact in it that no rule reads."""
+    for failure in check(document, pack, file_name)["failed"]:
+        yield "{case}: {instrument} is {got}, expected {expected}".format_map(failure)
+
+    for fact in unknown_facts(document, pack, file_name):
+        yield f"{file_name}: no rule reads the fact {fact}"
 
 
 def uncovered(instrument: Instrument, all_questions: list[Question], pack: Pack) -> list[str]:
     """List the instrument's thresholds and dates that lack a test case on one side."""
-    relevant = [
-        q for q in all_questions if any(expected.instrument == instrument.id for expected in q.expect)
-    ]
-    problems: list[str] = []
-    for edge in sorted(instrument.days()):
-        missing = {True, False} - {q.on < edge for q in relevant}
-        problems += [f"{instrument.id}: no case {'before' if side else 'from'} {edge}" for side in missing]
-    findings = [evaluate(instrument, Facts.parse(q.facts, pack.vocabulary), q.on) for q in relevant]
-    for label, leaf in instrument.leaves():
-        kind = DERIVED[leaf.fact].type if leaf.fact in DERIVED else pack.vocabulary[leaf.fact].type
-        if kind in {"number", "share", "date"}:
-            results = {line.held for finding in findings for line in finding.trace if line.clause == label}
-            prefix = f"{instrument.id}: no case where {leaf.fact} {leaf.comparator} …"
-            problems += [f"{prefix} {'holds' if s else 'fails'} ({label})" for s in {True, False} - results]
-    return problems or ([] if relevant else [f"{instrument.id}: no case names it"])
+    cases = [question for question in all_questions if question.is_about(instrument)]
+    problems = [*_untested_dates(instrument, cases), *_untested_thresholds(instrument, cases, pack)]
+
+    if not cases and not problems:
+        return [f"{instrument.id}: no case names it"]
+    return problems
+
+
+def _untested_dates(instrument: Instrument, cases: list[Question]) -> Iterator[str]:
+    """Describe each date of a rule that has no test case before it, or none from it on."""
+    for day in sorted(instrument.days()):
+        if not any(case.on >= day for case in cases):
+            yield f"{instrument.id}: no case from {day}"
+        if not any(case.on < day for case in cases):
+            yield f"{instrument.id}: no case before {day}"
+
+
+def _untested_thresholds(instrument: Instrument, cases: list[Question], pack: Pack) -> Iterator[str]:
+    """Describe each comparison with a number or a date that no test case makes fail, or none makes hold."""
+    results: set[tuple[str, bool | None]] = set()
+    for case in cases:
+        finding = evaluate(instrument, Facts.parse(case.facts, pack.vocabulary), case.on)
+        results.update((line.clause, line.held) for line in finding.trace)
+
+    for label, comparison in instrument.leaves():
+        if type_of(comparison.fact, pack.vocabulary).type not in ORDERED_TYPES:
+            continue
+
+        problem = f"{instrument.id}: no case where {comparison.fact} {comparison.comparator} …"
+        if (label, False) not in results:
+            yield f"{problem} fails ({label})"
+        if (label, True) not in results:
+            yield f"{problem} holds ({label})"

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from mythos.regimes.determine import Finding
+from mythos.regimes.evaluation import UNDECIDED, Finding
 from mythos.regimes.instrument import Condition
 from mythos.regimes.terms import TERMS
 from mythos.regimes.truth import Comparator
@@ -44,8 +44,9 @@ Way = tuple[Comparison | Either, ...]
 
 def stops(finding: Finding) -> bool:
     """Whether a rule forbids an approval. One that can bar does so also while its outcome is unknown."""
-    is_undecided = finding.outcome in {"needs_fact", "needs_review"}
-    return finding.bars or (is_undecided and bool(finding.instrument.bars_when))
+    if finding.outcome in UNDECIDED:
+        return bool(finding.instrument.bars_when)
+    return finding.bars
 
 
 def ways_out(finding: Finding) -> list[Way]:
@@ -63,9 +64,10 @@ def ways_out(finding: Finding) -> list[Way]:
             if kind == "scope" and clause.fact and ways:
                 continue
 
-            way = _unmet(clause, label, results, wanted=wanted)
+            way = _unmet_conditions(clause, label, results, wanted=wanted)
             if any(comparison.fact in TERMS for comparison in comparisons(way)):
                 ways.append(way)
+
     return ways
 
 
@@ -79,18 +81,23 @@ def comparisons(way: Way) -> Iterator[Comparison]:
                 yield from comparisons(alternative)
 
 
-def _unmet(condition: Condition, label: str, results: Mapping[str, bool | None], *, wanted: bool) -> Way:
+def _unmet_conditions(
+    condition: Condition, label: str, results: Mapping[str, bool | None], *, wanted: bool
+) -> Way:
     """Return what keeps a condition from being `wanted`. It is empty if nothing does."""
     if condition.comparator is not None:
         if results[label] is wanted:
             return ()
+
         comparator = condition.comparator if wanted else _OPPOSITES[condition.comparator]
-        return (Comparison(condition.fact, comparator, condition.value, results[label] is None),)
+        return (Comparison(condition.fact, comparator, condition.value, is_unknown=results[label] is None),)
 
     parts = enumerate(condition.all_of or condition.any_of, 1)
-    ways = [_unmet(part, f"{label}.{number}", results, wanted=wanted) for number, part in parts]
+    ways = [_unmet_conditions(part, f"{label}.{number}", results, wanted=wanted) for number, part in parts]
 
     needs_every_part = bool(condition.all_of) is wanted
     if needs_every_part or len(ways) == 1:
         return tuple(unmet for way in ways for unmet in way)
-    return (Either(tuple(ways)),) if all(ways) else ()
+
+    is_any_part_met = not all(ways)
+    return () if is_any_part_met else (Either(tuple(ways)),)

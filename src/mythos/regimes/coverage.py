@@ -16,7 +16,7 @@ from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument, Words
 from mythos.texts import TEXTS
 
 SUBJECTS: Final = {name: Words(**words) for name, words in TEXTS["law.subjects"].items()}
-_EXPORTS: Final = {"weights": "export_models", "api": "export_models", "hardware": "export_chips"}
+_EXPORT_SUBJECTS: Final = {"weights": "export_models", "api": "export_models", "hardware": "export_chips"}
 ROUTE_FACTS: Final = ("origin", "dest", "transfer")
 
 
@@ -29,8 +29,9 @@ class Examined:
 
     def until(self, instruments: Mapping[str, Instrument], on: date) -> date:
         """Return the earliest `verified_to` of the instruments in force, or of all if none is in force."""
-        named = [instruments[name] for name in self.instruments]
-        return min(rule.verified_to for rule in [rule for rule in named if rule.in_force(on)] or named)
+        rules = [instruments[name] for name in self.instruments]
+        rules_in_force = [rule for rule in rules if rule.in_force(on)]
+        return min(rule.verified_to for rule in rules_in_force or rules)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,36 +51,56 @@ def presume(facts: Facts, reach: Mapping[str, LawTrigger]) -> tuple[Facts, list[
     Returns:
         The facts, and a sentence for each stated fact that the route contradicts.
     """
-    origin, dest, transfer = (facts.values.get(name) for name in ROUTE_FACTS)
-    if origin is None or dest is None:
+    origin, destination, transfer = _route_in(facts)
+    if not origin or not destination:
         return facts, []
+
     presumed: dict[str, bool] = {}
     contradictions: list[str] = []
-    for name, link in reach.items():
-        if link.asked_in is None:
+    for name, trigger in reach.items():
+        if trigger.asked_in is None:
             continue
-        if link.served and transfer == "api" and dest in link.asked_in:
+
+        serves_country = transfer == "api" and destination in trigger.asked_in
+        touches_country = origin in trigger.asked_in or destination in trigger.asked_in
+        if trigger.served and serves_country:
             presumed[name] = True
             if facts.flag(name) is False:
-                contradictions.append(f"{name} is false, but the route serves {dest}")
-        elif not ({origin, dest} & set(link.asked_in) or facts.flag(link.asked_if)):
+                contradictions.append(f"{name} is false, but the route serves {destination}")
+        elif not touches_country and not facts.flag(trigger.asked_if):
             presumed[name] = False
+
     return facts.presuming(presumed), contradictions
 
 
-def _touched_subjects(facts: Facts, reach: Mapping[str, LawTrigger]) -> Iterator[tuple[str, str]]:
-    origin, dest, transfer = (str(facts.values.get(name, "")) for name in ROUTE_FACTS)
-    export, abroad = _EXPORTS.get(transfer, ""), origin != dest
-    if export:
-        leaving = ("embargoes", "listed_parties", export) if abroad else ("listed_parties",)
-        yield from ((origin, subject) for subject in leaving)
+def _route_in(facts: Facts) -> list[str]:
+    """Return a leg's origin, its destination and what moves on it. An unknown one is empty."""
+    return [str(facts.values.get(name, "")) for name in ROUTE_FACTS]
+
+
+def _touched_areas(facts: Facts, reach: Mapping[str, LawTrigger]) -> list[tuple[str, str]]:
+    """List the areas of law that a leg touches, as pairs of a country and a subject."""
+    origin, destination, transfer = _route_in(facts)
+    export_subject = _EXPORT_SUBJECTS.get(transfer, "")
+
+    areas: list[tuple[str, str]] = []
+    if export_subject and origin != destination:
+        areas += [(origin, "embargoes"), (origin, "listed_parties"), (origin, export_subject)]
+    elif export_subject:
+        areas.append((origin, "listed_parties"))
+
     if transfer != "hardware":
-        yield from ((country, "ai_duties") for country in (origin, dest))
-        # Prompts go to the hub and answers come back, so an API touches the data law of both ends.
-        yield from ((c, "personal_data") for c in ((dest,) if transfer == "weights" else (origin, dest)))
-    for name, link in reach.items():
+        areas += [(origin, "ai_duties"), (destination, "ai_duties")]
+        if transfer != "weights":  # prompts go to the hub and answers come back, so both ends get data
+            areas.append((origin, "personal_data"))
+        areas.append((destination, "personal_data"))
+
+    for name, trigger in reach.items():
         if facts.flag(name):
-            yield from ((link.law, export if subject == "export" else subject) for subject in link.subjects)
+            for subject in trigger.subjects:
+                areas.append((trigger.law, export_subject if subject == "export" else subject))
+
+    return [(country, subject) for country, subject in dict.fromkeys(areas) if country and subject]
 
 
 def covered(
@@ -98,32 +119,38 @@ def covered(
     Answers and published weights need none: docs/design/regimes.md gives the sources.
     """
 
-    def known(country: str, subject: str, entry: Examined) -> Coverage:
-        return dated(country, subject, max(entry.until(instruments, on), reviewed_to or date.min), on)
+    def examined_area(country: str, subject: str) -> Coverage:
+        verified_to = examined[country][subject].until(instruments, on)
+        return dated_coverage(country, subject, max(verified_to, reviewed_to or date.min), on)
 
-    origin, dest = facts.values.get("origin"), facts.values.get("dest")
-    for country, subject in dict.fromkeys(pair for pair in _touched_subjects(facts, reach) if all(pair)):
-        if entry := examined.get(country, {}).get(subject):
-            yield known(country, subject, entry)
-            continue
-        exported = subject in _EXPORTS.values() and country == origin != dest
-        union = examined.get("EU", {}).get(subject)
-        if exported and union and all(name in applying for name in union.instruments):
-            yield known("EU", subject, union)
+    def eu_rules_apply(subject: str) -> bool:
+        eu_law = examined.get("EU", {}).get(subject)
+        return eu_law is not None and set(eu_law.instruments).issubset(applying)
+
+    origin, destination, _ = _route_in(facts)
+    for country, subject in _touched_areas(facts, reach):
+        leaves_country = country == origin and country != destination
+        is_export = leaves_country and subject in _EXPORT_SUBJECTS.values()
+
+        if subject in examined.get(country, {}):
+            yield examined_area(country, subject)
+        elif is_export and eu_rules_apply(subject):
+            yield examined_area("EU", subject)
             yield Coverage(country, subject, "not_examined")
         else:
-            yield Coverage(
-                country, subject, "not_examined", needs_override=exported and _may_be_listed(facts)
-            )
+            needs_override = is_export and _may_be_controlled_item(facts)
+            yield Coverage(country, subject, "not_examined", needs_override=needs_override)
 
 
-def _may_be_listed(facts: Facts) -> bool:
+def _may_be_controlled_item(facts: Facts) -> bool:
     """Whether what moves on a leg is of a kind that the lists of controlled items can reach."""
     transfer = facts.values.get("transfer")
-    return transfer == "hardware" or (transfer == "weights" and facts.values.get("weights") != "open")
+    if transfer == "weights":
+        return facts.values.get("weights") != "open"
+    return transfer == "hardware"
 
 
-def dated(country: str, subject: str, until: date, on: date) -> Coverage:
+def dated_coverage(country: str, subject: str, until: date, on: date) -> Coverage:
     """Build the coverage entry for a subject that was examined up to `until`; it may be out of date."""
     state = "out_of_date" if (on - until).days > STALE_AFTER_DAYS else "examined"
     return Coverage(country, subject, state, str(until))

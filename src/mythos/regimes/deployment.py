@@ -19,8 +19,8 @@ from mythos.errors import InputError
 from mythos.regimes.coverage import ROUTE_FACTS
 from mythos.regimes.determine import Determination, Leg, determine, determine_route
 from mythos.regimes.facts import Facts
-from mythos.regimes.pack import Pack
-from mythos.regimes.shape import read
+from mythos.regimes.pack import Pack, restricted_countries, stated_flag
+from mythos.regimes.parsing import read
 
 Stated = Mapping[str, object]
 
@@ -71,17 +71,20 @@ class Deployment:
 
         `origin` is empty if nobody has said where they come from.
         """
-        unknown = {} if origin else {"origin": None}
-        return Leg(origin, self.country, "weights", {**self._stated, "foreign_third_party": False, **unknown})
+        facts: dict[str, object] = {**self._site_facts, "foreign_third_party": False}
+        if not origin:
+            facts["origin"] = None
+
+        return Leg(origin, self.country, "weights", facts)
 
     def chips(self, origin: str) -> Leg:
         """The leg that brings the chips to the operator. No customer's data travels on it."""
-        return Leg(origin, self.country, "hardware", {**self._stated, "foreign_third_party": False})
+        return Leg(origin, self.country, "hardware", {**self._site_facts, "foreign_third_party": False})
 
     def answers(self, customer: Customer) -> Leg:
         """The leg on which a customer sends prompts and gets answers."""
-        facts = {**without_party(self._stated), **_without_route(customer.facts)}
-        return self._serving(customer.country or self.country, facts, customer.unknown)
+        facts = {**without_party(self._site_facts), **_without_route(customer.facts)}
+        return self._leg_of_answers(customer.country or self.country, facts, customer.unknown)
 
     def own_serving(self) -> Leg:
         """The leg of a hub whose customers are not known: it serves its operator, in its own country.
@@ -89,35 +92,37 @@ class Deployment:
         An operator without ties to a restricted country need not describe the site. Once the facts name the
         site's size, they also have to say whom it serves.
         """
-        facts = dict(self._stated)
+        facts = dict(self._site_facts)
         if is_restricted(self.facts, self.pack) is False and "site_tpp" not in facts:
             facts.setdefault("serves_d5", False)
 
-        return self._serving(self.country, facts)
+        return self._leg_of_answers(self.country, facts)
 
     def answers_to_strangers(self, country: str) -> Leg:
         """A leg to customers whom nobody described. The operator's facts can stop it, but never clear it."""
-        return self._serving(country, self._stated, (CUSTOMERS,))
+        return self._leg_of_answers(country, self._site_facts, (CUSTOMERS,))
 
     @cached_property
     def derived(self) -> Stated:
         """The facts about the site that follow from its operator and customers, and were not stated."""
-        operator = is_restricted(self.facts, self.pack)
-        customers = {is_restricted(customer.facts, self.pack) for customer in self.customers}
+        if "serves_d5" in self.facts:
+            return {}
 
-        derived: dict[str, object] = {}
-        if operator:
-            derived["serves_d5"] = True
-        elif operator is False and customers == {False}:
-            derived["serves_d5"] = False
+        is_operator_restricted = is_restricted(self.facts, self.pack)
+        if is_operator_restricted:
+            return {"serves_d5": True}
 
-        return {name: value for name, value in derived.items() if name not in self.facts}
+        customer_results = {is_restricted(customer.facts, self.pack) for customer in self.customers}
+        if is_operator_restricted is False and customer_results == {False}:
+            return {"serves_d5": False}
+        return {}
 
     @cached_property
-    def _stated(self) -> Stated:
+    def _site_facts(self) -> Stated:
         return {**self.derived, **_without_route(self.facts)}
 
-    def _serving(self, country: str, stated: Stated, unknown: tuple[str, ...] = ()) -> Leg:
+    def _leg_of_answers(self, country: str, stated: Stated, unknown: tuple[str, ...] = ()) -> Leg:
+        """Build a leg of answers from this site to a country, with the facts that follow from serving it."""
         facts = {**stated, "operator_hq": self._operator_hq()}
         if any(facts.get(name) is not None for name in HEADQUARTERS):
             facts.setdefault("owner_refused", False)
@@ -128,7 +133,7 @@ class Deployment:
                 facts[name] = None
 
         # For Japan's privacy act, a hub in another country is a third party abroad.
-        touches_japan = "JP" in {self.country, country} or _flag(facts, "data_jp_personal", self.pack)
+        touches_japan = "JP" in {self.country, country} or stated_flag(facts, "data_jp_personal", self.pack)
         if touches_japan and facts.get("foreign_third_party") is None:
             facts["foreign_third_party"] = self.country != "JP"
 
@@ -136,9 +141,12 @@ class Deployment:
 
     def _operator_hq(self) -> object:
         """The country that the operator belongs to; of several, a restricted one."""
-        ties = [self.facts.get(name) for name in ("operator_hq", "recipient_hq", "controlled_from")]
-        restricted = [country for country in ties if country in _restricted_countries(self.pack)]
-        return restricted[0] if restricted else ties[0] or ties[1]
+        for name in ("operator_hq", "recipient_hq", "controlled_from"):
+            country = self.facts.get(name)
+            if country in restricted_countries(self.pack):
+                return country
+
+        return self.facts.get("operator_hq") or self.facts.get("recipient_hq")
 
 
 def without_party(facts: Stated) -> dict[str, object]:
@@ -155,42 +163,52 @@ def _without_route(facts: Stated) -> dict[str, object]:
     return {name: value for name, value in facts.items() if name not in ROUTE_FACTS}
 
 
-def with_defaults(own: Stated, common: Stated) -> dict[str, object]:
+def with_defaults(party: Stated, common: Stated) -> dict[str, object]:
     """Complete one party's facts with those that were stated for everybody.
 
     Headquarters and control can each be given as a country or as yes or no. A party's own answer in either
     form replaces the common answer in both.
     """
-    replaced = frozenset[str]().union(*(pair for pair in (HEADQUARTERS, CONTROL) if pair & own.keys()))
-    return {**{name: value for name, value in common.items() if name not in replaced}, **own}
+    replaced: set[str] = set()
+    for both_forms in (HEADQUARTERS, CONTROL):
+        if not both_forms.isdisjoint(party):
+            replaced |= both_forms
+
+    defaults = {name: value for name, value in common.items() if name not in replaced}
+    return {**defaults, **party}
 
 
 def is_restricted(party: Stated, pack: Pack) -> bool | None:
     """Whether a party is based in or controlled from Macau or Country Group D:5; None if unknown."""
+    is_based_there = _has_restricted_tie(party, "recipient_hq", "recipient_hq_d5", pack)
+    is_controlled_from_there = _has_restricted_tie(party, "controlled_from", "recipient_controlled_d5", pack)
 
-    def tie(country: str, flag: str) -> bool | None:
-        if party.get(country) in _restricted_countries(pack) or _flag(party, flag, pack):
-            return True
-        return None if party.get(country) is None and party.get(flag) is None else False
-
-    ties = {tie("recipient_hq", "recipient_hq_d5"), tie("controlled_from", "recipient_controlled_d5")}
-    if True in ties:
+    if is_based_there or is_controlled_from_there:
         return True
-    return None if None in ties else False
+    if is_based_there is None or is_controlled_from_there is None:
+        return None
+    return False
 
 
-def _restricted_countries(pack: Pack) -> tuple[str, ...]:
-    return pack.places["us-ear-d5-macau"].codes
+def _has_restricted_tie(party: Stated, country_fact: str, flag_fact: str, pack: Pack) -> bool | None:
+    """Read a tie to a restricted country, which is stated as a country or as yes or no; None if neither."""
+    country = party.get(country_fact)
+    if country in restricted_countries(pack) or stated_flag(party, flag_fact, pack):
+        return True
 
-
-def _flag(facts: Stated, name: str, pack: Pack) -> bool:
-    return pack.vocabulary[name].parse(facts.get(name), name) is True
+    if country is None and party.get(flag_fact) is None:
+        return None
+    return False
 
 
 def route_of(typed: Sequence[Leg], facts: Stated) -> tuple[Leg, ...]:
     """Return the legs that were typed; without any, the one leg that the facts describe, if they do."""
-    ends = [str(facts.get(name) or "") for name in ROUTE_FACTS]
-    return tuple(typed) or ((Leg(ends[0], ends[1], ends[2]),) if all(ends) else ())
+    if typed:
+        return tuple(typed)
+
+    if not all(facts.get(name) for name in ROUTE_FACTS):
+        return ()
+    return (Leg(str(facts["origin"]), str(facts["dest"]), str(facts["transfer"])),)
 
 
 def route_legs(route: Sequence[Leg], stated: Stated, pack: Pack) -> tuple[Leg, ...]:
@@ -203,43 +221,48 @@ def route_legs(route: Sequence[Leg], stated: Stated, pack: Pack) -> tuple[Leg, .
         InputError: a fact is wrong, or a customer is in a country to which the route sends no answers.
     """
     facts = {name: value for name, value in stated.items() if name != CUSTOMERS}
-    Facts.parse(facts, pack.vocabulary)
+    Facts.parse(facts, pack.vocabulary)  # refuses a wrong fact
     customers = customers_in(stated)
     _check_customers(customers, route, pack)
 
     if all(leg.act == "api" for leg in route):
-        described = {customer.country for customer in customers}
-        countries = dict.fromkeys(leg.to for leg in route if leg.to not in described)
-        customers += [Customer("", country, about_party(facts)) for country in countries]
+        for country in _countries_without_customers(route, customers):
+            customers.append(Customer("", country, about_party(facts)))
         facts = without_party(facts)
+
+    # Nothing follows for the site from a list of customers that is incomplete.
+    all_customers = () if _countries_without_customers(route, customers) else customers
 
     legs: list[Leg] = []
     for leg in route:
-        legs += _legs_for(leg, facts, customers, _everybody(route, customers), pack)
+        site_country = leg.from_ if leg.act == "api" else leg.to
+        legs += _legs_with_facts(leg, Deployment(site_country, facts, pack, all_customers), customers)
+
+    for country in _hubs_without_answers(route):
+        legs.append(Deployment(country, facts, pack).own_serving())
+
+    return tuple(legs)
+
+
+def _hubs_without_answers(route: Sequence[Leg]) -> list[str]:
+    """List the countries in which a route puts a hub, but from which it has no leg of answers."""
+    hubs = [leg.to for leg in route if leg.act == "weights"]
+    if not hubs:  # a route on which nothing moves can be granted too, for a hub at its end
+        hubs = [leg.to for leg in route if leg.act == "none"]
 
     serving = {leg.from_ for leg in route if leg.act == "api"}
-    return (
-        *legs,
-        *(Deployment(hub, facts, pack).own_serving() for hub in _hubs(route) if hub not in serving),
-    )
+    return [country for country in dict.fromkeys(hubs) if country not in serving]
 
 
-def _hubs(route: Sequence[Leg]) -> list[str]:
-    """List where the weights go. A route on which nothing moves can be granted too, for a hub at its end."""
-    ends = [leg.to for leg in route if leg.act == "weights"] or [leg.to for leg in route if leg.act == "none"]
-    return list(dict.fromkeys(ends))
-
-
-def _everybody(route: Sequence[Leg], customers: Sequence[Customer]) -> Sequence[Customer]:
-    """Return the customers if every leg of answers has some, and else none, since then they are not known."""
+def _countries_without_customers(route: Sequence[Leg], customers: Sequence[Customer]) -> list[str]:
+    """List the countries to which a route sends answers, but in which no customer is described."""
+    served = dict.fromkeys(leg.to for leg in route if leg.act == "api")
     described = {customer.country for customer in customers}
-    return customers if all(leg.to in described for leg in route if leg.act == "api") else ()
+    return [country for country in served if country not in described]
 
 
-def _legs_for(
-    leg: Leg, facts: Stated, customers: Sequence[Customer], everybody: Sequence[Customer], pack: Pack
-) -> list[Leg]:
-    deployment = Deployment(leg.from_ if leg.act == "api" else leg.to, facts, pack, everybody)
+def _legs_with_facts(leg: Leg, deployment: Deployment, customers: Sequence[Customer]) -> list[Leg]:
+    """Attach the facts to a typed leg. A leg of answers becomes one leg for each customer at its end."""
     match leg.act:
         case "weights":
             return [deployment.weights(leg.from_)]
@@ -249,7 +272,7 @@ def _legs_for(
             served = [deployment.answers(customer) for customer in customers if customer.country == leg.to]
             return served or [deployment.answers_to_strangers(leg.to)]
         case _:
-            return [replace(leg, facts=_without_route(facts))]
+            return [replace(leg, facts=_without_route(deployment.facts))]
 
 
 def customers_in(stated: Stated) -> list[Customer]:
@@ -263,11 +286,14 @@ def customers_in(stated: Stated) -> list[Customer]:
         facts = dict(entry)
         country = facts.pop("country", None)
         customers.append(Customer("", country, facts))
+
     return customers
 
 
 def _check_customers(customers: Sequence[Customer], route: Sequence[Leg], pack: Pack) -> None:
+    """Refuse a customer whom the route does not serve, or about whom a fact is wrong."""
     served = sorted({leg.to for leg in route if leg.act == "api"})
+
     for number, customer in enumerate(customers, 1):
         if customer.country not in served:
             raise InputError(
@@ -276,6 +302,7 @@ def _check_customers(customers: Sequence[Customer], route: Sequence[Leg], pack: 
                 found=repr(customer.country)[:40],
                 advice="Give each customer its country, and the route a leg such as JP:SG:api for each.",
             )
+
         Facts.parse(customer.facts, pack.vocabulary)
 
 
@@ -285,6 +312,9 @@ def determine_case(typed: Sequence[Leg], facts: Stated, on: date, pack: Pack) ->
     Raises:
         InputError: as `route_legs`.
     """
-    if route := route_of(typed, facts):
-        return determine_route(route_legs(route, facts, pack), {}, on, pack)
-    return determine(facts, on, pack)
+    route = route_of(typed, facts)
+    if not route:
+        return determine(facts, on, pack)
+
+    legs = route_legs(route, facts, pack)
+    return determine_route(legs, {}, on, pack)

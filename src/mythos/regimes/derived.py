@@ -13,15 +13,17 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import Any, Final, cast
 
-from mythos.regimes.facts import Facts
+from mythos.regimes.facts import Facts, FactType
 from mythos.regimes.scalar import text
-from mythos.regimes.truth import Seen
+from mythos.regimes.truth import ValueRange, missing_facts
 
 RuleParameters = Mapping[str, Any]
 ZERO: Final = Fraction(0)
 STAGES: Final = ("ops_pretrain", "ops_rl_and_finetune")
 TRAINING: Final = ("ops", *STAGES, "flop")
 CLUSTER: Final = ("cluster_us", "cluster_gbps", "cluster_ops_s")
+_GENERATOR: Final = ("synth_share", "synth_published", "gen_ops", "gen_train_ops", "gen_published")
+_DERIVATIVE: Final = ("base_published", "base_ops", "mod_ops")
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,222 +32,279 @@ class DerivedFact:
 
     type: str
     reads: tuple[str, ...]
-    function: Callable[[Facts, RuleParameters], Seen]
-    given: tuple[str, ...] = ()
+    function: Callable[[Facts, RuleParameters], ValueRange]
+    parameters: tuple[str, ...] = ()
 
 
-def operations(facts: Facts, _: RuleParameters) -> Seen:
+def operations(facts: Facts, _: RuleParameters) -> ValueRange:
     """Total training operations: as stated, else the sum of the stages; FLOP give a lower bound."""
     total = facts.number("ops")
     if total is not None:
-        return Seen.of(total)
-    known = {name: value for name in STAGES if (value := facts.number(name)) is not None}
+        return ValueRange.of(total)
+
+    known_stages = [name for name in STAGES if facts[name].known]
+    stages_total = sum((_lower_bound(facts[name]) for name in known_stages), ZERO)
+    terms = [(name, str(facts[name])) for name in known_stages]
+    if len(known_stages) == len(STAGES):
+        return ValueRange.of(stages_total, *terms)
+
     flop = facts.number("flop")
-    terms = [(name, text(value)) for name, value in known.items()]
-    if len(known) == len(STAGES):
-        return Seen.of(sum(known.values(), ZERO), *terms)
-    terms += [] if flop is None else [("flop", text(flop))]
-    least = max(sum(known.values(), ZERO), flop or ZERO)
-    return Seen(least, None, frozenset({"ops"}), terms=tuple(terms), stated=bool(terms))
+    if flop is not None:
+        terms.append(("flop", text(flop)))
+
+    at_least = max(stages_total, flop or ZERO)
+    return ValueRange(low=at_least, needs=frozenset({"ops"}), terms=tuple(terms), stated=bool(terms))
 
 
-def operations_with_base(facts: Facts, given: RuleParameters) -> Seen:
+def operations_with_base(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """Training operations, as a range: it is unsettled whether the base model's operations count.
 
     The base model may be another developer's.
     """
-    own, base, added = operations(facts, given), facts.number("base_ops"), facts.number("mod_ops")
-    if not own.stated and added is not None:
-        own = Seen.of(added, ("mod_ops", text(added)))
+    training = operations(facts, parameters)
+    added = facts.number("mod_ops")
+    if not training.stated and added is not None:
+        training = ValueRange.of(added, ("mod_ops", text(added)))
+
+    base = facts.number("base_ops")
     if not base:
-        return own
+        return training
+
     return replace(
-        own,
-        high=None if own.high is None else cast("Fraction", own.high) + base,
+        training,
+        high=None if training.high is None else cast("Fraction", training.high) + base,
         review=("whether the operations of the base count is open",),
-        terms=(("own training", str(own)), ("base_ops", text(base))),
+        terms=(("own training", str(training)), ("base_ops", text(base))),
         stated=True,
     )
 
 
-def floating_operations(facts: Facts, given: RuleParameters) -> Seen:
+def floating_operations(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """FLOP of training. Integer-only training needs a review, because rules that count FLOP ignore it."""
-    flop, total = facts.number("flop"), operations(facts, given)
+    flop = facts.number("flop")
+    total = operations(facts, parameters)
+
     if facts.flag("int_ops_only"):
-        upper_bound = total.high if flop is None or total.known else flop
-        review = ("the text counts FLOP and does not address integer arithmetic",)
-        terms = (("int_ops_only", "true"), ("integer operations", text(upper_bound) or "unknown"))
-        return Seen(ZERO, upper_bound, frozenset({"ops"} if upper_bound is None else ()), review, terms)
+        upper_bound = total.high if total.known else flop
+        return ValueRange(
+            low=ZERO,
+            high=upper_bound,
+            needs=frozenset({"ops"} if upper_bound is None else ()),
+            review=("the text counts FLOP and does not address integer arithmetic",),
+            terms=(("int_ops_only", "true"), ("integer operations", text(upper_bound) or "unknown")),
+        )
+
     if flop is not None:
-        return Seen.of(flop)
-    return Seen(ZERO, total.high, frozenset({"flop"}), terms=total.terms, stated=total.stated)
+        return ValueRange.of(flop)
+    return replace(total, low=ZERO, needs=frozenset({"flop"}))
 
 
-def cumulative_flop(facts: Facts, given: RuleParameters) -> Seen:
+def cumulative_flop(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """FLOP, and the forward passes that generated synthetic data unless it is public (Guidelines A.1)."""
-    own = floating_operations(facts, given)
-    published, share, generated = facts["synth_published"], facts.number("synth_share"), facts["gen_ops"]
-    stated = generated.known or published.known or share
-    if not stated or published.low is True or share == 0:
-        return own
-    passes = _summand(facts, "gen_ops", published)
-    return _sum(own, passes)
+    training = floating_operations(facts, parameters)
+    share = facts.number("synth_share")
+    if share == 0 or facts.flag("synth_published"):
+        return training
+    if not _states_any(facts, ("gen_ops", "synth_published", "synth_share")):
+        return training
+
+    generation = _unless_published(facts, "gen_ops", "synth_published")
+    return _add_to_training(training, generation)
 
 
-def operations_with_synthetic(facts: Facts, given: RuleParameters) -> Seen:
+def operations_with_synthetic(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """Operations as 4E091 counts them: training, a derivative's base model, and making synthetic data.
 
     15 CFR 774 Supp. 1, 4E091, Technical Notes 2 and 3. `over` is the share above which synthetic data counts.
     The generator is the model that made that data. If any fact about it is stated but the share is unknown,
     the upper bound includes all its operations.
     """
-    total = operations(facts, given)
-    base, added = facts.number("base_ops"), facts.number("mod_ops")
-    if not total.known and base is not None and added is not None:
-        total = Seen.of(base + added, ("base_ops", text(base)), ("mod_ops", text(added)))
-    share, published, open_weights = (facts[n] for n in ("synth_share", "synth_published", "gen_published"))
-    no_generator = not any(facts[name].known for name in _GENERATOR)
-    if (
-        no_generator
-        or published.low is True
-        or (share.known and cast("Fraction", share.low) <= given["over"])
-    ):
+    training = _operations_of_derivative(facts, parameters)
+    if not _states_any(facts, _GENERATOR) or facts.flag("synth_published"):
+        return training
+
+    share = facts.number("synth_share")
+    if share is not None and share <= parameters["over"]:
+        return training
+
+    additions = [_unless_published(facts, "gen_ops", "synth_published")]
+    if not facts.flag("gen_published"):
+        additions.append(_unless_published(facts, "gen_train_ops", "synth_published", "gen_published"))
+    total = _add_to_training(training, *additions)
+
+    if share is None:
+        return replace(total, low=training.low, needs=total.needs | {"synth_share"})
+    return total
+
+
+def _operations_of_derivative(facts: Facts, parameters: RuleParameters) -> ValueRange:
+    """Total training operations; if those are not stated, a base model's plus what was added to it."""
+    total = operations(facts, parameters)
+    if total.known:
         return total
-    generation = _summand(facts, "gen_ops", published)
-    training = _summand(facts, "gen_train_ops", published, open_weights)
-    counted = _sum(total, generation) if open_weights.low is True else _sum(total, generation, training)
-    return counted if share.known else replace(counted, low=total.low, needs=counted.needs | {"synth_share"})
+
+    base = facts.number("base_ops")
+    added = facts.number("mod_ops")
+    if base is None or added is None:
+        return total
+    return ValueRange.of(base + added, ("base_ops", text(base)), ("mod_ops", text(added)))
 
 
-def _sum(own: Seen, *others: Seen) -> Seen:
+def _add_to_training(training: ValueRange, *additions: ValueRange) -> ValueRange:
     """Add the ranges, and list every summand for the trace."""
-    parts = (own, *others)
-    highs = [part.high for part in parts]
-    return Seen(
-        sum((cast("Fraction", part.low) for part in parts), ZERO),
-        None if None in highs else sum(cast("list[Fraction]", highs), ZERO),
-        frozenset[str]().union(*(part.needs for part in parts)),
-        own.review,
-        (("own training", str(own)), *(term for part in others for term in part.terms)),
-    )
+    summands = (training, *additions)
+    low = sum(map(_lower_bound, summands), ZERO)
+
+    upper_bounds = [summand.high for summand in summands]
+    high = None if None in upper_bounds else sum(cast("list[Fraction]", upper_bounds), ZERO)
+
+    terms = [("own training", str(training))]
+    for addition in additions:
+        terms += addition.terms
+
+    return ValueRange(low, high, missing_facts(summands), training.review, tuple(terms))
 
 
-def _summand(facts: Facts, name: str, *published: Seen) -> Seen:
+def _unless_published(facts: Facts, amount_fact: str, *publication_facts: str) -> ValueRange:
     """Operations that count only if unpublished. While that is unknown, the range starts at zero."""
-    amount, sure = facts[name], all(seen.low is False for seen in published)
-    needs = amount.needs.union(*(seen.needs for seen in published))
-    return Seen(
-        amount.low if sure and amount.known else ZERO, amount.high, needs, terms=((name, str(amount)),)
-    )
+    amount = facts[amount_fact]
+    is_unpublished = all(facts.flag(name) is False for name in publication_facts)
+    low = amount.low if is_unpublished and amount.known else ZERO
+
+    needs = missing_facts(facts[name] for name in (amount_fact, *publication_facts))
+    return ValueRange(low, amount.high, needs, terms=((amount_fact, str(amount)),))
 
 
-def derivative_limit(facts: Facts, given: RuleParameters) -> Seen:
+def _states_any(facts: Facts, names: tuple[str, ...]) -> bool:
+    return any(name in facts.values for name in names)
+
+
+def derivative_limit(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """Operations a derivative of a published model may add: a floor, or a share of the base's if higher."""
-    floor, share, base = given["floor"], given["share"], facts.number("base_ops")
+    floor = parameters["floor"]
+    floor_term = ("floor", text(floor))
+
+    base = facts.number("base_ops")
     if base is None:
-        return Seen(floor, None, frozenset({"base_ops"}), terms=(("floor", text(floor)),))
-    terms = (("floor", text(floor)), (f"{text(share)} of base_ops", text(share * base)))
-    return Seen.of(max(floor, share * base), *terms)
+        return ValueRange(low=floor, needs=frozenset({"base_ops"}), terms=(floor_term,))
+
+    share_of_base = parameters["share"] * base
+    share_term = (f"{text(parameters['share'])} of base_ops", text(share_of_base))
+    return ValueRange.of(max(floor, share_of_base), floor_term, share_term)
 
 
-def derivative_of_published(facts: Facts, _: RuleParameters) -> Seen:
+def derivative_of_published(facts: Facts, _: RuleParameters) -> ValueRange:
     """Whether the base weights are published; required once any fact about a derivative is stated."""
-    return replace(facts["base_published"], stated=any(name in facts.values for name in _DERIVATIVE))
+    return replace(facts["base_published"], stated=_states_any(facts, _DERIVATIVE))
 
 
-def original_share(facts: Facts, given: RuleParameters) -> Seen:
+def original_share(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """A share of the original model's FLOP (Guidelines s.3.2).
 
     If those are unknown, it is a share of the threshold for systemic-risk models or for other models.
     """
-    original, systemic = facts.number("base_flop"), facts.flag("base_is_sr")
-    if original is not None:
-        return Seen.of(given["share"] * original, ("base_flop", text(original)))
-    high, low = given["share"] * given["systemic"], given["share"] * given["other"]
-    if systemic is None:
-        return Seen(low, high, frozenset({"base_flop", "base_is_sr"}))
-    return Seen.of(high if systemic else low, ("base_flop", "unknown"), ("base_is_sr", text(systemic)))
+    share = parameters["share"]
+    original_flop = facts.number("base_flop")
+    if original_flop is not None:
+        return ValueRange.of(share * original_flop, ("base_flop", text(original_flop)))
+
+    has_systemic_risk = facts.flag("base_is_sr")
+    if has_systemic_risk is None:
+        needs = frozenset({"base_flop", "base_is_sr"})
+        return ValueRange(low=share * parameters["other"], high=share * parameters["systemic"], needs=needs)
+
+    threshold = parameters["systemic"] if has_systemic_risk else parameters["other"]
+    return ValueRange.of(share * threshold, ("base_flop", "unknown"), ("base_is_sr", text(has_systemic_risk)))
 
 
-def total_processing_performance(facts: Facts, _: RuleParameters) -> Seen:
+def total_processing_performance(facts: Facts, _: RuleParameters) -> ValueRange:
     """TPP = TOPS x bit length, where a multiply-accumulate counts as two (3A090 Technical Notes 1-3)."""
-    tops, bits = facts["tops"], facts["bits"]
+    tops = facts["tops"]
+    bits = facts["bits"]
     if not (tops.known and bits.known):
-        return Seen(ZERO, None, tops.needs | bits.needs, stated=tops.known or bits.known)
-    return Seen.of(_fraction(tops) * _fraction(bits), ("tops", str(tops)), ("bits", str(bits)))
+        return ValueRange(low=ZERO, needs=tops.needs | bits.needs, stated=tops.known or bits.known)
+
+    performance = _lower_bound(tops) * _lower_bound(bits)
+    return ValueRange.of(performance, ("tops", str(tops)), ("bits", str(bits)))
 
 
-def performance_density(facts: Facts, given: RuleParameters) -> Seen:
+def performance_density(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """TPP divided by the applicable die area in mm² (3A090 Tech. Note 4)."""
-    return _per_area(total_processing_performance(facts, given), facts, "die_mm2")
+    return _per_area(total_processing_performance(facts, parameters), facts, "die_mm2")
 
 
-def memory_bandwidth_density(facts: Facts, _: RuleParameters) -> Seen:
+def memory_bandwidth_density(facts: Facts, _: RuleParameters) -> ValueRange:
     """GB/s for each mm² of the package or stack (3A090.c Tech. Note)."""
     bandwidth = facts["hbm_gb_s"]
     return _per_area(bandwidth.made_of(("hbm_gb_s", str(bandwidth))), facts, "hbm_mm2")
 
 
-def _per_area(amount: Seen, facts: Facts, name: str) -> Seen:
-    area = facts[name]
-    if not amount.known or not area.low:
-        needs = amount.needs if area.low else amount.needs | {name}
-        return Seen(ZERO, None, needs, stated=amount.stated or area.known)
-    return Seen.of(_fraction(amount) / _fraction(area), *amount.terms, (name, str(area)))
+def _per_area(amount: ValueRange, facts: Facts, area_fact: str) -> ValueRange:
+    """Divide an amount by an area. An area of zero counts as missing."""
+    area = facts.number(area_fact)
+    if amount.known and area:
+        return ValueRange.of(_lower_bound(amount) / area, *amount.terms, (area_fact, text(area)))
+
+    needs = amount.needs if area else amount.needs | {area_fact}
+    return ValueRange(low=ZERO, needs=needs, stated=amount.stated or area is not None)
 
 
-def _fraction(seen: Seen) -> Fraction:
-    return cast("Fraction", seen.low)
+def _lower_bound(amount: ValueRange) -> Fraction:
+    """Return the lower bound of a number, which is its value if that is known."""
+    return cast("Fraction", amount.low)
 
 
-def headquartered_in(facts: Facts, given: RuleParameters) -> Seen:
+def headquartered_in(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """Whether the recipient's ultimate parent is in Macau or Country Group D:5 (under a US arms embargo)."""
     country = facts["recipient_hq"]
     if facts.flag("recipient_hq_d5") is not None or not country.known:
         return facts["recipient_hq_d5"]
-    return Seen.of(country.low in given["countries"], ("recipient_hq", str(country)))
+
+    return ValueRange.of(country.low in parameters["countries"], ("recipient_hq", str(country)))
 
 
-def data_destination(facts: Facts, given: RuleParameters) -> Seen:
+def data_destination(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """The country that receives personal data which leaves `home`.
 
     On an API leg the prompts go from the customer to the hub, so this is the hub's country. If the hub is
     itself in a `home` country, the data can leave only in the answers, so it is the customer's country.
     """
-    prompts = facts.values.get("transfer") == "api" and facts.values.get("origin") not in given["home"]
-    end = "origin" if prompts else "dest"
-    return facts[end].made_of((end, str(facts[end])))
+    is_api = facts.values.get("transfer") == "api"
+    is_hub_abroad = facts.values.get("origin") not in parameters["home"]
+    receiving_end = "origin" if is_api and is_hub_abroad else "dest"
+
+    country = facts[receiving_end]
+    return country.made_of((receiving_end, str(country)))
 
 
-def crosses_border(facts: Facts, _: RuleParameters) -> Seen:
+def crosses_border(facts: Facts, _: RuleParameters) -> ValueRange:
     """Whether a leg ends in another country than the one in which it begins."""
-    origin, dest = facts["origin"], facts["dest"]
-    if not (origin.known and dest.known):
-        return Seen.unknown(*origin.needs, *dest.needs)
-    return Seen.of(origin.low != dest.low, ("origin", str(origin)), ("dest", str(dest)))
+    origin = facts["origin"]
+    destination = facts["dest"]
+    if not (origin.known and destination.known):
+        return ValueRange.unknown(*origin.needs, *destination.needs)
+
+    return ValueRange.of(origin.low != destination.low, ("origin", str(origin)), ("dest", str(destination)))
 
 
-def primarily_biological(facts: Facts, _: RuleParameters) -> Seen:
+def primarily_biological(facts: Facts, _: RuleParameters) -> ValueRange:
     """Whether training used primarily biological sequence data; E.O. 14110 leaves "primarily" open."""
     share = facts["bio_share"]
     if facts.flag("primarily_bio") is not None or not share.known:
         return facts["primarily_bio"]
+
     terms = (("bio_share", str(share)),)
     if share.low in {0, 1}:
-        return Seen.of(share.low == 1, *terms)
-    return Seen(review=('the text does not define "primarily"',), terms=terms)
+        return ValueRange.of(share.low == 1, *terms)
+    return ValueRange(review=('the text does not define "primarily"',), terms=terms)
 
 
-def subject_of_question(facts: Facts, _: RuleParameters) -> Seen:
+def subject_of_question(facts: Facts, _: RuleParameters) -> ValueRange:
     """Whether the stated facts describe a `model`, a computing `cluster` or `both`."""
-    cluster = any(name in facts.values for name in CLUSTER)
-    model = any(name in facts.values for name in TRAINING)
-    return Seen.of("both" if cluster and model else "cluster" if cluster else "model")
+    if not _states_any(facts, CLUSTER):
+        return ValueRange.of("model")
+    return ValueRange.of("both" if _states_any(facts, TRAINING) else "cluster")
 
-
-_GENERATOR: Final = ("synth_share", "synth_published", "gen_ops", "gen_train_ops", "gen_published")
-
-_DERIVATIVE: Final = ("base_published", "base_ops", "mod_ops")
 
 DERIVED: Final[Mapping[str, DerivedFact]] = {
     "operations": DerivedFact("number", TRAINING, operations),
@@ -273,3 +332,15 @@ DERIVED: Final[Mapping[str, DerivedFact]] = {
     "primarily_biological": DerivedFact("boolean", ("primarily_bio", "bio_share"), primarily_biological),
     "subject_of_question": DerivedFact("text", (*TRAINING, *CLUSTER), subject_of_question),
 }
+
+
+def inputs_of(fact: str) -> tuple[str, ...]:
+    """Name the stated facts behind a fact: those from which it is derived, or else the fact itself."""
+    return DERIVED[fact].reads if fact in DERIVED else (fact,)
+
+
+def type_of(fact: str, vocabulary: Mapping[str, FactType]) -> FactType:
+    """Return the type of a fact of the vocabulary, or of a derived one."""
+    if fact in vocabulary:
+        return vocabulary[fact]
+    return FactType(cast("Any", DERIVED[fact].type), fact)

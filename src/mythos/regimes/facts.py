@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -11,14 +11,20 @@ from typing import Final, Literal, cast
 
 from mythos.errors import InputError
 from mythos.regimes.scalar import Scalar, day, number
-from mythos.regimes.truth import Seen
+from mythos.regimes.truth import ValueRange
 
-COUNTRIES: Final = frozenset(
-    code
-    for line in Path(__file__).with_name("countries.txt").read_text("ascii").splitlines()
-    if not line.startswith("#")
-    for code in line.split()
-)
+
+def _read_country_codes() -> frozenset[str]:
+    codes: set[str] = set()
+    for line in Path(__file__).with_name("countries.txt").read_text("ascii").splitlines():
+        if not line.startswith("#"):
+            codes.update(line.split())
+
+    return frozenset(codes)
+
+
+COUNTRIES: Final = _read_country_codes()
+ORDERED_TYPES: Final = frozenset({"number", "share", "date"})
 TERM_PREFIX: Final = "request."
 """The start of the names of a request's terms, which are computed and never stated; see `terms`."""
 
@@ -42,35 +48,59 @@ class FactType:
         Raises:
             InputError: another type, a binary float, a negative or absurd number.
         """
-        expected = {
+        if value is None:
+            return None
+
+        match self.type:
+            case "boolean":
+                return self._parse_boolean(value, name)
+            case "number" | "share":
+                return self._parse_number(value, name)
+            case "date":
+                return day(value, name)
+            case _:
+                return self._parse_text(value, name)
+
+    def _parse_boolean(self, value: object, name: str) -> bool:
+        if isinstance(value, bool):
+            return value
+        if isinstance(value, str) and value in _BOOLEANS:
+            return _BOOLEANS[value]
+        raise self._invalid_value(value, name)
+
+    def _parse_number(self, value: object, name: str) -> Fraction:
+        amount = number(value, name)
+        maximum = 1 if self.type == "share" else number(self.max, name)
+        if amount > maximum:
+            raise self._invalid_value(amount, name)
+
+        return amount
+
+    def _parse_text(self, value: object, name: str) -> str:
+        if not isinstance(value, str) or not 0 < len(value) <= _MAX_TEXT_LENGTH:
+            raise self._invalid_value(value, name)
+        if self.type == "country" and value not in COUNTRIES:
+            raise self._invalid_value(value, name)
+        if self.type == "choice" and value not in self.one_of:
+            raise self._invalid_value(value, name)
+
+        return plain(value) if self.type == "name" else value
+
+    def _invalid_value(self, value: object, name: str) -> InputError:
+        """Build the error that says which values a fact can have."""
+        descriptions = {
             "boolean": "true or false",
             "share": "a share from 0 to 1",
             "number": f"a number up to {self.max}",
             "country": "an ISO 3166-1 alpha-2 code",
             "choice": f"one of {', '.join(self.one_of)}",
-        }.get(self.type, "text")
-        match self.type:
-            case "boolean":
-                value = _BOOLEANS.get(value, value) if isinstance(value, str) else value
-                valid = value is None or isinstance(value, bool)
-            case "number" | "share":
-                value = None if value is None else number(value, name)
-                valid = value is None or value <= number("1" if self.type == "share" else self.max, name)
-            case "date":
-                return None if value is None else day(value, name)
-            case _:
-                text = value if isinstance(value, str) and 0 < len(value) <= _MAX_TEXT_LENGTH else None
-                value = plain(text) if text and self.type == "name" else value
-                valid = value is None or (
-                    text is not None
-                    and (self.type != "country" or text in COUNTRIES)
-                    and (self.type != "choice" or text in self.one_of)
-                )
-        if not valid:
-            raise InputError(
-                f"the fact {name} is wrong", expected=expected, found=repr(value)[:60], advice=f"{self.en}."
-            )
-        return cast("Scalar | None", value)
+        }
+        return InputError(
+            f"the fact {name} is wrong",
+            expected=descriptions.get(self.type, "text"),
+            found=repr(value)[:60],
+            advice=f"{self.en}.",
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,23 +123,37 @@ class Facts:
         Raises:
             InputError: a fact is wrong, or is a term of a request that the vocabulary does not admit.
         """
-        if terms := [name for name in stated if name.startswith(TERM_PREFIX) and name not in vocabulary]:
+        terms = [name for name in stated if name.startswith(TERM_PREFIX) and name not in vocabulary]
+        if terms:
             raise InputError(
                 f"{', '.join(terms)} cannot be stated as a fact",
                 advice=f"Mythos computes the facts named {TERM_PREFIX}* from the request. Remove it, and "
                 "set the term with an option of `mythos grant request`.",
             )
 
-        names = [name for name in stated if not name.endswith("_note")]
-        parsed = {name: vocabulary[name].parse(stated[name], name) for name in names if name in vocabulary}
-        strangers = tuple(sorted(name for name in names if name not in vocabulary))
-        return cls({name: value for name, value in parsed.items() if value is not None}, strangers)
+        values: dict[str, Scalar] = {}
+        unknown_names: list[str] = []
+        for name, stated_value in stated.items():
+            if name.endswith("_note"):
+                continue
+            if name not in vocabulary:
+                unknown_names.append(name)
+                continue
 
-    def __getitem__(self, name: str) -> Seen:
+            value = vocabulary[name].parse(stated_value, name)
+            if value is not None:
+                values[name] = value
+
+        return cls(values, strangers=tuple(sorted(unknown_names)))
+
+    def __getitem__(self, name: str) -> ValueRange:
         value = self.values.get(name)
-        if value is not None and name in self.presumed:
-            return Seen.of(value, (name, "not stated: follows from the other facts"))
-        return Seen.unknown(name) if value is None else Seen.of(value)
+        if value is None:
+            return ValueRange.unknown(name)
+
+        if name in self.presumed:
+            return ValueRange.of(value, (name, "not stated: follows from the other facts"))
+        return ValueRange.of(value)
 
     def number(self, name: str) -> Fraction | None:
         """A known number, or None."""
@@ -126,24 +170,44 @@ class Facts:
 
     def contradictions(self, d5_macau: Collection[str]) -> tuple[str, ...]:
         """Describe each contradiction among the facts. `d5_macau` lists Country Group D:5 and Macau."""
-        ops, flop = self.number("ops"), self.number("flop")
-        stages = [self.number("ops_pretrain"), self.number("ops_rl_and_finetune")]
-        total = sum((stage for stage in stages if stage is not None), Fraction(0))
-        messages: list[str] = []
-        if ops is not None and (total > ops or (None not in stages and total != ops)):
-            messages.append("ops is not the sum of ops_pretrain and ops_rl_and_finetune")
-        if ops is not None and flop is not None and flop > ops:
-            messages.append("flop is more than ops, of which it is a part")
-        country, listed = self.values.get("recipient_hq"), self.flag("recipient_hq_d5")
-        if country is not None and listed is not None and (country in d5_macau) is not listed:
+        messages = list(self._compute_contradictions())
+
+        if self._country_contradicts_flag("recipient_hq", "recipient_hq_d5", d5_macau):
             messages.append("recipient_hq and recipient_hq_d5 disagree on Country Group D:5 and Macau")
-        control, controlled = self.values.get("controlled_from"), self.flag("recipient_controlled_d5")
-        if control is not None and controlled is not None and (control in d5_macau) is not controlled:
+        if self._country_contradicts_flag("controlled_from", "recipient_controlled_d5", d5_macau):
             messages.append("controlled_from and recipient_controlled_d5 disagree on Country Group D:5")
-        share, mainly = self.number("bio_share"), self.flag("primarily_bio")
-        if (mainly is False and share == 1) or (mainly is True and share == 0):
+
+        is_biological = self.flag("primarily_bio")
+        impossible_share = 0 if is_biological else 1
+        if is_biological is not None and self.number("bio_share") == impossible_share:
             messages.append("primarily_bio is not what bio_share says")
+
         return tuple(messages)
+
+    def _compute_contradictions(self) -> Iterator[str]:
+        """Describe where the total of training operations disagrees with its parts."""
+        total = self.number("ops")
+        if total is None:
+            return
+
+        stages = [self.number("ops_pretrain"), self.number("ops_rl_and_finetune")]
+        stages_total = sum(stage or 0 for stage in stages)
+        stages_fit = stages_total <= total if None in stages else stages_total == total
+        if not stages_fit:
+            yield "ops is not the sum of ops_pretrain and ops_rl_and_finetune"
+
+        flop = self.number("flop")
+        if flop is not None and flop > total:
+            yield "flop is more than ops, of which it is a part"
+
+    def _country_contradicts_flag(self, country_fact: str, flag_fact: str, group: Collection[str]) -> bool:
+        """Whether a stated country contradicts the stated answer to "is that country in the group?"."""
+        country = self.values.get(country_fact)
+        is_said_to_be_in_group = self.flag(flag_fact)
+        if country is None or is_said_to_be_in_group is None:
+            return False
+
+        return (country in group) != is_said_to_be_in_group
 
 
 def plain(name: str) -> str:

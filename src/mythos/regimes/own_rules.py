@@ -13,9 +13,16 @@ from functools import partial
 from typing import Final, Self
 
 from mythos.regimes.conditions import stops
-from mythos.regimes.determine import Finding, Leg, determine_route
+from mythos.regimes.determine import Leg, determine_route
+from mythos.regimes.evaluation import Finding
 from mythos.regimes.instrument import Condition, Counts, Instrument
-from mythos.regimes.largest import TOTALS, CountedCompute, about_a_model, adjusting, with_comparisons
+from mythos.regimes.largest_compute import (
+    TOTALS,
+    CountedCompute,
+    about_a_model,
+    with_adjustment,
+    with_comparisons,
+)
 from mythos.regimes.pack import Pack, with_terms
 from mythos.regimes.terms import TERMS
 
@@ -38,19 +45,19 @@ class OwnRules:
             RegimeError: a file is wrong.
         """
         pack = law.with_texts(files, user=True)
-        ids = {rule.id for rule in pack.instruments} - {rule.id for rule in law.instruments}
-        return cls(pack, frozenset(ids))
+
+        all_ids = frozenset(rule.id for rule in pack.instruments)
+        law_ids = frozenset(rule.id for rule in law.instruments)
+        return cls(pack, all_ids - law_ids)
 
     def without_exclusions(self) -> Self:
         """Return the rules without their exclusions, so that their thresholds are always reached."""
 
-        def stripped(rule: Instrument) -> Instrument:
-            return replace(
-                rule, clauses=tuple(clause for clause in rule.clauses if clause.kind != "exclusion")
-            )
+        def drop_exclusions(rule: Instrument) -> Instrument:
+            clauses = tuple(clause for clause in rule.clauses if clause.kind != "exclusion")
+            return replace(rule, clauses=clauses)
 
-        rules = tuple(stripped(rule) if rule.id in self.ids else rule for rule in self.pack.instruments)
-        return replace(self, pack=replace(self.pack, instruments=rules))
+        return replace(self, pack=self._pack_with(drop_exclusions))
 
     def judge(
         self,
@@ -70,28 +77,36 @@ class OwnRules:
             on: the day.
             has_facts: false if the owner sent none. A rule's defaults for unstated facts then do not hold.
         """
+        pack = self._pack_with(partial(_with_counted_compute, count=count, has_facts=has_facts))
+        legs_with_terms = [replace(leg, facts={**leg.facts, **terms}) for leg in legs]
+        determination = determine_route(legs_with_terms, {}, on, with_terms(pack))
 
-        def bound(rule: Instrument, leaf: Condition) -> Condition:
-            if leaf.fact in _COMPUTED or not has_facts:
-                leaf = replace(leaf, unstated=None)
-            if leaf.fact in TOTALS:
-                seen = count(rule.counts).seen
-                return adjusting(leaf, lambda _stated: seen)
-            return about_a_model(leaf)
+        first_stopping: dict[str, Finding] = {}
+        for _, findings in determination.legs:
+            for finding in filter(stops, findings):
+                first_stopping.setdefault(finding.instrument.id, finding)
 
-        rules = [
-            with_comparisons(rule, partial(bound, rule)) if rule.id in self.ids else rule
-            for rule in self.pack.instruments
-        ]
-        pack = with_terms(replace(self.pack, instruments=tuple(rules)))
-        with_values = [replace(leg, facts={**leg.facts, **terms}) for leg in legs]
-        determination = determine_route(with_values, {}, on, pack)
+        strictest = [finding for finding in determination.findings if finding.instrument.id in self.ids]
+        return [first_stopping.get(finding.instrument.id, finding) for finding in strictest]
 
-        stopping = {
-            finding.instrument.id: finding
-            for _, findings in reversed(determination.legs)
-            for finding in findings
-            if stops(finding)
-        }
-        own = (finding for finding in determination.findings if finding.instrument.id in self.ids)
-        return [stopping.get(finding.instrument.id, finding) for finding in own]
+    def _pack_with(self, change: Callable[[Instrument], Instrument]) -> Pack:
+        """Return the pack with `change` applied to the approver's rules, and the law as it is."""
+        rules = tuple(change(rule) if rule.id in self.ids else rule for rule in self.pack.instruments)
+        return replace(self.pack, instruments=rules)
+
+
+def _with_counted_compute(
+    rule: Instrument, count: Callable[[Counts | None], CountedCompute], *, has_facts: bool
+) -> Instrument:
+    """Make a rule judge the counted compute, and drop the defaults that would let the unknown pass."""
+
+    def adjusted(comparison: Condition) -> Condition:
+        if comparison.fact in _COMPUTED or not has_facts:
+            comparison = replace(comparison, unstated=None)
+
+        if comparison.fact in TOTALS:
+            total = count(rule.counts).as_range
+            return with_adjustment(comparison, lambda _stated: total)
+        return about_a_model(comparison)
+
+    return with_comparisons(rule, adjusted)

@@ -14,8 +14,9 @@ from mythos._base import strict_yaml
 from mythos.errors import FormatError, RegimeError
 from mythos.regimes.coverage import SUBJECTS, Examined, LawTrigger
 from mythos.regimes.facts import COUNTRIES, FactType
-from mythos.regimes.instrument import Instrument, parse
-from mythos.regimes.shape import located, read, wrong
+from mythos.regimes.instrument import Instrument
+from mythos.regimes.parsing import invalid_field, read, with_location
+from mythos.regimes.rule_file import parse
 from mythos.regimes.terms import TERMS
 from mythos.units import Digest, Instant
 
@@ -50,16 +51,26 @@ class Edition:
     reviewed_other_law: bool = False
 
     def __str__(self) -> str:
-        signed = f"{self.title!r}, signed {str(self.issued_at)[:19]}Z by {', '.join(self.publishers)}"
+        description = f"{self.title!r}, signed {str(self.issued_at)[:19]}Z by {', '.join(self.publishers)}"
+
         if self.reviewed_other_law:
-            return f"{signed}, whose review was of another release's rules and does not count"
-        return f"{signed}, who reviewed all rules to {self.reviewed_to}" if self.reviewed_to else signed
+            return f"{description}, whose review was of another release's rules and does not count"
+        if self.reviewed_to:
+            return f"{description}, who reviewed all rules to {self.reviewed_to}"
+        return description
 
     def to_dict(self) -> dict[str, Any]:
         """Return it as JSON."""
-        signed = {"publishers": list(self.publishers), "issued_at": str(self.issued_at)}
-        review = {"reviewed_to": str(self.reviewed_to)} if self.reviewed_to else {}
-        return {"title": self.title, **signed, "records": list(self.records), **review}
+        document = {
+            "title": self.title,
+            "publishers": list(self.publishers),
+            "issued_at": str(self.issued_at),
+            "records": list(self.records),
+        }
+        if self.reviewed_to:
+            document["reviewed_to"] = str(self.reviewed_to)
+
+        return document
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +108,9 @@ class Pack:
         for instrument in self.instruments:
             if instrument.id == name:
                 return instrument
-        known = ", ".join(instrument.id for instrument in self.instruments)
-        raise RegimeError(f"no instrument {name!r}", expected=known, found=name)
+
+        ids = ", ".join(instrument.id for instrument in self.instruments)
+        raise RegimeError(f"no instrument {name!r}", expected=ids, found=name)
 
     @property
     def reviewed_to(self) -> date | None:
@@ -108,14 +120,17 @@ class Pack:
     @property
     def current_to(self) -> date:
         """The date of counsel's review, or else of the newest built-in source. Amendments do not count."""
-        rules = (shipped() if self.edition else self).instruments
-        return self.reviewed_to or max(
-            (rule.verified_to for rule in rules if not rule.user), default=date.min
-        )
+        if self.reviewed_to:
+            return self.reviewed_to
+
+        unamended = shipped() if self.edition else self
+        source_dates = [rule.verified_to for rule in unamended.instruments if not rule.user]
+        return max(source_dates, default=date.min)
 
     def read(self, document: Any, where: str) -> Instrument:
         """Read one more instrument against this pack's facts and lists."""
-        return parse(document, where, self.vocabulary, {name: p.codes for name, p in self.places.items()})
+        country_lists = {name: places.codes for name, places in self.places.items()}
+        return parse(document, where, self.vocabulary, country_lists)
 
     def with_files(self, files: Iterable[Path], *, user: bool) -> Pack:
         """Return a copy of this pack with the instruments in these files added.
@@ -127,33 +142,35 @@ class Pack:
 
     def with_texts(self, files: Iterable[tuple[str, bytes]], *, user: bool) -> Pack:
         """Add the instruments of some files, given by name and content; see `with_files`."""
-        by_id, vocabulary = (
-            {instrument.id: instrument for instrument in self.instruments},
-            dict(self.vocabulary),
-        )
-        names = {name.casefold() for name in by_id}
-        content = hashlib.sha256(self.digest.value)
+        by_id = {instrument.id.casefold(): instrument for instrument in self.instruments}
+        vocabulary = dict(self.vocabulary)
+        hasher = hashlib.sha256(self.digest.value)
+
         for file, data in files:
-            instrument = replace(self.read(_loads(data, file), file), user=user)
-            if instrument.id.casefold() in names:
+            instrument = self.read(_parse_yaml(data, file), file)
+            if instrument.id.casefold() in by_id:
                 raise RegimeError(
                     f"{file}: the id {instrument.id} appears twice",
                     advice="Choose another id, or supersede the record in a signed pack: mythos regimes pack",
                 )
+
             for name, fact_type in instrument.facts.items():
-                if vocabulary.setdefault(name, fact_type) != fact_type:
+                if name in vocabulary and vocabulary[name] != fact_type:
                     raise RegimeError(f"{file}: the fact {name} is described twice, differently")
-            names.add(instrument.id.casefold())
-            by_id[instrument.id] = instrument
-            content.update(file.encode() + b"\0" + hashlib.sha256(data).digest())
-        ordered = tuple(sorted(by_id.values(), key=lambda instrument: instrument.id))
-        return replace(self, instruments=ordered, vocabulary=vocabulary, digest=Digest(content.digest()))
+
+            by_id[instrument.id.casefold()] = replace(instrument, user=user)
+            vocabulary.update(instrument.facts)
+            hasher.update(file.encode() + b"\0" + hashlib.sha256(data).digest())
+
+        instruments = tuple(sorted(by_id.values(), key=lambda instrument: instrument.id))
+        return replace(self, instruments=instruments, vocabulary=vocabulary, digest=Digest(hasher.digest()))
 
     def with_folder(self, folder: Path) -> Pack:
         """Return a copy of this pack with the instruments in a user's folder added."""
         files = sorted(path for path in folder.glob("*.yaml") if path.is_file())
         if not files:
             raise RegimeError(f"{folder} holds no instrument", expected="files named *.yaml")
+
         return self.with_files(files, user=True)
 
 
@@ -162,44 +179,59 @@ def with_terms(pack: Pack) -> Pack:
     return replace(pack, vocabulary={**pack.vocabulary, **TERMS})
 
 
+def restricted_countries(pack: Pack) -> tuple[str, ...]:
+    """Return Macau and Country Group D:5, the countries under a US arms embargo."""
+    return pack.places["us-ear-d5-macau"].codes
+
+
+def stated_flag(facts: Mapping[str, object], name: str, pack: Pack) -> bool:
+    """Whether facts that are not parsed yet state a yes-or-no fact as true."""
+    return pack.vocabulary[name].parse(facts.get(name), name) is True
+
+
 def load(path: Path) -> Any:
     """Read one YAML document, keeping numbers and dates as text.
 
     Raises:
         RegimeError: not valid strict YAML; the error gives the line.
     """
-    return _loads(path.read_bytes(), path.name)
+    return _parse_yaml(path.read_bytes(), path.name)
 
 
-def _loads(data: bytes, name: str) -> Any:
+def _parse_yaml(data: bytes, name: str) -> Any:
     try:
         return strict_yaml.loads(data, where=name)
     except FormatError as error:
-        raise located("", error) from error
+        raise with_location("", error) from error
 
 
 @cache
 def shipped() -> Pack:
     """The instruments that come with Mythos."""
-    base = [HERE / f"{name}.yaml" for name in ("facts", "places", "questions", "coverage")]
-    vocabulary = read(dict[str, FactType], load(base[0]), base[0].name)
-    places = read(dict[str, Places], load(base[1]), base[1].name)
-    questions: _Questions = read(_Questions, load(base[2]), base[2].name)
-    digest = Digest.of(
-        b"".join(hashlib.sha256(path.read_bytes()).digest() for path in (*base, HERE / "countries.txt"))
-    )
-    empty = Pack(
-        (),
-        vocabulary | questions.facts,
-        places,
-        digest,
-        coverage=read(dict[str, dict[str, Examined]], load(base[3]), base[3].name),
+    vocabulary = _read_shipped(dict[str, FactType], "facts.yaml")
+    questions: _Questions = _read_shipped(_Questions, "questions.yaml")
+    common_files = ("facts.yaml", "places.yaml", "questions.yaml", "coverage.yaml", "countries.txt")
+
+    without_rules = Pack(
+        instruments=(),
+        vocabulary=vocabulary | questions.facts,
+        places=_read_shipped(dict[str, Places], "places.yaml"),
+        digest=_digest_of_files(HERE / name for name in common_files),
+        coverage=_read_shipped(dict[str, dict[str, Examined]], "coverage.yaml"),
         expected=frozenset(questions.expected),
         reach=questions.reach,
         expected_if=questions.expected_if,
         part_of=questions.part_of,
     )
-    return empty.with_files((HERE / "instruments").glob("*.yaml"), user=False)
+    return without_rules.with_files((HERE / "instruments").glob("*.yaml"), user=False)
+
+
+def _read_shipped(kind: Any, file_name: str) -> Any:
+    return read(kind, load(HERE / file_name), file_name)
+
+
+def _shipped_file(instrument_id: str) -> Path:
+    return HERE / "instruments" / f"{instrument_id.lower()}.yaml"
 
 
 def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
@@ -210,60 +242,104 @@ def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
     Raises:
         RegimeError: a file is wrong, or the coverage names an unknown country, subject or instrument.
     """
-    base, records = shipped(), dict(files)
-    lists, examined = (_loads(records.pop(name, b"{}"), name) for name in ("places.yaml", "coverage.yaml"))
-    places: dict[str, Places] = read(dict[str, Places], lists, "places.yaml")
-    for name, listed in places.items():
-        if unknown := sorted(set(listed.codes) - COUNTRIES):
-            raise wrong(f"places.yaml: {name}.codes", "ISO 3166-1 alpha-2 codes", unknown)
-    base = replace(base, places={**base.places, **places})
-    rules = {file: base.read(_loads(data, file), file) for file, data in sorted(records.items())}
-    for file, rule in rules.items():
-        if terms := sorted(rule.reads() & TERMS.keys()):
-            raise RegimeError(
-                f"{file} reads {', '.join(terms)}, but a pack is applied before there is a request",
-                advice="Put this rule into the folder `rules` beside an approver's keys.",
-            )
+    records = dict(sorted(files.items()))
+    places = _read_places(records.pop("places.yaml", b"{}"))
+    coverage = _parse_yaml(records.pop("coverage.yaml", b"{}"), "coverage.yaml")
 
-    known = {rule.id: rule for rule in base.instruments}
-    accepted = [
-        file for file, rule in rules.items() if rule.verified_to >= known.get(rule.id, rule).verified_to
-    ]
-    superseded = [known.pop(rules[file].id) for file in accepted if rules[file].id in known]
-    dropped = {fact for rule in superseded for fact in rule.facts}.difference(
-        *(r.facts for r in known.values())
-    )
+    pack = replace(shipped(), places={**shipped().places, **places})
+    rules = {file: _read_amendment(pack, file, data) for file, data in records.items()}
+    accepted = {file: rule for file, rule in rules.items() if not _is_older_than_shipped(rule)}
+
+    pack = _without_rules(pack, {rule.id for rule in accepted.values()})
     pack = replace(
-        base,
-        instruments=() if places else tuple(known.values()),
-        vocabulary={name: fact for name, fact in base.vocabulary.items() if name not in dropped},
-        digest=Digest.of(base.digest.value + repr(sorted(files.items())).encode()),
+        pack,
+        digest=Digest.of(pack.digest.value + repr(sorted(files.items())).encode()),
         edition=replace(edition, records={rule.id: rule.verified_to for rule in rules.values()}),
     )
+
     if places:  # instruments hold the countries of their lists, so they are read again
-        pack = pack.with_files((HERE / "instruments" / f"{name.lower()}.yaml" for name in known), user=False)
-    return _with_coverage(pack.with_texts([(file, records[file]) for file in accepted], user=False), examined)
+        paths = [_shipped_file(rule.id) for rule in pack.instruments]
+        pack = replace(pack, instruments=()).with_files(paths, user=False)
+
+    pack = pack.with_texts([(file, records[file]) for file in accepted], user=False)
+    return _with_coverage(pack, coverage)
+
+
+def _read_places(data: bytes) -> dict[str, Places]:
+    """Read the lists of countries in a signed pack, and refuse a code that is no country's."""
+    lists: dict[str, Places] = read(dict[str, Places], _parse_yaml(data, "places.yaml"), "places.yaml")
+
+    for name, places in lists.items():
+        unknown_codes = sorted(set(places.codes) - COUNTRIES)
+        if unknown_codes:
+            raise invalid_field(f"places.yaml: {name}.codes", "ISO 3166-1 alpha-2 codes", unknown_codes)
+
+    return lists
+
+
+def _read_amendment(pack: Pack, file: str, data: bytes) -> Instrument:
+    """Read one rule of a signed pack, which must not depend on the terms of a request."""
+    rule = pack.read(_parse_yaml(data, file), file)
+
+    terms = sorted(rule.reads() & TERMS.keys())
+    if terms:
+        raise RegimeError(
+            f"{file} reads {', '.join(terms)}, but a pack is applied before there is a request",
+            advice="Put this rule into the folder `rules` beside an approver's keys.",
+        )
+    return rule
+
+
+def _is_older_than_shipped(amendment: Instrument) -> bool:
+    """Whether Mythos ships a rule with the same id that was verified more recently."""
+    for rule in shipped().instruments:
+        if rule.id == amendment.id:
+            return amendment.verified_to < rule.verified_to
+
+    return False
+
+
+def _without_rules(pack: Pack, ids: set[str]) -> Pack:
+    """Remove some rules from a pack, together with the facts that only they describe."""
+    remaining = tuple(rule for rule in pack.instruments if rule.id not in ids)
+
+    unused_facts: set[str] = set()
+    for rule in pack.instruments:
+        unused_facts.update(rule.facts)
+    for rule in remaining:
+        unused_facts.difference_update(rule.facts)
+
+    vocabulary = {name: fact for name, fact in pack.vocabulary.items() if name not in unused_facts}
+    return replace(pack, instruments=remaining, vocabulary=vocabulary)
 
 
 def _with_coverage(pack: Pack, document: Any) -> Pack:
+    """Add the areas of law that a signed pack's `coverage.yaml` declares as examined."""
+    jurisdictions = COUNTRIES | {trigger.law for trigger in pack.reach.values()}
     coverage = dict(pack.coverage)
+
     for country, subjects in read(dict[str, dict[str, Examined]], document, "coverage.yaml").items():
-        if country not in {*COUNTRIES, *(link.law for link in pack.reach.values())}:
-            raise wrong("coverage.yaml", "countries as ISO 3166-1 alpha-2 codes", country)
-        for subject, entry in subjects.items():
-            if subject not in SUBJECTS or not [pack[name] for name in entry.instruments]:
+        if country not in jurisdictions:
+            raise invalid_field("coverage.yaml", "countries as ISO 3166-1 alpha-2 codes", country)
+
+        for subject, area in subjects.items():
+            rules = [pack[name] for name in area.instruments]  # refuses an unknown id
+            if subject not in SUBJECTS or not rules:
                 expected = f"one of {', '.join(SUBJECTS)}, with at least one instrument"
-                raise wrong(f"coverage.yaml: {country}", expected, subject)
+                raise invalid_field(f"coverage.yaml: {country}", expected, subject)
+
         coverage[country] = {**coverage.get(country, {}), **subjects}
+
     return replace(pack, coverage=coverage)
 
 
 def digest_of(names: Iterable[str]) -> Digest:
     """A digest of some shipped instruments, with the facts and country lists that they can refer to."""
-    files = [
-        "facts.yaml",
-        "places.yaml",
-        "countries.txt",
-        *(f"instruments/{name.lower()}.yaml" for name in names),
-    ]
-    return Digest.of(b"".join(hashlib.sha256((HERE / file).read_bytes()).digest() for file in files))
+    common_files = [HERE / name for name in ("facts.yaml", "places.yaml", "countries.txt")]
+    rule_files = [_shipped_file(name) for name in names]
+    return _digest_of_files(common_files + rule_files)
+
+
+def _digest_of_files(paths: Iterable[Path]) -> Digest:
+    file_digests = [hashlib.sha256(path.read_bytes()).digest() for path in paths]
+    return Digest.of(b"".join(file_digests))

@@ -8,10 +8,11 @@ from typing import Any, Final
 
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates.regimes import Coverage
-from mythos.evidence.predicates.regimes import Determination as Act
-from mythos.evidence.predicates.regimes import Finding as ActFinding
-from mythos.evidence.predicates.regimes import Leg as ActLeg
-from mythos.regimes.determine import Determination, Finding, Leg, bars
+from mythos.evidence.predicates.regimes import Determination as LoggedDetermination
+from mythos.evidence.predicates.regimes import Finding as LoggedFinding
+from mythos.evidence.predicates.regimes import Leg as LoggedLeg
+from mythos.regimes.determine import Bar, Determination, Leg, bars
+from mythos.regimes.evaluation import Finding
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant
 
@@ -21,30 +22,28 @@ ACTS: Final = {"weights": "transfer", "api": "access"}
 
 def document(determination: Determination, facts: Digest) -> dict[str, Any]:
     """Return the result with its traces. `instruments` has each rule's strictest finding over all legs."""
-    blockers, verdict = bars(determination), determination.verdict()
-    legs = [(leg, findings) for leg, findings in determination.legs if leg]
+    blockers = bars(determination)
+    verdict = determination.verdict()
+
+    instruments = [_finding_as_json(finding) for finding in determination.findings]
+    legs = [_leg_as_json(leg, findings) for leg, findings in determination.legs if leg]
+    coverage = [asdict(entry) for entry in verdict.coverage or ()]
+    unstated = {fact for finding in determination.findings for fact in finding.unstated}
+
     return {
         "date": str(determination.on),
-        "instruments": [_finding(finding) for finding in determination.findings],
-        "legs": [
-            {
-                "from": leg.from_,
-                "to": leg.to,
-                "act": leg.act,
-                "instruments": [_finding(finding) for finding in findings],
-            }
-            for leg, findings in legs
-        ],
+        "instruments": instruments,
+        "legs": legs,
         "verdict": verdict.kind,
         "law": {"line": verdict.law_line("en"), "warning": verdict.law_warns},
         "barred": verdict.barred,
         "embargoes": list(verdict.embargoes),
         "clear": not blockers and not determination.gaps,
-        "coverage": [asdict(entry) for entry in verdict.coverage or ()],
+        "coverage": coverage,
         "needs": list(verdict.needs),
         "review": list(verdict.review),
-        "bars": [{**asdict(bar), "needs": list(bar.needs), "review": list(bar.review)} for bar in blockers],
-        "unstated": sorted({fact for finding in determination.findings for fact in finding.unstated}),
+        "bars": [_bar_as_json(bar) for bar in blockers],
+        "unstated": sorted(unstated),
         "unknown_facts": list(determination.strangers),
         "contradictions": list(determination.contradictions),
         "facts": str(facts),
@@ -52,20 +51,41 @@ def document(determination: Determination, facts: Digest) -> dict[str, Any]:
     }
 
 
-def _finding(finding: Finding) -> dict[str, Any]:
-    instrument, due = finding.instrument, [duty.due and duty.due.en for duty in finding.obligations]
+def _leg_as_json(leg: Leg, findings: Sequence[Finding]) -> dict[str, Any]:
+    instruments = [_finding_as_json(finding) for finding in findings]
+    return {"from": leg.from_, "to": leg.to, "act": leg.act, "instruments": instruments}
+
+
+def _bar_as_json(bar: Bar) -> dict[str, Any]:
+    return {**asdict(bar), "needs": list(bar.needs), "review": list(bar.review)}
+
+
+def _obligations_as_json(finding: Finding) -> dict[str, Any]:
+    """List a finding's duties in both languages, and their deadlines if any of them has one."""
+    duties = finding.obligations
+    english = [duty.en for duty in duties]
+    japanese = [duty.ja or duty.en for duty in duties]
+    fields: dict[str, Any] = {"obligations": english, "obligations_ja": japanese}
+
+    deadlines = [duty.due.en if duty.due else None for duty in duties]
+    if any(deadlines):
+        fields["due"] = deadlines
+
+    return fields
+
+
+def _finding_as_json(finding: Finding) -> dict[str, Any]:
+    instrument = finding.instrument
     return {
         "id": instrument.id,
         "outcome": finding.outcome,
         "cite": finding.cite,
-        "title": {"en": instrument.title.en, "ja": instrument.title.ja or instrument.title.en},
+        "title": {"en": instrument.title.en, "ja": instrument.title.say("ja")},
         "jurisdiction": instrument.jurisdiction,
         "effect": instrument.effect,
         "enforced": finding.outcome != "applies_not_enforced",
         "confidence": finding.confidence,
-        "obligations": [duty.en for duty in finding.obligations],
-        "obligations_ja": [duty.ja or duty.en for duty in finding.obligations],
-        **({"due": due} if any(due) else {}),
+        **_obligations_as_json(finding),
         "needs": list(finding.needs),
         "review": list(finding.review),
         "notes": list(finding.notes),
@@ -76,24 +96,29 @@ def _finding(finding: Finding) -> dict[str, Any]:
     }
 
 
-def act(body: dict[str, Any], legs: Sequence[Leg], now: Instant) -> Act:
+def act(body: dict[str, Any], legs: Sequence[Leg], now: Instant) -> LoggedDetermination:
     """Build the predicate of the statement that logs a determination, from the result of `document`."""
-    return Act(
+    logged_legs = tuple(LoggedLeg(leg.from_, leg.to, ACTS.get(leg.act, leg.act)) for leg in legs)
+    findings = tuple(LoggedFinding(rule["id"], rule["outcome"], rule["cite"]) for rule in body["instruments"])
+    coverage = tuple(Coverage(**entry) for entry in body["coverage"])
+
+    return LoggedDetermination(
         on=body["date"],
-        legs=tuple(ActLeg(leg.from_, leg.to, ACTS.get(leg.act, leg.act)) for leg in legs),
+        legs=logged_legs,
         facts=Digest.parse(body["facts"]),
         document=Digest.of(canonical(body)),
-        instruments=tuple(ActFinding(one["id"], one["outcome"], one["cite"]) for one in body["instruments"]),
+        instruments=findings,
         barred=body["barred"],
         needs=tuple(body["needs"]),
         review=tuple(body["review"]),
         pack_digest=Digest.parse(body["pack"]),
         decided_at=now,
-        coverage=tuple(Coverage(**entry) for entry in body["coverage"]),
+        coverage=coverage,
         embargoes=tuple(body["embargoes"]),
     )
 
 
 def verdict_of(body: dict[str, Any]) -> Verdict:
     """Give the verdict of a determination's document, whichever release wrote it."""
-    return Verdict.of(act({"coverage": (), "embargoes": (), **body}, (), Instant.now()))
+    completed = {"coverage": (), "embargoes": (), **body}  # early releases wrote neither
+    return Verdict.of(act(completed, legs=(), now=Instant.now()))

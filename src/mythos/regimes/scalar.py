@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from datetime import date
 from decimal import Decimal, Inexact, localcontext
 from fractions import Fraction
@@ -15,8 +16,8 @@ Scalar = bool | str | date | Fraction
 
 _NUMBER: Final = re.compile(r"\d{1,80}(\.\d{1,80})?([eE][+-]?\d{1,3})?\Z", re.ASCII)
 _DATE: Final = re.compile(r"\d{4}-\d\d-\d\d\Z", re.ASCII)
-_DECIMALS: Final = 60
-_PLAIN: Final = 10**12
+_MAX_DECIMALS: Final = 60
+_SCIENTIFIC_FROM: Final = 10**12
 
 
 def number(value: object, what: str) -> Fraction:
@@ -25,26 +26,36 @@ def number(value: object, what: str) -> Fraction:
     Raises:
         InputError: the value is a float, has a sign, is in another notation, or has a part of 10^61 or more.
     """
-    over, slash, under = value.partition("/") if isinstance(value, str) else (value, "", "1")
-    parts = [over, under if slash else "1"]
-    if any(isinstance(part, str) and not _NUMBER.match(part) for part in parts):
+    if not isinstance(value, str):
+        return _parse_decimal(value, what)
+
+    parts = value.split("/", maxsplit=1)
+    if not all(_NUMBER.match(part) for part in parts):
         raise InputError(
             f"{what} is not a number from 0", expected="decimal text such as 1.0e26", found=repr(value)[:60]
         )
-    numerator, denominator = (_parse_part(part, what) for part in parts)
+
+    numerator = _parse_decimal(parts[0], what)
+    if len(parts) == 1:
+        return numerator
+
+    denominator = _parse_decimal(parts[1], what)
     if not denominator:
         raise InputError(f"{what} divides by zero", found=repr(value)[:60])
     return numerator / denominator
 
 
-def _parse_part(value: object, what: str) -> Fraction:
+def _parse_decimal(value: object, what: str) -> Fraction:
     if not isinstance(value, str | int | float | Decimal):
         raise InputError(f"{what} is not a number", expected="decimal text", found=repr(value)[:60])
+
     parsed = exact(cast("Decimal", value), what=what)
-    if parsed < 0 or cast("int", parsed.as_tuple().exponent) < -_DECIMALS:
+    decimals = -cast("int", parsed.as_tuple().exponent)
+    if parsed < 0 or decimals > _MAX_DECIMALS:
         raise InputError(
             f"{what} is absurd", expected="a number from 0 with at most 60 decimals", found=str(value)[:60]
         )
+
     return Fraction(parsed)
 
 
@@ -56,11 +67,11 @@ def day(value: object, what: str) -> date:
     """
     if type(value) is date:
         return value
-    try:
-        if isinstance(value, str) and _DATE.match(value):
+
+    if isinstance(value, str) and _DATE.match(value):
+        with suppress(ValueError):
             return date.fromisoformat(value)
-    except ValueError:
-        pass
+
     raise InputError(
         f"{what} is not a date",
         expected="a calendar day that exists, YYYY-MM-DD",
@@ -71,13 +82,23 @@ def day(value: object, what: str) -> date:
 
 def text(value: Scalar | None) -> str:
     """Format a value for display and JSON: numbers as exact decimals, or `n/d` if they do not terminate."""
-    if isinstance(value, Fraction):
-        with localcontext(prec=150) as context:
-            context.clear_flags()  # an Inexact flag may be inherited from the caller's context
-            decimal = Decimal(value.numerator) / value.denominator
-            if context.flags[Inexact]:
-                return str(value)
-            return f"{decimal:f}" if decimal < _PLAIN else str(decimal.normalize()).replace("E+", "e")
+    if value is None:
+        return ""
     if isinstance(value, bool):
         return "true" if value else "false"
-    return "" if value is None else str(value)
+    if isinstance(value, Fraction):
+        return _format_number(value)
+    return str(value)
+
+
+def _format_number(value: Fraction) -> str:
+    """Write a number without rounding it: as `0.25`, as `1e26` if it is large, or else as `1/3`."""
+    with localcontext(prec=150) as context:
+        context.clear_flags()  # an Inexact flag may be inherited from the caller's context
+        decimal = Decimal(value.numerator) / value.denominator
+
+        if context.flags[Inexact]:
+            return str(value)
+        if decimal < _SCIENTIFIC_FROM:
+            return f"{decimal:f}"
+        return str(decimal.normalize()).replace("E+", "e")

@@ -17,8 +17,8 @@ from mythos.errors import MythosError, RegimeError
 from mythos.evidence.note import SigningKey, VerifyKey
 from mythos.evidence.statement import Envelope, Statement, Subject, predicate_type
 from mythos.regimes.pack import Edition, Pack, amended, shipped
+from mythos.regimes.parsing import read
 from mythos.regimes.scalar import day
-from mythos.regimes.shape import read
 from mythos.units import Digest, Instant
 
 ACT: Final = "law-pack"
@@ -47,9 +47,14 @@ class Signed:
         `reviewed_to` also signs that these files and the rules which this release ships were reviewed.
         """
         body = json.dumps(dict(files), ensure_ascii=False, indent=0, sort_keys=True).encode()
-        subjects = (Subject(title, Digest.of(body)),)
-        review = {"reviewedTo": str(reviewed_to), "reviewedLaw": str(shipped().digest)} if reviewed_to else {}
-        statement = Statement(subjects, predicate_type(ACT), {"issuedAt": str(now), **review})
+        subject = Subject(title, Digest.of(body))
+
+        predicate = {"issuedAt": str(now)}
+        if reviewed_to:
+            predicate["reviewedTo"] = str(reviewed_to)
+            predicate["reviewedLaw"] = str(shipped().digest)
+
+        statement = Statement((subject,), predicate_type(ACT), predicate)
         return cls(Envelope.sign(statement, key), body)
 
     @classmethod
@@ -59,9 +64,9 @@ class Signed:
         Raises:
             RegimeError: it carries no signature.
         """
-        first, _, body = data.partition(b"\n")
+        first_line, _, body = data.partition(b"\n")
         try:
-            return cls(Envelope.parse(first.rstrip(b"\r")), body)
+            return cls(Envelope.parse(first_line.rstrip(b"\r")), body)
         except MythosError as error:
             raise RegimeError(
                 "the pack is not signed",
@@ -90,6 +95,7 @@ class Signed:
             raise RegimeError("the pack was altered", advice=_FETCH_AGAIN, code="pack_altered") from error
         if not signers:
             raise unknown_publisher(self.envelope.signers)
+
         statement = self.envelope.statement()
         if statement.predicate_type != predicate_type(ACT) or len(statement.subjects) != 1:
             raise RegimeError(
@@ -97,8 +103,10 @@ class Signed:
             )
         if statement.subjects[0].digest != Digest.of(self.body):
             raise RegimeError("the pack was altered", advice=_FETCH_AGAIN, code="pack_altered")
+
         issued_at = Instant.parse(str(statement.predicate.get("issuedAt")))
         edition = Edition(statement.subjects[0].name, signers, issued_at)
+
         if "reviewedTo" not in statement.predicate:
             return edition
         if statement.predicate.get("reviewedLaw") != str(shipped().digest):
@@ -112,6 +120,7 @@ class Signed:
             files: dict[str, str] = read(dict[str, str], strict_json.loads(self.body), "the pack")
         except ValueError as error:
             raise RegimeError("the pack's content is not JSON", advice=_FETCH_AGAIN) from error
+
         return amended({name: text.encode() for name, text in files.items()}, edition)
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 from mythos.evidence.predicates.regimes import Coverage, Determination
+from mythos.regimes.evaluation import UNDECIDED
 from mythos.regimes.instrument import STALE_AFTER_DAYS, Instrument, Words
 from mythos.regimes.pack import Pack
 from mythos.texts import TEXTS, phrase
@@ -34,6 +35,8 @@ DATE_PASSED: Final = "date_passed"
 
 CONTRADICTION: Final = "facts"
 """The entry in `Verdict.review` when the stated facts contradict each other."""
+
+_EXAMINED_STATES: Final = frozenset({"examined", "out_of_date", "not_stated", DATE_PASSED})
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +76,9 @@ class Verdict:
             return "needs_review"
         if self.needs or self.unstated:
             return "needs_fact"
-        return "partial" if self.coverage is None or self.unexamined else "clear"
+        if self.coverage is None or self.unexamined:
+            return "partial"
+        return "clear"
 
     @property
     def applying(self) -> tuple[str, ...]:
@@ -83,25 +88,31 @@ class Verdict:
     @property
     def unstated(self) -> tuple[str, ...]:
         """The facts that could change the answer, but that a renewal or an earlier release did without."""
-        names = (entry.subject for entry in self._entries("not_stated"))
+        names = (entry.subject for entry in self._entries_in_state("not_stated"))
         return tuple(name for name in dict.fromkeys(names) if name not in self.needs)
 
     @property
     def unexamined(self) -> dict[str, list[str]]:
         """The subjects that were not examined, by country. An unknown state counts as not examined."""
-        subjects: dict[str, list[str]] = {}
+        by_country: dict[str, list[str]] = {}
         for entry in self.coverage or ():
-            known = entry.state in {"examined", "out_of_date", "not_stated", DATE_PASSED}
-            if not known and entry.subject not in subjects.setdefault(entry.country, []):
-                subjects[entry.country].append(entry.subject)
-        return subjects
+            if entry.state in _EXAMINED_STATES:
+                continue
+
+            subjects = by_country.setdefault(entry.country, [])
+            if entry.subject not in subjects:
+                subjects.append(entry.subject)
+
+        return by_country
 
     @property
     def law_warns(self) -> bool:
         """Whether the line about the law is a warning."""
-        if (dated := self._law_date()) is None:
-            return self.coverage is None or bool(self._entries("out_of_date"))
-        return dated.state == "out_of_date" or bool(self._entries(DATE_PASSED))
+        law_date = self._law_date()
+        if law_date is None:  # early releases dated only single subjects, or nothing
+            return self.coverage is None or bool(self._entries_in_state("out_of_date"))
+
+        return law_date.state == "out_of_date" or bool(self._entries_in_state(DATE_PASSED))
 
     def headline(self, language: str) -> str:
         """Say the verdict in a few words."""
@@ -109,50 +120,57 @@ class Verdict:
 
     def reasons(self, language: str, pack: Pack | None = None) -> list[str]:
         """Give one sentence for each kind of reason, worst first. A pack gives titles to rules and facts."""
-        rules = {rule.id: rule for rule in pack.instruments} if pack else {}
-        barring = (
-            name for name, outcome in self.outcomes if name in rules and outcome in rules[name].bars_when
-        )
-        names = {
-            "embargo": [_rule(name, language, pack) for name in self.embargoes],
-            "barred": [_rule(name, language, pack) for name in barring if name not in self.embargoes],
-            "review": [_rule(name, language, pack) for name in self.review],
-            "needs": [fact_words(name, language, pack) for name in self.needs],
-            "unstated": [fact_words(name, language, pack) for name in self.unstated],
-            "duties": [_rule(name, language, pack) for name in self._open_duties(rules)],
-            "unexamined": [_subjects(*entry, language) for entry in self.unexamined.items()],
-        }
-        between = _sentence("semicolon", language)
+        rules = _rules_by_id(pack)
+        referred = [rules[name] for name in self.review if name in rules]
+        countries = [
+            _describe_country(country, subjects, language) for country, subjects in self.unexamined.items()
+        ]
 
-        sentences: list[str] = []
-        for key, each in names.items():
-            if each:
-                sentences.append(_sentence(key, language, names=between.join(each)))
-            if key == "review":
-                sentences += at_stake([rules[name] for name in self.review if name in rules], language)
+        def about_rules(key: str, ids: Iterable[str]) -> list[str]:
+            return _listing(key, [_describe_rule(name, language, rules) for name in ids], language)
 
+        def about_facts(key: str, names: Iterable[str]) -> list[str]:
+            return _listing(key, [fact_words(name, language, pack) for name in names], language)
+
+        sentences = [
+            *about_rules("embargo", self.embargoes),
+            *about_rules("barred", self._other_prohibitions(rules)),
+            *about_rules("review", self.review),
+            *at_stake(referred, language),
+            *about_facts("needs", self.needs),
+            *about_facts("unstated", self.unstated),
+            *about_rules("duties", self._open_duties(rules)),
+            *_listing("unexamined", countries, language),
+        ]
         if self.coverage is None:
             sentences.append(_sentence("unrecorded", language))
+
         return sentences
 
     def law_line(self, language: str) -> str:
         """Say how recent the law is and whether a lawyer has reviewed it, with any warning about that."""
-        if (dated := self._law_date()) is None:
-            days = [entry.examined_to for entry in self.coverage or () if entry.examined_to]
-            return _sentence("earlier", language, day=min(days)) if days else _sentence("undated", language)
-        key = "reviewed" if dated.subject == REVIEW else "sources"
-        sentences = [_sentence(key, language, day=str(dated.examined_to))]
-        for entry in self._entries(DATE_PASSED):
+        law_date = self._law_date()
+        if law_date is None:
+            return self._law_line_of_early_release(language)
+
+        key = "reviewed" if law_date.subject == REVIEW else "sources"
+        sentences = [_sentence(key, language, day=str(law_date.examined_to))]
+
+        if law_date.state == "out_of_date":
+            sentences.append(_sentence("old", language, days=str(STALE_AFTER_DAYS), on=self.on))
+        for entry in self._entries_in_state(DATE_PASSED):
             sentences.append(_sentence("passed", language, rule=entry.subject, day=str(entry.examined_to)))
-        if dated.state == "out_of_date":
-            sentences.insert(1, _sentence("old", language, days=str(STALE_AFTER_DAYS), on=self.on))
+
         return _sentence("space", language).join(sentences)
 
     def gaps(self, language: str) -> list[str]:
         """Return sentences on the countries that were not examined, and any warning that the law is old."""
-        unexamined = tuple(entry for entry in self.coverage or () if entry.state != "not_stated")
-        warning = [self.law_line(language)] if self.law_warns else []
-        return [*Verdict(self.on, unexamined).reasons(language), *warning]
+        about_the_law = tuple(entry for entry in self.coverage or () if entry.state != "not_stated")
+        sentences = Verdict(self.on, about_the_law).reasons(language)
+
+        if self.law_warns:
+            sentences.append(self.law_line(language))
+        return sentences
 
     def summary(self, language: str, pack: Pack | None = None) -> str:
         """Give the headline and the reasons as one paragraph."""
@@ -160,15 +178,37 @@ class Verdict:
 
     def _open_duties(self, rules: Mapping[str, Instrument]) -> list[str]:
         """List the rules that would only add duties, and of which it is open whether they apply."""
-        undecided = {name for name, outcome in self.outcomes if outcome in {"needs_fact", "needs_review"}}
+        undecided = {name for name, outcome in self.outcomes if outcome in UNDECIDED}
         duties = {name for name, rule in rules.items() if rule.effect == "duty" and not rule.bars_when}
-        return sorted(undecided & duties - set(self.applying))
+        return sorted((undecided & duties) - set(self.applying))
 
-    def _entries(self, state: str) -> list[Coverage]:
+    def _other_prohibitions(self, rules: Mapping[str, Instrument]) -> list[str]:
+        """List the rules that prohibit the route and are no embargoes."""
+        prohibitions: list[str] = []
+        for name, outcome in self.outcomes:
+            prohibits = name in rules and outcome in rules[name].bars_when
+            if prohibits and name not in self.embargoes:
+                prohibitions.append(name)
+
+        return prohibitions
+
+    def _law_line_of_early_release(self, language: str) -> str:
+        """Date the law by its oldest subject, for a determination that has no date for the whole."""
+        days = [entry.examined_to for entry in self.coverage or () if entry.examined_to]
+        if not days:
+            return _sentence("undated", language)
+        return _sentence("earlier", language, day=min(days))
+
+    def _entries_in_state(self, state: str) -> list[Coverage]:
         return [entry for entry in dict.fromkeys(self.coverage or ()) if entry.state == state]
 
     def _law_date(self) -> Coverage | None:
-        return next((entry for entry in self.coverage or () if entry.subject in {SOURCES, REVIEW}), None)
+        """Return the coverage entry that dates the law as a whole, if there is one."""
+        for entry in self.coverage or ():
+            if entry.subject in {SOURCES, REVIEW}:
+                return entry
+
+        return None
 
 
 def at_stake(referred: Sequence[Instrument], language: str) -> list[str]:
@@ -181,8 +221,11 @@ def at_stake(referred: Sequence[Instrument], language: str) -> list[str]:
             sentences.append(_sentence("may-require", language, rule=rule.id, duty=words, due=due))
 
     # The record of a precaution, or of a text that was not read, lists no duties.
-    if unread := [rule.id for rule in referred if not rule.obligations]:
-        sentences.append(_sentence("may-bar", language, names=_sentence("comma", language).join(unread)))
+    without_duties = [rule.id for rule in referred if not rule.obligations]
+    if without_duties:
+        names = _sentence("comma", language).join(without_duties)
+        sentences.append(_sentence("may-bar", language, names=names))
+
     return sentences
 
 
@@ -190,34 +233,56 @@ def fact_words(name: str, language: str, pack: Pack | None = None) -> str:
     """Describe a fact in a few words, or give its name if nothing describes it."""
     if name in TEXTS["law.facts"]:
         return TEXTS["law.facts"][name][language]
-    fact = pack.vocabulary.get(name) if pack else None
-    return (getattr(fact, language) or fact.en) if fact else name
+    if pack is None or name not in pack.vocabulary:
+        return name
+
+    fact = pack.vocabulary[name]
+    return Words(fact.en, fact.ja).say(language)
 
 
 def review_words(point: str, language: str) -> str:
     """Translate the reason why a rule needs a lawyer. A reason from a user's own rule is not translated."""
-    return next((said[language] for said in TEXTS["law.reviews"].values() if said["en"] == point), point)
+    for translations in TEXTS["law.reviews"].values():
+        if translations["en"] == point:
+            return translations[language]
+
+    return point
+
+
+def _rules_by_id(pack: Pack | None) -> dict[str, Instrument]:
+    return {rule.id: rule for rule in pack.instruments} if pack else {}
+
+
+def _listing(key: str, names: Sequence[str], language: str) -> list[str]:
+    """Return the sentence that lists some names, or no sentence if there are none."""
+    if not names:
+        return []
+
+    separator = _sentence("semicolon", language)
+    return [_sentence(key, language, names=separator.join(names))]
 
 
 def _sentence(key: str, language: str, **values: str) -> str:
     return phrase("law.sentences", key, **values).text(language)
 
 
-def _subject(name: str, language: str) -> str:
+def _describe_subject(name: str, language: str) -> str:
     return TEXTS["law.subjects"][name][language] if name in TEXTS["law.subjects"] else name
 
 
-def _subjects(country: str, names: Iterable[str], language: str) -> str:
-    subjects = _sentence("comma", language).join(_subject(name, language) for name in names)
+def _describe_country(country: str, names: Iterable[str], language: str) -> str:
+    subjects = _sentence("comma", language).join(_describe_subject(name, language) for name in names)
     return _sentence("country", language, country=country, subjects=subjects).strip()
 
 
-def _rule(name: str, language: str, pack: Pack | None) -> str:
+def _describe_rule(name: str, language: str, rules: Mapping[str, Instrument]) -> str:
     """Describe a rule's id, `CONTRADICTION`, or `COUNTRY:subject` (export law that was not examined)."""
-    country, colon, subject = name.partition(":")
-    if colon:
-        return _sentence("export", language, country=country, subject=_subject(subject, language))
+    if ":" in name:
+        country, subject = name.split(":", maxsplit=1)
+        return _sentence("export", language, country=country, subject=_describe_subject(subject, language))
+
     if name == CONTRADICTION:
         return _sentence("contradiction", language)
-    titles = (rule.title.say(language) for rule in (pack.instruments if pack else ()) if rule.id == name)
-    return next((f"{title} [{name}]" for title in titles), name)
+    if name in rules:
+        return f"{rules[name].title.say(language)} [{name}]"
+    return name

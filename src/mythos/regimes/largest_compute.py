@@ -16,7 +16,7 @@ from typing import Final, TypeVar, cast
 
 from mythos.regimes.instrument import Condition, Counts, Instrument
 from mythos.regimes.pack import Pack
-from mythos.regimes.truth import Seen
+from mythos.regimes.truth import ValueRange
 
 TOTALS: Final = frozenset(
     {"ops", "flop", "operations", "floating_operations"}
@@ -53,11 +53,11 @@ class CountedCompute:
     review: tuple[str, ...] = ()
 
     @property
-    def seen(self) -> Seen:
+    def as_range(self) -> ValueRange:
         """The count as the value of a fact."""
         if self.is_open:
-            return Seen(Fraction(self.least), None, frozenset({"ops"}))
-        return Seen(Fraction(self.least), Fraction(self.most), review=self.review or (_OPEN_COUNT,))
+            return ValueRange(Fraction(self.least), None, frozenset({"ops"}))
+        return ValueRange(Fraction(self.least), Fraction(self.most), review=self.review or (_OPEN_COUNT,))
 
 
 def with_compute(
@@ -71,27 +71,32 @@ def with_compute(
         added: what was spent on modifying another model, if these weights were made from one.
     """
 
-    def adjusted(rule: Instrument, leaf: Condition) -> Condition:
-        if leaf.fact in TOTALS:
-            return adjusting(leaf, partial(larger, count(rule.counts or _OWN_TRAINING)))
-        if leaf.fact in _ADDED and added is not None:
-            return adjusting(leaf, partial(larger, added))
-        return about_a_model(leaf)
+    def adjusted(rule: Instrument, comparison: Condition) -> Condition:
+        if comparison.fact in TOTALS:
+            total = count(rule.counts or _OWN_TRAINING)
+            return with_adjustment(comparison, partial(larger, total))
+        if comparison.fact in _ADDED and added is not None:
+            return with_adjustment(comparison, partial(larger, added))
+        return about_a_model(comparison)
 
     rules = tuple(with_comparisons(rule, partial(adjusted, rule)) for rule in pack.instruments)
     return replace(pack, instruments=rules)
 
 
-def adjusting(leaf: _C, adjust: Callable[[Seen], Seen]) -> _C:
+def with_adjustment(comparison: _C, adjust: Callable[[ValueRange], ValueRange]) -> _C:
     """Return a comparison that passes its fact's value through `adjust`."""
-    return replace(leaf, with_={**leaf.with_, ADJUST: {leaf.fact: adjust}})
+    return replace(comparison, with_={**comparison.with_, ADJUST: {comparison.fact: adjust}})
 
 
-def about_a_model(leaf: Condition) -> Condition:
+def about_a_model(comparison: Condition) -> Condition:
     """Make a rule see the model, even if the facts describe only a cluster and state no compute."""
-    if leaf.fact != "subject_of_question":
-        return leaf
-    return adjusting(leaf, lambda stated: Seen.of("both") if stated.low == "cluster" else stated)
+    if comparison.fact != "subject_of_question":
+        return comparison
+
+    def including_model(subject: ValueRange) -> ValueRange:
+        return ValueRange.of("both") if subject.low == "cluster" else subject
+
+    return with_adjustment(comparison, including_model)
 
 
 def with_comparisons(rule: Instrument, change: Callable[[Condition], Condition]) -> Instrument:
@@ -100,6 +105,7 @@ def with_comparisons(rule: Instrument, change: Callable[[Condition], Condition])
     def changed(condition: _C) -> _C:
         if condition.fact:
             return cast("_C", change(condition))
+
         all_of = tuple(map(changed, condition.all_of))
         any_of = tuple(map(changed, condition.any_of))
         return replace(condition, all_of=all_of, any_of=any_of)
@@ -109,24 +115,29 @@ def with_comparisons(rule: Instrument, change: Callable[[Condition], Condition])
     return replace(rule, clauses=clauses, obligations=duties)
 
 
-def larger(counted: CountedCompute, stated: Seen) -> Seen:
+def larger(counted: CountedCompute, stated: ValueRange) -> ValueRange:
     """Combine a count with a stated figure, so that neither can lower the other."""
     if counted.is_open and not counted.most:
         return stated
 
-    terms = (*stated.terms, ("stated", str(stated)), ("known from the log", str(counted.seen)))
+    terms = (*stated.terms, ("stated", str(stated)), ("known from the log", str(counted.as_range)))
     if not stated.stated:
         needs = stated.needs if counted.is_open else frozenset[str]()
-        return replace(counted.seen, needs=needs, terms=terms)
+        return replace(counted.as_range, needs=needs, terms=terms)
 
     low = max(cast("Fraction", stated.low or Fraction(0)), Fraction(counted.least))
     stated_high = cast("Fraction | None", stated.high)
 
     # A stated total covers what the log lacks, unless it is below what the log has already.
-    if stated_high is None or (counted.is_open and stated_high < counted.least):
-        return Seen(low, None, stated.needs or frozenset({"ops"}), stated.review, terms)
+    unbounded = ValueRange(low, None, stated.needs or frozenset({"ops"}), stated.review, terms)
+    if stated_high is None:
+        return unbounded
+    if counted.is_open and stated_high < counted.least:
+        return unbounded
 
     review = stated.review
     if counted.most > stated_high:
         review += counted.review or (_OPEN_COUNT,)
-    return Seen(low, max(stated_high, Fraction(counted.most)), stated.needs, review, terms)
+
+    high = max(stated_high, Fraction(counted.most))
+    return ValueRange(low, high, stated.needs, review, terms)

@@ -14,13 +14,13 @@ from mythos.errors import InputError, MythosError, RegimeError
 from mythos.regimes.scalar import day
 
 
-def _text(value: Any) -> str:
+def _read_text(value: Any) -> str:
     if not isinstance(value, str) or not value.strip():
         raise misread("text", value)
     return value
 
 
-def _day(value: Any) -> date:
+def _read_date(value: Any) -> date:
     try:
         return day(value, "")
     except InputError as error:
@@ -28,16 +28,16 @@ def _day(value: Any) -> date:
 
 
 read: Final = Reader(
-    {str: _text, bool: exactly(bool, "true or false"), date: _day}, RegimeError, alone="en"
+    {str: _read_text, bool: exactly(bool, "true or false"), date: _read_date}, RegimeError, alone="en"
 ).read
 
 
-def wrong(where: str, expected: str, found: object) -> RegimeError:
+def invalid_field(where: str, expected: str, found: object) -> RegimeError:
     """Build the error for an invalid field."""
     return RegimeError(f"{where} is wrong", expected=expected, found=repr(found)[:160])
 
 
-def located(where: str, error: MythosError) -> RegimeError:
+def with_location(where: str, error: MythosError) -> RegimeError:
     """Copy an error, prefixing its message with a location in a file."""
     return RegimeError(
         f"{where}{error.message}", expected=error.expected, found=error.found, advice=error.advice
