@@ -87,6 +87,8 @@ def proxy(password=None):
             with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as server:
                 server.sendall(first)
                 other = {server: self.connection, self.connection: server}
+                for end in other:  # or else each exchange waits for a delayed acknowledgement
+                    end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 while data := (source := select.select(other, [], [])[0][0]).recv(1 << 16):
                     other[source].sendall(data)
 

@@ -6,6 +6,7 @@ are resolved by an HTTP proxy, so a machine can be renamed while everything stay
 
 import contextlib
 import json
+import os
 import random
 import re
 import shlex
@@ -30,10 +31,11 @@ from mythos._base.tls import PARTIES
 from mythos.cli import cli
 from mythos.errors import MythosError
 from mythos.evidence import verifier
+from mythos.home.hubs import last_start, version_in_use
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers
 from mythos.operations.status import status
-from mythos.units import Instant
+from mythos.units import Digest, Instant
 
 FACTS = Path(__file__).parents[2] / "src" / "mythos" / "cli" / "presets" / "tiny.yaml"
 CARDS = {
@@ -170,16 +172,10 @@ class Organisations:
     def status(self, machine):
         return status(self.home(machine), find_peers(self.home(machine)).party("host"))
 
-    def warnings(self):
-        warned = []
-        for machine in reversed(
-            self.machines
-        ):  # a new approver answers before a grant can be issued without it
-            report = self.status(machine)
-            warned += map(Warned, [machine] * len(report.warnings), report.warning_codes, report.warnings)
-
-        self.codes_seen |= {warning.code for warning in warned}
-        return warned
+    def warnings(self, machine):
+        report = self.status(machine)
+        self.codes_seen.update(report.warning_codes)
+        return list(map(partial(Warned, machine), report.warning_codes, report.warnings))
 
     def hub_answers(self):
         """Ask a question as a tenant would, under the name and the certificate that the trust root lists."""
@@ -197,34 +193,47 @@ class Organisations:
 
     def settle(self, *, until=lambda: True):
         """Follow advice until nobody is warned and the hub answers. Fail on silence, or on advice that fails."""
-        followed = set()
+        followed = {machine: set() for machine in self.machines}
         deadline = time.monotonic() + PATIENCE
         while True:
             # A hub exits when it is refused, as with a key that no longer counts, and its operator is warned.
             assert all(map(self.is_running, self.processes.keys() - {"hub"})), "a service has ended by itself"
-            warned = self.warnings()
-            if not warned and until() and (self.api_key is None or self.hub_answers()):
-                return
 
-            # Times and counts in a warning change, and make no new advice.
-            fresh = {(w.machine, re.sub(r"\d+ (minute|hour|day)s?", "", w.text)): w for w in warned}
-            followed &= fresh.keys()
-            for key, warning in fresh.items():
-                if warning.code == "hub_stopped" and len(warned) > 1:
-                    continue
-                if warning.code == "request_waiting" and "key_not_listed" in {w.code for w in warned}:
-                    continue  # a lost key is replaced first
-                if key not in followed and self.follow(warning):
-                    followed.add(key)
-                    deadline = time.monotonic() + PATIENCE
-                    break
+            warned = []
+            has_acted = False
+            for machine in reversed(self.machines):  # a new approver answers before the grant is issued
+                warnings = self.warnings(machine)
+                warned += warnings
+                has_acted |= self.follow_first(warnings, followed[machine])
+
+            if has_acted:
+                deadline = time.monotonic() + PATIENCE
+            elif not warned and until() and (self.api_key is None or self.hub_answers()):
+                return
             else:
                 assert time.monotonic() < deadline, warned or "a silent stop"
-                time.sleep(1)
+                time.sleep(2)
+
+    def follow_first(self, warnings, followed):
+        """Follow a party's first advice that is not among those `followed`, and return whether there was one."""
+        # Times and counts in a warning change, and make no new advice.
+        by_text = {
+            re.sub(r"\d+ (second|minute|hour|day)s?", "", warning.text): warning for warning in warnings
+        }
+        followed.intersection_update(by_text)
+
+        for text, warning in by_text.items():
+            if text not in followed and self.follow(warning):
+                followed.add(text)
+                return True
+
+        return False
 
     def follow(self, warning):
         """Do what a warning says. Return False if it gives this party nothing to do now."""
         machine, text = warning.machine, warning.text
+        if "That will work only once" in text:
+            return False
 
         if warning.code in {"service_stopped", "hub_stopped"}:
             stopped = [name for name in self.services_of(machine) if not self.is_running(name)]
@@ -274,11 +283,26 @@ class Organisations:
             self.type(signer, "trust sign moved.dsse")
         self.type("developer", "trust sign moved.dsse --publish")
 
+    def grant(self, options):
+        self.type("developer", f"grant request {options}")
+        for machine in self.machines:
+            if machine != "hub":
+                self.type(machine, "grant approve my-model")
+        self.type("developer", "grant issue my-model")
+
     def renew(self):
         """Have the running hub take a renewal, for which it needs the log, the witness and every approver."""
-        before = self.status("hub").grant["digest"]
-        self.type("developer", "grant request --replaces my-model")
-        self.settle(until=lambda: self.status("hub").grant["digest"] != before)
+        folder = self.home("hub").path / "host"
+        before = version_in_use(folder, Digest.parse(last_start(folder)["grant"]))
+
+        self.grant("--replaces my-model")
+
+        def has_taken_it():
+            time.sleep(0.3)
+            return version_in_use(folder, Digest.parse(last_start(folder)["grant"])) != before
+
+        wait_until(has_taken_it)
+        self.settle()
 
     def found(self):
         """Run the pilot, up to a first answer."""
@@ -296,8 +320,7 @@ class Organisations:
 
         write_model(self.folder / "model.gguf")
         self.type("developer", "seal model.gguf --name my-model --out sealed")
-        self.type("developer", f"grant request --sealed sealed --facts {FACTS} --software-only")
-        self.settle()
+        self.grant(f"--sealed sealed --facts {FACTS} --software-only")
 
         self.api_key = self.type("hub", "serve-key new --name tenant").strip()
         self.start("hub")
@@ -314,6 +337,7 @@ def organisations(folder):
         patch.setattr(verifier, "build", partial(bytes, verifier.build()))  # each status would build it again
         patch.setenv("https_proxy", resolver.address)
         patch.setenv("no_proxy", "127.0.0.1")
+        patch.setenv("SSL_CERT_FILE", os.devnull)  # each process would parse the public authorities
         patch.chdir(folder)
 
         try:

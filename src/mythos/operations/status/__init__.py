@@ -100,6 +100,7 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
     _examine_files(report, survey, settings)
     _examine_backup(report, survey)
 
+    identity.put_off_what_needs_a_key(report)
     if is_log_typed:
         _add_log_to_advice(report, log)
     return report

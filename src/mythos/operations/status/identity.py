@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import shlex
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Final
 
 from mythos.errors import MythosError
 from mythos.evidence.addresses import Addresses, Service
@@ -18,6 +20,8 @@ from mythos.home.keys import former_key_files
 from mythos.home.party import policy_of
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
+
+_SIGNING_COMMAND: Final = re.compile(r": mythos (grant|trust upgrade)\b")
 
 
 def examine_keys(report: Status, survey: Survey, drafts: Iterable[Trust]) -> None:
@@ -56,6 +60,16 @@ def examine_keys(report: Status, survey: Survey, drafts: Iterable[Trust]) -> Non
                 f"the new key {newest.id} is not in the trust root, so the old one still counts. {remedy}",
                 code="key_replacement_unfinished",
             )
+
+
+def put_off_what_needs_a_key(report: Status) -> None:
+    """Mark the advice that cannot work for as long as a key of this home does not count."""
+    if "key_not_listed" not in report.warning_codes:
+        return
+
+    for index, warning in enumerate(report.warnings):
+        if _SIGNING_COMMAND.search(warning) or report.warning_codes[index] == "hub_stopped":
+            report.warnings[index] += ". That will work only once the warning `key_not_listed` has ended."
 
 
 def _keys_of(trust: Trust) -> set[VerifyKey]:
