@@ -174,3 +174,17 @@ def test_advice_names_the_log_where_only_the_services_were_told_its_address(depl
     deployment.take_advice("ministry", "trust_root_weak")
     deployment.take_advice("developer", "trust_root_waiting")
     deployment.await_calm()
+
+
+@pytest.mark.slow
+def test_a_running_witness_changes_to_its_new_key(deployment):
+    deployment.serve()
+    deployment.type("ministry", "keys rotate --as witness")
+    deployment.take_advice("ministry", "key_replacement_unfinished")
+    deployment.take_advice("developer", "trust_root_waiting")
+
+    for machine in ("ministry", "developer"):
+        deployment.type(machine, "trust policy")
+
+    deployment.await_calm()
+    assert deployment.machines.witnessed("developer") == 2

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import time
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 import pytest
@@ -31,6 +31,8 @@ from mythos._base.tls import PARTIES
 from mythos.cli import cli
 from mythos.errors import MythosError
 from mythos.evidence import verifier
+from mythos.evidence.note import VerifyKey
+from mythos.evidence.statement import Envelope, Statement
 from mythos.home.hubs import last_start, version_in_use
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers
@@ -240,10 +242,6 @@ class Organisations:
             self.start(*stopped)
             return bool(stopped)
 
-        if restart := re.search(r"^the (?:witness|service) (\S+) .*after its start\. Restart it\.$", text):
-            self.restart(restart[1])
-            return True
-
         if "`mythos trust accept FILE`" in text:
             return self.send_policy(machine)
 
@@ -302,7 +300,7 @@ class Organisations:
             return version_in_use(folder, Digest.parse(last_start(folder)["grant"])) != before
 
         wait_until(has_taken_it)
-        self.settle()
+        wait_until(self.hub_answers)
 
     def found(self):
         """Run the pilot, up to a first answer."""
@@ -335,6 +333,10 @@ def organisations(folder):
         real_now = Instant.now
         patch.setattr(Instant, "now", lambda: real_now().plus(made.days_ahead * 86_400))
         patch.setattr(verifier, "build", partial(bytes, verifier.build()))  # each status would build it again
+        # Every command verifies the log and the inbox again, and here they all run in one process.
+        patch.setattr(Statement, "parse", cache(Statement.parse))
+        patch.setattr(Envelope, "parse", cache(Envelope.parse))
+        patch.setattr(VerifyKey, "verify", cache(VerifyKey.verify))
         patch.setenv("https_proxy", resolver.address)
         patch.setenv("no_proxy", "127.0.0.1")
         patch.setenv("SSL_CERT_FILE", os.devnull)  # each process would parse the public authorities

@@ -9,7 +9,8 @@ import random
 import shutil
 
 import pytest
-from tests.e2e.organisations import PARTY, organisations
+from tests.e2e.organisations import PARTY, SERVICES, organisations
+from tests.waiting import wait_until
 
 from mythos.evidence import verifier
 
@@ -106,7 +107,8 @@ def live(steps, machine, seed, folder, patch):
             print(f"\n== {step.__name__} at {machine}")
             step(parties, machine, chance, patch)
             parties.settle()
-            parties.renew()
+            if step is not lapse:  # only a renewal has ended that
+                parties.renew()
 
         parties.restart("hub")
         parties.settle()
@@ -117,6 +119,25 @@ def test_a_short_year(tmp_path, monkeypatch):
     codes = live((rotate, move, restore), "ministry", 1, tmp_path, monkeypatch)
 
     assert {"trust_root_waiting", "key_not_listed", "name_not_certified", "share_lost"} <= codes
+
+
+def test_a_hub_finds_the_directive_service_after_its_owner_has_moved(tmp_path, monkeypatch):
+    with organisations(tmp_path) as parties:
+        monkeypatch.setitem(SERVICES, "directives", ("developer", "directive serve", -1))
+        port = parties.ports["developer"] - 1
+        (tmp_path / "hub" / "mythos.toml").write_text(f'directives = "https://developer.example:{port}"\n')
+        parties.restart("directives", "hub")
+        parties.settle()
+
+        move(parties, "developer", None, None)
+        parties.settle()
+
+        parties.stop("directives")  # this ends the connections to the old name
+        wait_until(lambda: not parties.hub_answers())
+        parties.settle()
+
+        parties.restart("hub")
+        parties.settle()
 
 
 @pytest.mark.soak

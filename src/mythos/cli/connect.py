@@ -15,13 +15,13 @@ from mythos.client import VerifiedAnswer
 from mythos.client.connection import PATIENCE, Requirements
 from mythos.client.receipts import WEAKER, unfinished
 from mythos.errors import InputError
-from mythos.evidence.addresses import Addresses
+from mythos.evidence.addresses import Addresses, Service
 from mythos.evidence.policy import Policy
 from mythos.home import names
 from mythos.home.layout import DEFAULT_PORT, Home
 from mythos.home.party import Party, policy_of
 from mythos.home.peers import find_peers
-from mythos.operations.connect import connect, find_hub, open_connection
+from mythos.operations.connect import connect, open_connection
 from mythos.units import Digest
 
 
@@ -136,8 +136,6 @@ def command(
     """
     digests = tuple(_weights(home, text) for text in weights)
     trusted = Policy.parse(policy.read_bytes()) if policy else policy_of(home)
-    listed = Addresses.parse(policy.read_text(errors="replace")) if policy else find_peers(home)
-    url, tls = find_hub(url, listed.services)
     demands = Requirements(
         policy=trusted,
         weights=digests,
@@ -146,12 +144,16 @@ def command(
         policy_file=policy or home.policy,
     )
 
+    def read_services() -> Sequence[Service]:
+        listed = Addresses.parse(policy.read_text(errors="replace")) if policy else find_peers(home)
+        return listed.services
+
     def ready(address: str) -> None:
-        say(f"relaying to {url}; clients use {address}/v1 (Anthropic's: {address})")
+        say(f"relaying to {connection.address}; clients use {address}/v1 (Anthropic's: {address})")
         if log is None:
             say("Without --attest, nothing shows that the hub's administrator cannot read your prompts.")
 
-    with open_connection(url, demands, log, tls) as connection:
+    with open_connection(url, demands, log, read_services) as connection:
         asyncio.run(connect(connection, demands, proofs, port, ready, _print, host=host))
 
 

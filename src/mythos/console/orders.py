@@ -25,6 +25,7 @@ from mythos.access.lineage import Lineage
 from mythos.access.people import UNKNOWN, Person
 from mythos.access.preview import examine, preview
 from mythos.errors import NetworkError
+from mythos.evidence.addresses import present_address
 from mythos.hub.policy.directives import Enforcement
 from mythos.hub.policy.people import People
 from mythos.hub.serving.admission import Admission
@@ -43,7 +44,7 @@ def ask_service(service: str, method: str, path: str, body: bytes = b"") -> dict
     Raises:
         NetworkError: the service is unreachable or refuses the request.
     """
-    with Peer(service, timeout=30 if body else 5, tls=PARTIES) as peer:
+    with Peer(present_address(service), timeout=30 if body else 5, tls=PARTIES) as peer:
         reply = peer.request(method, path, body)
     if reply.status == 404 and method == "GET":
         return None
@@ -152,7 +153,7 @@ class Orders:
     def answers(self) -> bool:
         """Whether the service is reachable. Without it the hub stops serving within seconds."""
         try:
-            with Peer(self.service, timeout=3, tls=PARTIES) as peer:
+            with Peer(present_address(self.service), timeout=3, tls=PARTIES) as peer:
                 return peer.request("GET", "/healthz").status == 200
         except NetworkError:
             return False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Collection
 from typing import Any, Final
 
 from mythos.dossier.build import Dossier, build
@@ -32,7 +32,7 @@ class Record:
         approvers: the addresses of release services, which attest that the dossier omits nothing.
     """
 
-    def __init__(self, log: str, policy: bytes, approvers: Sequence[str] = ()) -> None:
+    def __init__(self, log: str, policy: bytes, approvers: Collection[str] = ()) -> None:
         self._address, self._approvers = log, approvers
         self._log, self._policy = LogClient(log), Policy.parse(policy)
         self._monitor = Monitor(self._log, self._policy)
@@ -96,7 +96,7 @@ class Record:
     def _read(self, weights: Digest) -> Dossier:
         with self._log:
             capture, _ = take_with_warning(
-                self._log, self._monitor, self._policy, self._approvers, weights, wait=_WITNESS_TIMEOUT
+                self._log, self._monitor, self._policy, [*self._approvers], weights, wait=_WITNESS_TIMEOUT
             )
         self._read_at = time.monotonic()
         return build(self._policy, capture, weights, Instant.now())

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -67,7 +67,7 @@ def console(
     policy: bytes,
     *,
     log: str = "",
-    approvers: Sequence[str] = (),
+    approvers: Collection[str] = (),
     orders: Orders | None = None,
     live: Live | None = None,
     served: Report | None = None,

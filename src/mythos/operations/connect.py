@@ -8,11 +8,13 @@ import logging
 import os
 import signal
 import ssl
+import time
 from collections.abc import Callable, Generator, Sequence
 from pathlib import Path
 
 from mythos._base.files import lock
 from mythos._base.http import where
+from mythos._base.http_async import AsyncPeer
 from mythos._base.http_server import serving
 from mythos._base.proxy import authority
 from mythos.client.attested import AttestedConnection
@@ -24,7 +26,7 @@ from mythos.client.proxy import Proxy
 from mythos.client.receipts import VerifiedAnswer
 from mythos.custody import Follower
 from mythos.custody.hardware import Proven, platforms
-from mythos.errors import EvidenceError, HomeError, InputError
+from mythos.errors import EvidenceError, HomeError, InputError, MythosError
 from mythos.evidence.addresses import Service
 from mythos.evidence.client import LogClient
 from mythos.evidence.note import decode64
@@ -33,6 +35,7 @@ from mythos.hub import listen
 from mythos.wording import hardware
 
 _LOG = logging.getLogger(__name__)
+_LOOK_SECONDS = 1.0
 
 
 def find_hub(target: str, services: Sequence[Service]) -> tuple[str, ssl.SSLContext | None]:
@@ -44,6 +47,7 @@ def find_hub(target: str, services: Sequence[Service]) -> tuple[str, ssl.SSLCont
     """
     hubs = [service for service in services if service.kind == "hub"]
     url = next((hub.address for hub in hubs if hub.name == target), target)
+    url = url.rstrip("/").removesuffix("/v1")
     if hubs and ":" not in url:
         expected = f"a URL, or one of {', '.join(hub.name for hub in hubs)}"
         raise InputError("the trust policy lists no such hub", expected=expected, found=target[:80])
@@ -57,15 +61,52 @@ def find_hub(target: str, services: Sequence[Service]) -> tuple[str, ssl.SSLCont
     return url, context
 
 
+class ListedHubConnection(HubConnection):
+    """A connection that follows a hub's address and TLS issuer in the trust policy.
+
+    Args:
+        target: a URL, with or without /v1, or the name of the hub's key.
+        read_services: returns what the trust policy lists now.
+    """
+
+    def __init__(self, target: str, read_services: Callable[[], Sequence[Service]]) -> None:
+        self._target = target
+        self._read_services = read_services
+        self._services = read_services()
+        self._next_look = 0.0
+        super().__init__(*find_hub(target, self._services))
+
+    async def peer(self, *, anew: bool = False) -> AsyncPeer:
+        """Return the connection pool for the hub as it is listed now."""
+        if anew or time.monotonic() >= self._next_look:
+            self._next_look = time.monotonic() + _LOOK_SECONDS
+            with contextlib.suppress(OSError, MythosError):  # somebody may be replacing the policy's file
+                await self._follow(self._read_services())
+
+        return self._peer
+
+    async def _follow(self, services: Sequence[Service]) -> None:
+        if services == self._services:
+            return
+
+        former = self._peer
+        address, tls = find_hub(self._target, services)
+        self._peer = AsyncPeer(address, tls=tls)
+        self.address = address
+        self._services = services
+        await former.close()
+
+
 @contextlib.contextmanager
 def open_connection(
-    url: str, demands: Requirements, log: str | None = None, tls: ssl.SSLContext | None = None
+    target: str, demands: Requirements, log: str | None, read_services: Callable[[], Sequence[Service]]
 ) -> Generator[HubConnection]:
-    """Connect to a hub, given with or without /v1. With a `log`, require remote attestation."""
-    address = url.rstrip("/").removesuffix("/v1")
+    """Connect to a hub; see `ListedHubConnection`. With a `log`, require remote attestation."""
     if log is None:
-        yield HubConnection(address, tls)
+        yield ListedHubConnection(target, read_services)
         return
+
+    address, _ = find_hub(target, read_services())
     with LogClient(log) as client:
         yield AttestedConnection(address, demands, Follower(client, demands.policy), _log_attestation)
 

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
 from starlette.applications import Starlette
 
+from mythos._base.http import Reply
 from mythos._base.prometheus import Gauge
 from mythos.evidence.clock import SteadyClock, span
-from mythos.evidence.note import VerifyKey
+from mythos.evidence.note import SigningKey, VerifyKey
 from mythos.evidence.witness import Witness
 from mythos.home.keys import own_keys, read_policy
-from mythos.home.layout import Home
+from mythos.home.layout import Home, check_party
 from mythos.home.services import home_gauges
 from mythos.services.metrics import metrics_route
 from mythos.services.witness import witness_app
@@ -49,15 +50,36 @@ class _LogKeys(Mapping[str, list[VerifyKey]]):
         return len(self._read())
 
 
+class _FollowingWitness(Witness):
+    """A witness that changes to its newest key as soon as its policy lists that key."""
+
+    def __init__(self, database: Path, policy: Path, newest_key: Callable[[], SigningKey]) -> None:
+        super().__init__(database, newest_key(), _LogKeys(policy))
+        self._policy = policy
+        self._newest_key = newest_key
+        self._listed: set[VerifyKey] = set()
+
+    def add_checkpoint(self, body: bytes, *, seconds: int) -> Reply:
+        """Answer a request with the key that counts now."""
+        listed = set(read_policy(self._policy).witnesses.values())
+        if listed != self._listed:
+            newest = self._newest_key()
+            if newest.verify_key in listed:
+                self.key = newest
+            self._listed = listed
+
+        return super().add_checkpoint(body, seconds=seconds)
+
+
 def witness(home: Home, party: str, name: str | None = None, policy: Path | None = None) -> Starlette:
     """Assemble a witness of the logs that a policy lists. Default: the home's policy."""
-    log_keys = _LogKeys(policy or home.policy)
-    origins = ", ".join(log_keys)
-    current_key = own_keys(home, party, name)[0]
+    policy = policy or home.policy
+    origins = ", ".join(_LogKeys(policy))
+    check_party(home, party)
 
     database = home.party(party) / f"{name or party}.db"
-    cosigner = Witness(database, current_key, log_keys)
-    _LOG.info("witness %s for %s", current_key.name, origins)
+    cosigner = _FollowingWitness(database, policy, lambda: own_keys(home, party, name)[0])
+    _LOG.info("witness %s for %s", cosigner.key.name, origins)
 
     last_cosigned = cosigner.latest
     if last_cosigned:

@@ -12,14 +12,12 @@ import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 
-from mythos._base.http_async import AsyncPeer
-from mythos._base.tls import PARTIES
 from mythos.custody import Follower
 from mythos.engines import Ended
 from mythos.errors import MythosError, NetworkError
-from mythos.evidence.addresses import present_address
 from mythos.hub.backends.approver_answers import error_in
 from mythos.hub.backends.approvers import MAX_ANSWER
+from mythos.hub.backends.following_peer import FollowingPeer
 from mythos.units import Digest
 
 _LONG_POLL_SECONDS = 50.0
@@ -36,10 +34,9 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
 
     Where the log does not answer, its mirrors are read, if there are any, and it is asked again.
     """
-    peer, failures = AsyncPeer(follower.address, tls=PARTIES), 0
+    peer, failures = FollowingPeer(follower.address), 0
     try:
         while True:
-            peer = await _following(peer)
             try:
                 record = await asyncio.to_thread(follower.latest)
                 for grant in grants:
@@ -56,16 +53,6 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
                 failures += 1
     finally:
         await peer.close()
-
-
-async def _following(peer: AsyncPeer) -> AsyncPeer:
-    """Return a peer as it is, or its successor if the trust root has moved that service."""
-    address = present_address(peer.address)
-    if address == peer.address:
-        return peer
-
-    await peer.close()
-    return AsyncPeer(address, tls=PARTIES)
 
 
 async def announce_presence(
@@ -107,7 +94,7 @@ async def announce_presence(
 
 async def _refusals(address: str, sign: Callable[[], bytes]) -> AsyncGenerator[Ended | None]:
     """Long-poll one approver. Yield why it refuses this hub, or None whenever it accepts it."""
-    peer = AsyncPeer(address, tls=PARTIES)
+    peer = FollowingPeer(address)
     failures = 0
     second_hosts = 0
 
@@ -130,7 +117,7 @@ async def _refusals(address: str, sign: Callable[[], bytes]) -> AsyncGenerator[E
         await peer.close()
 
 
-async def _announce(peer: AsyncPeer, message: bytes) -> tuple[int, MythosError]:
+async def _announce(peer: FollowingPeer, message: bytes) -> tuple[int, MythosError]:
     """Send one presence message. Return the status, which is 0 without an answer, and the refusal in it."""
     try:
         status, body = await peer.request(

@@ -30,9 +30,7 @@ from typing import Any, Final
 
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
-from mythos._base.http_async import AsyncPeer
 from mythos._base.periodic import FailureLog
-from mythos._base.tls import PARTIES
 from mythos.access import decide as access
 from mythos.access.follow import acknowledge
 from mythos.access.hub_state import Followed
@@ -44,6 +42,7 @@ from mythos.access.sync import question, read_told
 from mythos.errors import AccessError, EvidenceError, FormatError, HubError, MythosError, NetworkError
 from mythos.evidence.note import SigningKey
 from mythos.evidence.statement import Envelope, Subject
+from mythos.hub.backends.following_peer import FollowingPeer
 from mythos.hub.policy.people import DecisionLog, Orders, People, Posts
 from mythos.hub.protocol.errors import Problem
 from mythos.hub.serving.admission import Admission, Asking, Decision, Live, Refused
@@ -116,9 +115,7 @@ class Enforcement:
         self._signer, self._admission, self._posts, self._clock = signer, admission, posts, clock
         self._people = orders.people
         self._hub = orders.hub or signer.name
-        self._feed, self._renewals, self._acknowledgements = (
-            AsyncPeer(orders.address, tls=PARTIES) for _ in range(3)
-        )
+        self._feed, self._renewals, self._acknowledgements = (FollowingPeer(orders.address) for _ in range(3))
         self.followed = Followed.load(self._folder, orders.policy)
         self._deciders = (self._decider(self.followed),)
         self._lease = HubLease(self._hub, secrets.token_hex(16))
@@ -342,7 +339,7 @@ class Enforcement:
                 await asyncio.sleep(_BACKOFF[min(failures, len(_BACKOFF) - 1)])
                 failures += 1
 
-    async def _pull(self, peer: AsyncPeer, wait: float) -> None:
+    async def _pull(self, peer: FollowingPeer, wait: float) -> None:
         """Fetch new log entries from the owner, long-polling for at most `wait` seconds."""
         nonce, followed = secrets.token_urlsafe(24), self.followed
         query = {

@@ -6,7 +6,7 @@ import contextlib
 import hmac
 import logging
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
@@ -25,7 +25,7 @@ from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Grant
 from mythos.evidence.stores import secret_of
 from mythos.home import names
-from mythos.home.hubs import Switch, last_switch, version_in_use
+from mythos.home.hubs import Switch, last_start, last_switch, version_in_use
 from mythos.home.keys import signing_key
 from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.party import follower
@@ -151,7 +151,7 @@ def _base(
         InputError: the folder of the version in use is missing.
     """
     switch = last_switch(folder)
-    if switch and _still_names(switch, grant, sealed, hub_name, record):
+    if switch and _still_names(switch, folder, grant, sealed, hub_name, record):
         if not switch.sealed.is_dir():
             raise InputError(
                 f"the hub serves the version in {switch.sealed}, and that folder does not exist",
@@ -166,15 +166,14 @@ def _base(
 
 
 def _still_names(
-    switch: Switch, grant: str, sealed: Path, hub_name: str, record: Callable[[], Record]
+    switch: Switch, folder: Path, grant: str, sealed: Path, hub_name: str, record: Callable[[], Record]
 ) -> bool:
     """Whether the settings name the version that a switch replaced, and not one that was chosen since."""
     digits = grant.strip().lower().removeprefix("sha256:")
     if len(digits) >= names.SHORTEST and switch.replaces.hex.startswith(digits):
         return True
 
-    logged = record().act(switch.replaces, Grant)
-    if logged is None or logged[1].request.model.casefold() != grant.casefold():
+    if grant.casefold() not in _names_of(switch.replaces, folder, record()):
         return False
     if not (sealed / MANIFEST).exists():
         return True
@@ -187,6 +186,19 @@ def _still_names(
     while renewed != newest and (later := record().replacement(renewed)):
         renewed = Digest(later.leaf)
     return renewed == newest
+
+
+def _names_of(grant: Digest, folder: Path, record: Record) -> Iterator[str]:
+    """Yield a grant's model, and the name under which the hub in `folder` last started with that grant.
+
+    The second may be the name of the weights' file, which only their sealed folder knew.
+    """
+    if logged := record.act(grant, Grant):
+        yield logged[1].request.model.casefold()
+
+    started = last_start(folder)
+    if started.get("named") and started.get("grant") == str(grant):
+        yield started["named"].casefold()
 
 
 def slots(model: SealedModel | None, settings: HomeSettings, folder: Path, view: Follower) -> int:

@@ -6,19 +6,25 @@ import asyncio
 import logging
 import signal
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlsplit
 
 from starlette.routing import Route
 
 from mythos._base.extras import require
 from mythos._base.files import private_folder
+from mythos._base.proxy import authority
 from mythos.access.identity.directory import open_directory
 from mythos.access.ledger import replica_name
 from mythos.errors import InputError
+from mythos.evidence.addresses import LOG, Addresses, ListedAddress
 from mythos.home.layout import Home
-from mythos.home.party import policy_of
+from mythos.home.party import Party, policy_of
+from mythos.home.peers import find_peers
 from mythos.home.settings import HomeSettings
+from mythos.home.stored_view import stored_record
 from mythos.hub.policy.directives import Enforcement
 from mythos.hub.policy.people import Orders
 from mythos.hub.policy.people_replica import PeopleReplica
@@ -29,6 +35,35 @@ from mythos.hub.storage.receipts import Receipts
 from mythos.operations.people import directory_file
 
 _LOG: Final = logging.getLogger(__name__)
+
+
+def following_the_owner(party: Party, address: str) -> str:
+    """Let a directive service's address move with the log, if it names a host that has or had the log.
+
+    The trust root does not list that service. It runs beside the log, since both need the owner's keys.
+    """
+    log = find_peers(party.home).listed(LOG)
+    if log is None or not address.startswith("https:"):
+        return address
+
+    log_hosts = {log.host}
+    for _, trust in stored_record(party).trusts:
+        log_hosts |= {service.host for service in Addresses.of(trust).services if service.kind == LOG}
+
+    if urlsplit(address).hostname not in log_hosts:
+        return address
+    return ListedAddress(address, partial(_beside_the_log, Home(party.home.path.absolute()), address))
+
+
+def _beside_the_log(home: Home, address: str) -> str:
+    """Give an address the log's host, unless the trust root still lists the one that it has."""
+    peers = find_peers(home)
+    log = peers.listed(LOG)
+    url = urlsplit(address)
+    if log is None or url.hostname in peers.issuers:
+        return address
+
+    return url._replace(netloc=authority(log.host, url.port)).geturl()
 
 
 def enforcement_factories(

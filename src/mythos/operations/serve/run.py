@@ -52,7 +52,7 @@ from mythos.hub.storage.key_use import KeyUse
 from mythos.hub.storage.roles import check_roles
 from mythos.operations.serve import backend, obedience
 from mythos.operations.serve.data import data_folders
-from mythos.operations.serve.directives import enforcement_factories
+from mythos.operations.serve.directives import enforcement_factories, following_the_owner
 from mythos.operations.serve.embeddings import embedding_model
 from mythos.operations.serve.parents import parents_of
 from mythos.operations.serve.replicas import issuer_key, peers_of
@@ -229,6 +229,7 @@ def _needs(settings: HomeSettings, model: backend.SealedModel | None) -> dict[st
     paths = {"certificate": settings.tls_cert, "sealed": settings.sealed, "replica": settings.replica}
     return {
         "log": settings.log,
+        "named": settings.grant,
         "unit": own_unit(),
         "releases": _fixed(model.approvers) if model else {},
         **{name: str(path.absolute()) for name, path in paths.items() if path},
@@ -264,9 +265,10 @@ def _local_url(settings: HomeSettings, sock: socket.socket) -> str:
 
 def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, example: Path | None) -> Settings:
     """Make the parts of a hub that need no running event loop."""
-    address, directives = settings.log or home.address("log"), settings.directives
+    address = settings.log or home.address("log")
+    directives = settings.directives and following_the_owner(Party(home, party), settings.directives)
     signer = signing_key(home, party)
-    enforce, identity_routes = enforcement_factories(home, party, settings)
+    enforce, identity_routes = enforcement_factories(home, party, replace(settings, directives=directives))
     orders = Orders(directives, signs=example is not None) if directives else None
     certificate, key = settings.tls_cert, settings.tls_key
     return Settings(
@@ -285,7 +287,7 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
         console=console(
             home.policy.read_bytes() if home.policy.exists() else b"",
             log=address if home.policy.exists() else "",
-            approvers=[*backend.approvers(home, settings).values()],
+            approvers=backend.approvers(home, settings).values(),  # a view, which follows the trust root
             served=report_builder(home, party, settings.site, settings.log),
             law=lambda: law_of(home),
             orders=orders,

@@ -7,7 +7,6 @@ import ssl
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 from mythos._base import strict_json
 from mythos._base.http import Peer
@@ -41,9 +40,6 @@ def examine_hub(
     started = survey.hub_start
     if started or "hub" in report.running:
         _ask_hub(report, survey, started.get("url"), started.get("local"))
-
-    if report.hub and report.hub["state"] == "refusing":
-        _examine_directive_address(report, survey, settings)
 
     sealed = started.get("sealed")
     switch = last_switch(survey.hub_folder) if sealed else None
@@ -115,22 +111,6 @@ def _warn_of_refusals(report: Status, survey: Survey, not_renewing: Iterable[dic
 def _answers(survey: Survey, approver: str) -> bool:
     address = survey.releases.get(approver)
     return address is not None and not isinstance(ask(address, "/healthz"), MythosError)
-
-
-def _examine_directive_address(report: Status, survey: Survey, settings: HomeSettings) -> None:
-    """Warn if a hub that refuses requests asks for directives at a host that the trust root does not list.
-
-    The trust root does not list the directive service, so this address cannot follow a move by itself.
-    """
-    url = urlsplit(settings.directives or "")
-    log = survey.peers.listed("log")
-    if log and url.scheme == "https" and url.hostname not in survey.peers.issuers:
-        report.warn(
-            f"the setting directives in mythos.toml names {url.hostname}, which the trust root does not "
-            f"list. If the owner has moved, write https://{survey.peers.host_name('log')}:{url.port} "
-            "there, and restart the hub.",
-            code="address_not_listed",
-        )
 
 
 def _read_crash(report: Status, survey: Survey) -> None:

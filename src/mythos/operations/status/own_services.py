@@ -103,8 +103,6 @@ def _socket_of(address: str) -> tuple[str, int | None]:
 def _warn_of_witness(report: Status, survey: Survey, service: Service, problem: str) -> None:
     if {"policy_outdated", "issuer_not_listed", "name_not_certified"} & set(report.warning_codes):
         remedy = "Another warning here says why."
-    elif _has_newer_key(survey, service.name):
-        remedy = f"Its key was replaced after its start. {_restart(survey, service.name)}"
     else:
         remedy = _make_reachable(service)
 
@@ -113,15 +111,6 @@ def _warn_of_witness(report: Status, survey: Survey, service: Service, problem: 
         f"{survey.without_witness()} {remedy}",
         code="own_witness_failing",
     )
-
-
-def _has_newer_key(survey: Survey, name: str) -> bool:
-    started = survey.home.path / "services" / name / "started.json"
-    with contextlib.suppress(OSError):
-        key_files = survey.home.path.glob(f"*/keys/{name}.key")
-        return any(path.stat().st_mtime > started.stat().st_mtime for path in key_files)
-
-    return False
 
 
 def _make_reachable(service: Service) -> str:
