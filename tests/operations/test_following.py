@@ -7,7 +7,7 @@ import shutil
 from types import SimpleNamespace
 
 import pytest
-from tests.cli.test_peers import machines  # noqa: F401 (a fixture)
+from tests.home.test_peers import machines  # noqa: F401 (a fixture)
 from tests.network import Quiet, serving
 from tests.waiting import until
 

@@ -18,8 +18,9 @@ from mythos.errors import InputError
 from mythos.evidence.addresses import Addresses, Service
 from mythos.evidence.policy import Policy
 from mythos.home import names
-from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.layout import Home
 from mythos.home.party import Party, policy_of
+from mythos.home.paths import DEFAULT_PORT
 from mythos.home.peers import find_peers
 from mythos.operations.connect import connect, open_connection
 from mythos.units import Digest

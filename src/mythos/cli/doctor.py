@@ -13,7 +13,8 @@ from mythos.cli._output import emit, say, wants_json
 from mythos.engines.machine import Finding
 from mythos.errors import MythosError
 from mythos.home.doctor import examine, make_private
-from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.layout import Home
+from mythos.home.paths import DEFAULT_PORT
 from mythos.home.peers import find_peers
 from mythos.operations.status import is_home, status
 

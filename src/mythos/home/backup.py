@@ -22,7 +22,7 @@ from mythos._base.files import locked_folder, private_folder
 from mythos.errors import FormatError, HomeError, InputError
 from mythos.evidence.stores.keystore import is_stored, secrets_of
 from mythos.home.last_backup import LAST_BACKUP
-from mythos.home.layout import Home
+from mythos.home.paths import HomePaths
 from mythos.units import Bytes, Instant
 
 FORMAT: Final = 1
@@ -128,7 +128,7 @@ class Backup:
 
 
 def back_up(
-    home: Home, folder: Path, *, keep: int | None = None, progress: Progress | None = None
+    home: HomePaths, folder: Path, *, keep: int | None = None, progress: Progress | None = None
 ) -> tuple[Backup, list[Path]]:
     """Copy a home to a new backup in `folder`. Return it, and the older ones that `keep` removed.
 

@@ -13,7 +13,7 @@ from typing import Final
 from mythos._base import strict_json
 from mythos._base.files import write_atomic
 from mythos.errors import MythosError
-from mythos.home.layout import Home
+from mythos.home.paths import HomePaths
 from mythos.units import Instant
 
 LAST_BACKUP: Final = "last-backup.json"
@@ -41,7 +41,7 @@ class LastBackup:
         return now.since(Instant.parse(self.at))
 
 
-def last_backup(home: Home) -> LastBackup | None:
+def last_backup(home: HomePaths) -> LastBackup | None:
     """Return a home's last attempt at a backup, or None if none is recorded."""
     with contextlib.suppress(OSError, ValueError, TypeError):
         return LastBackup(**strict_json.loads((home.path / LAST_BACKUP).read_bytes()))
@@ -50,7 +50,7 @@ def last_backup(home: Home) -> LastBackup | None:
 
 
 @contextlib.contextmanager
-def recording_backup(home: Home, folder: Path, keep: int | None) -> Generator[None]:
+def recording_backup(home: HomePaths, folder: Path, keep: int | None) -> Generator[None]:
     """Record the outcome of the backup that the block makes."""
     command = f"mythos backup {shlex.quote(str(folder.absolute()))}"
     if keep:
@@ -65,6 +65,6 @@ def recording_backup(home: Home, folder: Path, keep: int | None) -> Generator[No
     _record(home, LastBackup(str(Instant.now()), command, ""))
 
 
-def _record(home: Home, attempt: LastBackup) -> None:
+def _record(home: HomePaths, attempt: LastBackup) -> None:
     with contextlib.suppress(OSError):  # a home may be backed up from a read-only snapshot
         write_atomic(home.path / LAST_BACKUP, json.dumps(asdict(attempt)).encode())

@@ -9,18 +9,12 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from mythos._base.files import private_folder, write_atomic
-from mythos.errors import HomeError, InputError
-
-FORMAT: Final = 1
-"""The version of a home's file layout. A home without a `format` file is version 1."""
+from mythos._base.files import private_folder
+from mythos.errors import InputError
+from mythos.home.paths import FORMAT, HomePaths
 
 PARTIES: Final = ("owner", "approver-a", "approver-b", "host", "witness")
 DEFAULT_HOME: Final = Path(".mythos")
-DEFAULT_PORT: Final = 8642
-
-_MAX_RUNTIME_BASE_CHARACTERS: Final = 40
-"""A longer XDG_RUNTIME_DIR leaves too little of a socket's path for the socket's name."""
 
 _TYPO_SIMILARITY: Final = 0.75
 """An unknown party's name that is at least so similar to a known one is taken for a typo."""
@@ -61,72 +55,14 @@ def _renew_certificate(folder: Path) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Home:
-    """A data directory, with one subfolder for each party, the log, the trust policy and the cache."""
-
-    path: Path
-
-    def party(self, name: str) -> Path:
-        """Return the private folder of a party. It is made on first use, with the mode 0700."""
-        private_folder(self.path)
-
-        # By this file, `open_home` notices a layout that its release cannot read.
-        format_file = self.path / "format"
-        if not format_file.exists():
-            write_atomic(format_file, f"{FORMAT}\n".encode())
-
-        return private_folder(self.path / name)
-
-    def key(self, party: str, name: str | None = None) -> Path:
-        """Return the file of a party's signing key. `name` chooses among several keys of one party."""
-        keys_folder = private_folder(self.party(party) / "keys")
-        return keys_folder / f"{name or party}.key"
-
-    @property
-    def runtime(self) -> Path:
-        """A private folder with a short path, for sockets: a Unix socket's path has at most 107 bytes."""
-        # The tag keeps the sockets of one user's homes apart.
-        resolved_path = str(self.path.resolve())
-        home_tag = hashlib.sha256(resolved_path.encode()).hexdigest()[:10]
-
-        base = os.environ.get("XDG_RUNTIME_DIR", "")
-        if base and len(base) < _MAX_RUNTIME_BASE_CHARACTERS and Path(base).is_dir():
-            return private_folder(Path(base) / f"mythos-{home_tag}")
-
-        # Anybody can make a folder of this name in /tmp first, and its mode would not keep root out.
-        folder = private_folder(Path(f"/tmp/mythos-{os.getuid()}-{home_tag}"))  # noqa: S108
-        if folder.lstat().st_uid != os.getuid():
-            raise HomeError(
-                f"{folder} belongs to another user, who could replace the sockets in it",
-                advice="Remove it, or set XDG_RUNTIME_DIR to a folder of your own.",
-            )
-
-        return folder
-
-    def socket(self, service: str) -> str:
-        """Return the address of a service for which the trust root names no host."""
-        return f"unix:{self.runtime / service}.sock"
+class Home(HomePaths):
+    """A data directory, and its way to the other parties."""
 
     def address(self, service: str) -> str:
         """Return the address at which a service is reached if none is typed; see `mythos.home.peers`."""
         from mythos.home.peers import find_peers  # it would slow down `mythos --help`
 
         return find_peers(self).address(service)
-
-    @property
-    def policy(self) -> Path:
-        """The trust policy file: the keys that this home trusts."""
-        return self.path / "trust.policy"
-
-    @property
-    def unpublished_root(self) -> Path:
-        """The first trust root, from this home's signature until its release service sees it in the log."""
-        return self.path / "unpublished-root.dsse"
-
-    @property
-    def tls(self) -> Path:
-        """The folder with the certificates for TLS between parties."""
-        return self.path.absolute() / "tls"
 
     def use_tls(self) -> None:
         """Make this process's connections to other parties with this home's certificates.
@@ -140,16 +76,6 @@ class Home:
         CONTEXT.password = _tls_password
         CONTEXT.issuers = _tls_issuers
         CONTEXT.renew = _renew_certificate
-
-    @property
-    def log(self) -> Path:
-        """The log's folder."""
-        return private_folder(private_folder(self.path) / "log")
-
-    @property
-    def cache(self) -> Path:
-        """The owner's cache of downloaded models, by digest. The host never uses it."""
-        return private_folder(private_folder(self.path) / "cache")
 
 
 def open_home(path: Path) -> Home:

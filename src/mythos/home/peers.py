@@ -23,11 +23,11 @@ from typing import TYPE_CHECKING, Final
 from mythos._base.files import write_atomic
 from mythos.evidence.addresses import LOG, Addresses, ListedAddress, Service
 from mythos.evidence.note import decode64
+from mythos.home.paths import HomePaths
 from mythos.units import Digest
 
 if TYPE_CHECKING:
     from mythos.evidence.trust import Trust
-    from mythos.home.layout import Home
 
 LEARNED: Final = "peers.txt"
 """The file in a home with the services of a trust root that is newer than the policy."""
@@ -54,7 +54,7 @@ class Peers:
         services: all services that the trust root lists, this machine's own included.
     """
 
-    home: Home
+    home: HomePaths
     services: tuple[Service, ...]
 
     @cached_property
@@ -205,7 +205,7 @@ class ReleaseAddresses(Mapping[str, str]):
         typed: the addresses that were given as options, which win.
     """
 
-    home: Home
+    home: HomePaths
     typed: Mapping[str, str]
     _seen: dict[str, str] = field(default_factory=dict[str, str])
 
@@ -224,17 +224,17 @@ class ReleaseAddresses(Mapping[str, str]):
         return len(self._read())
 
 
-def _listed_address(home: Home, service: str) -> str | None:
+def _listed_address(home: HomePaths, service: str) -> str | None:
     listed = find_peers(home).listed(service)
     return listed.address if listed else None
 
 
-def find_peers(home: Home) -> Peers:
+def find_peers(home: HomePaths) -> Peers:
     """Read a data directory's role and peers from its files. Nobody is asked over the network."""
     return Peers(home, _newest_addresses(home).services)
 
 
-def remember_peers(home: Home, trust: Trust | None) -> None:
+def remember_peers(home: HomePaths, trust: Trust | None) -> None:
     """Record the services of a verified trust root that is in force, unless newer ones are known."""
     recorded = _newest_addresses(home)
     if trust is None or trust.version <= recorded.version:
@@ -265,7 +265,7 @@ def interface_for(host: str) -> str:
     return "::" if address.version == 6 else "0.0.0.0"  # noqa: S104
 
 
-def _newest_addresses(home: Home) -> Addresses:
+def _newest_addresses(home: HomePaths) -> Addresses:
     """Return the newest services. Those that were learned under another policy do not count."""
     policy = _read_if_present(home.policy)
     learned = _read_if_present(home.path / LEARNED)

@@ -13,7 +13,7 @@ from typing import Final
 
 from mythos._base.files import private_folder
 from mythos.home.backup import copy_file, files_of
-from mythos.home.layout import Home
+from mythos.home.paths import HomePaths
 from mythos.units import Digest
 
 COPY_OF: Final = "copy-of"
@@ -24,13 +24,13 @@ REPLICAS: Final = "replicas"
 _LOG: Final = logging.getLogger(__name__)
 
 
-def original_of(home: Home) -> Path | None:
+def original_of(home: HomePaths) -> Path | None:
     """Return the home of which this one is a copy, if it is one."""
     mark = home.path / COPY_OF
     return Path(mark.read_text(encoding="utf-8").strip()) if mark.exists() else None
 
 
-def writable_replica(home: Home, folder: Path) -> Path:
+def writable_replica(home: HomePaths, folder: Path) -> Path:
     """Return the replica that a service may write: `folder`, or for a copy a private duplicate of it."""
     if (original := original_of(home)) is None:
         return folder

@@ -21,7 +21,7 @@ from typing import Annotated, Any, Final, Literal, cast, get_args, get_origin, g
 
 from mythos._base.files import write_atomic
 from mythos.errors import FormatError, InputError
-from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.paths import DEFAULT_PORT, HomePaths
 from mythos.home.supervisor import PATIENCE
 
 FILE: Final = "mythos.toml"
@@ -346,7 +346,7 @@ DEFAULTS: Final = HomeSettings()
 TABLE: Final = _table()
 
 
-def read_settings(home: Home, given: Mapping[str, Any] | None = None) -> HomeSettings:
+def read_settings(home: HomePaths, given: Mapping[str, Any] | None = None) -> HomeSettings:
     """Read a home's settings, and override them with `given`, the values of command-line options.
 
     Raises:
@@ -359,7 +359,7 @@ def read_settings(home: Home, given: Mapping[str, Any] | None = None) -> HomeSet
     return replace(DEFAULTS, **{**values, **given})
 
 
-def read_values(home: Home) -> dict[str, Any]:
+def read_values(home: HomePaths) -> dict[str, Any]:
     """Return the settings that are set in the home's file, validated and typed."""
     path = home.path / FILE
     return _parse(_read(path), path)
@@ -376,7 +376,7 @@ def check_paths(settings: HomeSettings, names: Iterable[str] = TABLE) -> None:
             )
 
 
-def remember(home: Home, given: Mapping[str, Any]) -> list[str]:
+def remember(home: HomePaths, given: Mapping[str, Any]) -> list[str]:
     """Save option values in the home's file, creating it if needed. Return the keys that were not saved.
 
     A line that a person wrote is never overwritten.

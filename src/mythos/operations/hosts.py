@@ -17,8 +17,9 @@ from mythos.evidence.predicates.trust import Host, TrustRoot
 from mythos.evidence.trust import Trust
 from mythos.home import certificates
 from mythos.home.keys import keys_in
-from mythos.home.layout import DEFAULT_PORT, Home
+from mythos.home.layout import Home
 from mythos.home.party import Party
+from mythos.home.paths import DEFAULT_PORT
 from mythos.units import Instant
 
 LOG_PORT: Final = 7000

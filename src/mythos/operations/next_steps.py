@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from mythos._base import strict_json
-from mythos.home.layout import DEFAULT_HOME, DEFAULT_PORT
+from mythos.home.layout import DEFAULT_HOME
+from mythos.home.paths import DEFAULT_PORT
 from mythos.home.processes import is_locked
 
 

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 from click.testing import CliRunner
-from tests.cli.test_peers import machines  # noqa: F401 (a fixture)
+from tests.home.test_peers import machines  # noqa: F401 (a fixture)
 from tests.waiting import wait_until
 
 from mythos._base.http import Peer

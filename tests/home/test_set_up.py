@@ -3,7 +3,7 @@
 import shutil
 
 import pytest
-from tests.cli.test_peers import machines  # noqa: F401 (a fixture)
+from tests.home.test_peers import machines  # noqa: F401 (a fixture)
 
 from mythos.errors import MachineError
 from mythos.home import system_setup
