@@ -85,10 +85,10 @@ class Asker:
         self._cache = cache
         self._decide = decide or _by_catalogue
         # Readers without a model could not choose between a sheet and its totals, whose columns are the same.
+        without_totals = [table for table in view.tables if table.format == "document" or not table.totals]
         tables = tuple(
             replace(table, columns=tuple(column for column in table.columns if not column.is_of_sums))
-            for table in view.tables
-            if table.format == "document" or not table.totals
+            for table in without_totals
         )
         self._plain = replace(view, tables=tables)
         self._rows = GrowingCapture(view, cache, database)
@@ -305,7 +305,9 @@ class Asker:
         covers = view.catalog.covers
         today = view.catalog.today
         sql = sql_of(question, self._plain.tables, self._checks.texts, today)
-        if sql is None or (covers and any(_beyond(period, covers) for _, period in periods(question, today))):
+        if sql is None:
+            return None
+        if covers and any(_beyond(period, covers) for _, period in periods(question, today)):
             return None
         tree = parsed(sql, view.catalog.today)
         result = self._checks.of(tree, question)

@@ -66,7 +66,9 @@ class Words:
 
     def of(self, language: Language) -> str:
         """Return the text in this language, or else in the other."""
-        return (self.ja or self.en) if language == "ja" else (self.en or self.ja)
+        if language == "ja":
+            return self.ja or self.en
+        return self.en or self.ja
 
 
 class Finding(str):

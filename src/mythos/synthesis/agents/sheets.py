@@ -25,7 +25,7 @@ from mythos.synthesis.tables.infer_catalog import format_of, table_lines
 from mythos.synthesis.tables.proposals import sheet_name
 from mythos.synthesis.tables.sources import bounded_bytes
 from mythos.synthesis.tables.staging import files_of
-from mythos.synthesis.terms import Document, Format, Table, View
+from mythos.synthesis.terms import Document, Format, Table, UnreadPart, View
 from mythos.synthesis.text.passages import Decide
 
 _CLOSED: Final = (
@@ -67,9 +67,8 @@ def _require_open(view: View, decide: Decide | None, file: str) -> Format:
         may_use = decide is None or (decide(document, "retrieve") and decide(document, "quote"))
         is_open = may_use and all(_is_open(view, table) for table in tables)
     else:
-        is_open = catalog.every_sheet_to_model or any(
-            table.layout and _is_open(view, table) for table in tables
-        )
+        laid_out = (table for table in tables if table.layout)
+        is_open = catalog.every_sheet_to_model or any(_is_open(view, table) for table in laid_out)
     if kind is None or kind == "parquet" or not is_known or not is_open:
         raise DataError(_CLOSED, code="not_permitted")
     return kind
@@ -92,7 +91,10 @@ def open_sheets(view: View, decide: Decide | None, file: str) -> list[str | None
     barred = {table.sheet or names[0] for table in closed}
     if any(table.sheet is None and table.layout is None for table in closed):
         return []
-    return [name for name in names if name in {table.sheet or names[0] for table in tables} - barred]
+    if not names:
+        return []
+    with_a_table = {table.sheet or names[0] for table in tables}
+    return [name for name in names if name in with_a_table - barred]
 
 
 def source_of(view: View, decide: Decide | None, file: str, sheet: str | None) -> Table:
@@ -121,7 +123,9 @@ def tables_in(root: Path, tables: Iterable[Table], source: Table) -> list[Table]
         is_page = (source.sheet or "").startswith("page")
         return [t for t in own if source.sheet == (f"page {t.page}" if is_page else sheet_name(root, t))]
     first = sheet_names(bounded_bytes(root / source.file), source.file, source.format)[0] if own else None
-    return [table for table in own if source.format == "csv" or (table.sheet or first) == source.sheet]
+    if source.format == "csv":
+        return own
+    return [table for table in own if (table.sheet or first) == source.sheet]
 
 
 def with_tables(view: View, source: Table, tables: Sequence[Table]) -> View:
@@ -143,12 +147,12 @@ def with_tables(view: View, source: Table, tables: Sequence[Table]) -> View:
         raise DataError(
             f"a table of another sheet is called {taken[0]}", advice="Choose another name.", code="reply"
         )
-    unread = tuple(
-        one
-        for one in catalog.unread
-        if one.table not in gone
-        and (one.what, one.file, one.sheet or source.sheet) != ("file", source.file, source.sheet)
-    )
+
+    def is_this_sheet(part: UnreadPart) -> bool:
+        sheet = part.sheet or source.sheet
+        return (part.what, part.file, sheet) == ("file", source.file, source.sheet)
+
+    unread = tuple(part for part in catalog.unread if part.table not in gone and not is_this_sheet(part))
     others = [table for table in catalog.tables if table.name not in gone]
     catalog = replace(catalog, tables=(*others, *tables), unread=unread)
     return replace(view, catalog=catalog, tables=(*kept, *tables))

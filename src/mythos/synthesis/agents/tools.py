@@ -7,7 +7,7 @@ not in the agent's capture (its copy of the rows), so no query, error or warning
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, Literal, Self
@@ -122,27 +122,35 @@ class Tools:
         is_whole = len(tables) == 1 or sum(map(len, texts)) <= _MAX_DESCRIBED
         closed = [table.name for table in tables if not table.cells_to_model]
         notes = [calendar(view), *glossary(view, language)]
-        notes += [_UNREVIEWED] if any(t.is_laid_out and not t.reviewed_by for t in tables) else []
-        notes += [_CLOSED.format(", ".join(closed))] if closed else []
-        notes += [] if is_whole else ["Columns are left out: name the `tables` that you need."]
+        if any(table.is_laid_out and not table.reviewed_by for table in tables):
+            notes.append(_UNREVIEWED)
+        if closed:
+            notes.append(_CLOSED.format(", ".join(closed)))
+        if not is_whole:
+            notes.append("Columns are left out: name the `tables` that you need.")
+            texts = [text.partition("\n")[0] for text in texts]
+
         unread = (*view.catalog.unread, *self.capture.unread)
         documents = [document.file for document in view.documents if self._may(document, "retrieve")]
         files = {*documents, *(table.file for table in tables)}
+        sources = {
+            table.name: place_of(table)
+            for table in tables
+            if table.cells_to_model and table.format != "postgresql"
+        }
+        skipped = [named(entry) for entry in view.catalog.skipped if entry.file in files]
+        # Without the reason, which may quote a cell.
+        not_read = {
+            f"{part.file} {part.column}".strip() for part in unread if part.what in {"file", "column"}
+        }
         return {
-            "tables": texts if is_whole else [text.partition("\n")[0] for text in texts],
+            "tables": texts,
             "documents": documents,
             "notes": notes,
-            "sources": {
-                table.name: place_of(table)
-                for table in tables
-                if table.cells_to_model and table.format != "postgresql"
-            },
-            "skipped": [named(entry) for entry in view.catalog.skipped if entry.file in files][:_MAX_SKIPPED],
+            "sources": sources,
+            "skipped": skipped[:_MAX_SKIPPED],
             "not_permitted": sorted(view.closed),
-            # Without the reason, which may quote a cell.
-            "not_read": sorted(
-                {f"{u.file} {u.column}".strip() for u in unread if u.what in {"file", "column"}}
-            ),
+            "not_read": sorted(not_read),
         }
 
     def _query(self, arguments: Mapping[str, Any]) -> Json:
@@ -153,26 +161,31 @@ class Tools:
             raise DataError("`steps` is missing", expected="a list of {name, sql}", code="reply")
         reply = read_reply(json.dumps(given, ensure_ascii=False))
         used = {table.name.lower() for step in reply.steps for table in parse(step.sql).find_all(exp.Table)}
-        if closed := [t.name for t in self.view.tables if t.name.lower() in used and not t.cells_to_model]:
+        queried = [table for table in self.view.tables if table.name.lower() in used]
+        if closed := [table.name for table in queried if not table.cells_to_model]:
             raise DataError(_CLOSED.format(", ".join(closed)), code="not_permitted")
         read, hints = Runner(self._open, self._cells, self._checks, self._passages()).run(reply, question)
         answer = written(for_person(read, language), self._open, language, question)
         answer = with_caveats(answer, self._open, self._cells, self.view.catalog.unread)
         texts = {part["cell"]: part["shown"] for part in answer["parts"] if "cell" in part}
-        return {
-            "tables": [
+
+        tables: list[Json] = []
+        for table, result in zip(answer["tables"], read.shown, strict=True):
+            columns = [column["name"] for column in table["columns"]]
+            rows = [[texts[ref] for ref in row] for row in table["rows"]]
+            values = [_as_texts(row.values) for row in result.rows[: len(rows)]]
+            tables.append(
                 {
-                    "columns": [column["name"] for column in table["columns"]],
-                    "rows": [[texts[ref] for ref in row] for row in table["rows"]],
-                    "values": [
-                        [None if v is None else str(v) for v in row.values]
-                        for row in result.rows[: len(table["rows"])]
-                    ],
+                    "columns": columns,
+                    "rows": rows,
+                    "values": values,
                     "complete": table["complete"],
                     "sql": result.sql,
                 }
-                for table, result in zip(answer["tables"], read.shown, strict=True)
-            ],
+            )
+
+        return {
+            "tables": tables,
             "quotes": [{"text": quoted.text, **quoted.source} for quoted in read.quotes],
             "read_as": answer["read_as"].splitlines(),
             "check": answer.get("doubts", []),
@@ -194,8 +207,9 @@ class Tools:
     def _quote(self, arguments: Mapping[str, Any]) -> Json:
         file = arguments.get("file")
         passages = self._passages()
-        own = [p for p in (passages.index.passages if passages.index else ()) if p.file == file]
-        quoted = passages.quoted(Citation(_text(arguments, "text", _MAX_QUOTE)), own)
+        indexed = passages.index.passages if passages.index else ()
+        of_file = [passage for passage in indexed if passage.file == file]
+        quoted = passages.quoted(Citation(_text(arguments, "text", _MAX_QUOTE)), of_file)
         return {"text": quoted.text, **quoted.source}
 
     def _grid(self, arguments: Mapping[str, Any]) -> Json:
@@ -226,11 +240,16 @@ class Tools:
         tables = declare(root, source, arguments)
         view = with_tables(self.view, source, tables)
         taken = capture(replace(view, tables=tuple(tables)), self._cache)
+
+        descriptions = [described(table, "en", {}) for table in tables]
+        replaced = [table.name for table in tables_in(root, self.view.tables, source)]
+        to_check = [sentence(doubt, "en") for doubts in taken.doubts.values() for doubt in doubts]
+        not_read = [part.why for part in taken.unread if part.why and part.file == source.file]
         return {
-            "tables": [described(table, "en", {}) for table in tables],
-            "replaces": [table.name for table in tables_in(root, self.view.tables, source)],
-            "check": [sentence(doubt, "en") for doubts in taken.doubts.values() for doubt in doubts],
-            "not_read": [one.why for one in taken.unread if one.why and one.file == source.file],
+            "tables": descriptions,
+            "replaces": replaced,
+            "check": to_check,
+            "not_read": not_read,
             "catalog": self.declarations.keep(source, tables),
         }
 
@@ -250,6 +269,10 @@ class Tools:
     def _passages(self) -> Passages:
         """Open the documents anew: they, or the rights to them, may have changed since the last call."""
         return Passages(self.view, self._cache, self._may)
+
+
+def _as_texts(values: Sequence[object]) -> list[str | None]:
+    return [None if value is None else str(value) for value in values]
 
 
 def _text(arguments: Mapping[str, Any], name: str, most: int) -> str:

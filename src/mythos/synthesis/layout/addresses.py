@@ -66,13 +66,16 @@ def areas(text: str) -> list[Area]:
             read += [Area(rows[0], rows[-1], 0, _LAST_COLUMN) for rows in row_ranges(part)]
             continue
         found = _AREA.fullmatch(part)
-        area = found and Area(
-            int(found[2]), int(found[4] or found[2]), _column(found[1]), _column(found[3] or found[1])
-        )
+        area = _area(found) if found else None
         if not area or area.top > area.bottom or area.left > area.right:
             raise DataError("these are not cells", expected="addresses such as A1 A7:F20", found=part[:40])
         read.append(area)
     return read
+
+
+def _area(address: re.Match[str]) -> Area:
+    left, top, right, bottom = address.group(1, 2, 3, 4)
+    return Area(int(top), int(bottom or top), _column(left), _column(right or left))
 
 
 def columns(text: str) -> list[int]:
@@ -84,7 +87,8 @@ def columns(text: str) -> list[int]:
     read: list[int] = []
     for part in _words(text):
         found = _COLUMNS.fullmatch(part)
-        if not found or not (span := range(_column(found[1]), _column(found[2] or found[1]) + 1)):
+        span = found and range(_column(found[1]), _column(found[2] or found[1]) + 1)
+        if not span:
             raise DataError("these are not columns", expected="letters such as A C-F", found=part[:40])
         read += span
     return list(dict.fromkeys(read))
@@ -111,11 +115,18 @@ def row_ranges(text: str) -> list[range]:
     ranges: list[range] = []
     for part in text.replace(",", " ").split():
         found = _ROWS.fullmatch(part)
-        rows = found and range(int(found[1]), int(found[3] or (LAST_ROW if found[2] else found[1])) + 1)
+        rows = _row_range(found) if found else None
         if not rows:
             raise DataError("these are not rows", expected="row numbers such as 7 12-20", found=part[:40])
         ranges.append(rows)
     return ranges
+
+
+def _row_range(address: re.Match[str]) -> range:
+    first, dash, last = address.group(1, 2, 3)
+    if not last:
+        last = LAST_ROW if dash else first
+    return range(int(first), int(last) + 1)
 
 
 def runs_of(numbers: Iterable[int]) -> list[range]:

@@ -241,9 +241,12 @@ def _columns(rows: Sequence[Line]) -> Line:
 def _ends_row(line: Line, row: Line, edge: float) -> bool:
     """Tell whether the line after the last figures is the end of their label."""
     gap = (height(line[0]) - height(row[-1])) / line[0]["size"]
-    return line[-1]["x1"] < edge and (
-        gap < 0.9 or (gap < 1.4 and line[0]["text"][0].islower() and len(line[0]["text"].split()[0]) > 2)
-    )
+    if line[-1]["x1"] >= edge:
+        return False
+    if gap < 0.9:
+        return True
+    text = line[0]["text"]
+    return gap < 1.4 and text[0].islower() and len(text.split()[0]) > 2
 
 
 def _rows(body: Sequence[Line], columns: Line, edge: float, rules: Rules) -> list[list[str]]:

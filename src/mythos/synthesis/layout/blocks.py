@@ -97,7 +97,7 @@ class Block:
                 section = self.sections[number]
                 labels = []
             elif number not in skipped and number > self.header[-1].number:
-                cells = {at: seen(cell_text(row[at]) or "") or None for at in self.columns if at < len(row)}
+                cells = {at: _visible_text(row[at]) for at in self.columns if at < len(row)}
                 for at, run, power in scaled:
                     if number in run and isinstance(row[at], int | float):
                         cells[at] = format(Decimal(repr(row[at])).scaleb(power).normalize(), "f")
@@ -122,6 +122,10 @@ class Block:
                     of, is_total = re.subn(MAYBE_TOTAL, "", texts[0] or "")
                     if is_total and of.strip().lower() == section.lower():
                         section = None  # `Total current assets` ends `Current assets`
+
+
+def _visible_text(cell: object) -> str | None:
+    return seen(cell_text(cell) or "") or None
 
 
 def cut(lines: Sequence[Line]) -> list[Block]:
@@ -161,17 +165,19 @@ def _side_by_side(lines: list[Line]) -> list[list[Line]]:
 def _keeps_gap(band: Sequence[Line], gap: int) -> bool:
     """Tell whether no table runs across a gap."""
     across = any(line.first < gap <= max(line.cells) for line in band if len(line.cells) > 2)
-    return not across or (all(gap - 1 not in line.cells for line in band) and _splits_at(band, gap))
+    if not across:
+        return True
+    return all(gap - 1 not in line.cells for line in band) and _splits_at(band, gap)
 
 
 def _splits_at(band: Sequence[Line], gap: int) -> bool:
     """Tell whether the columns from a gap on have labels of their own, unlike those after a mere spacer."""
-    left, right = (
-        [part for line in band if (part := line.within(*side)).wide] for side in ((0, gap), (gap, math.inf))
-    )
+    left = [part for line in band if (part := line.within(0, gap)).wide]
+    right = [part for line in band if (part := line.within(gap, math.inf)).wide]
     if len(left) < 2 or len(right) < 2:
         return False
-    rows = [line for line in right[1:] if line.values and not (line.axis and len(line.values) > 1)]
+    with_values = [line for line in right[1:] if line.values]
+    rows = [line for line in with_values if not line.axis or len(line.values) == 1]
     if not rows or not any(line.values[-1] > line.first for line in left if line.values):
         ends_apart = left[-1].number != right[-1].number
         return ends_apart and all(gap in line.words for line in right) and gap + 1 in right[0].cells
@@ -235,7 +241,8 @@ def _title_from(lines: Sequence[Line], floor: int, header: int) -> int:
             )
             is_note = floor and headers.NOTE.match(line.text)
             # Above a sheet's first table, a title may have its number or its unit beside it.
-            is_row = line.wide and (floor or len(line.values) > 1 or (line.values and len(line.cells) > 3))
+            has_figures = len(line.values) > 1 or (line.values and len(line.cells) > 3)
+            is_row = line.wide and (floor or has_figures)
             if rows == (_TITLE_ROWS if floor else 2 * _TITLE_ROWS) or adjoins_above or is_note or is_row:
                 break
             top = at
@@ -249,9 +256,9 @@ def _lone_column(lines: Sequence[Line]) -> list[Block]:
     if not filled or not filled[0].words or filled[0].values:
         return []
     header, *rows = filled
-    if any(line.cells.keys() != {header.first} or len(line.text) > 80 for line in rows) or (
-        rows and header.wide
-    ):
+    if rows and header.wide:
+        return []
+    if any(line.cells.keys() != {header.first} or len(line.text) > 80 for line in rows):
         return []
     columns = list(header.cells)
     names, renamed = distinct_names(header.cells, japanese=False)
@@ -273,12 +280,7 @@ def _block(title: list[Line], header: list[Line], body: Body, below: list[Line])
     columns = sorted(columns | (header[-1].cells.keys() - header[-1].spans.keys()))
     given = headers.names(header, columns)
     japanese = language_of(" ".join(given)) == "ja"
-    figures = {
-        at
-        for at in body.measures - {columns[0]}
-        if not all(line.within(at, at + 1).axis for line in rows[:9] if at in line.values)
-        and any(line.cells.get(at) != line.cells.get(columns[0]) for line in rows)
-    }
+    figures = {at for at in body.measures - {columns[0]} if _holds_figures(rows, at, columns[0])}
     stub = {at for at, name in zip(columns, given, strict=True) if name and name == given[0]}
     figures -= stub if 2 * len(stub) < len(columns) else set()  # a year and its month, under one heading
     given = _paired(given, [at in figures for at in columns])
@@ -314,6 +316,13 @@ def _block(title: list[Line], header: list[Line], body: Body, below: list[Line])
         names.append(name if name not in map(str.lower, names) else f"{name} ({letters(columns[-1] + 1)})")
     found = tuple(doubt for doubt in doubts if doubt is not None)
     return Block(title, header, body, below, names, columns, sections, carried, plain, found, wholes)
+
+
+def _holds_figures(rows: Sequence[Line], column: int, label_column: int) -> bool:
+    """Tell whether a column of values is neither an axis nor a copy of the labels."""
+    if all(line.within(column, column + 1).axis for line in rows[:9] if column in line.values):
+        return False
+    return any(line.cells.get(column) != line.cells.get(label_column) for line in rows)
 
 
 def _wholes(body: Body, sections: dict[int, str]) -> dict[int, str]:
@@ -369,8 +378,10 @@ def _paired(names: list[str], is_figure: Sequence[bool]) -> list[str]:
 
 def _is_plain(line: Line) -> bool:
     """Tell whether a row needs no clean-up. Brackets after a word may be part of it."""
+    if line.spans:
+        return False
     laid_out = (text for at, text in line.cells.items() if text[-1] != "]" or at in line.values)
-    return not line.spans and all(text.isalnum() or seen(text) == text for text in laid_out)
+    return all(text.isalnum() or seen(text) == text for text in laid_out)
 
 
 def distinct_names(given: dict[int, str], *, japanese: bool) -> tuple[list[str], set[int]]:
@@ -379,7 +390,8 @@ def distinct_names(given: dict[int, str], *, japanese: bool) -> tuple[list[str],
     taken = {ROW_ID}
     for at, heading in given.items():
         column = f"{letters(at)}列" if japanese else f"column {letters(at)}"
-        name = heading or (column if at > min(given) else "項目" if japanese else "label")
+        label = "項目" if japanese else "label"
+        name = heading or (column if at > min(given) else label)
         while fold(name).lower() in taken:
             name = f"{name} ({column})"
         names[at] = name
@@ -431,19 +443,17 @@ def _sections(body: Body) -> dict[int, str]:
     opens = opens and (alone[0][0] is body.lines[0] or bool(_WHOLE.search(body.lines[0].text)))
     left = min(line.first for line in body.lines)
     before = {after.number: line.number for line, after in pairwise(body.lines)}
-    headings = [
-        line
-        for line, after in alone
-        if (line.words or line.axis)
-        and not _OF_WHICH.fullmatch(line.text)
-        and (
-            opens
-            or line.spans.get(line.first, 0) > line.first + 1
-            or line.text.endswith((":", "："))
-            or (line.words and left < line.first and line.first in body.measures)
-            or (before.get(line.number, line.number) < line.number - 1 and after.number == line.number + 1)
-        )
-    ]
+
+    def is_heading(line: Line, after: Line) -> bool:
+        if not (line.words or line.axis) or _OF_WHICH.fullmatch(line.text):
+            return False
+        is_merged = line.spans.get(line.first, 0) > line.first + 1
+        is_among_figures = bool(line.words) and left < line.first and line.first in body.measures
+        follows_gap = before.get(line.number, line.number) < line.number - 1
+        starts_group = follows_gap and after.number == line.number + 1
+        return opens or is_merged or line.text.endswith((":", "：")) or is_among_figures or starts_group
+
+    headings = [line for line, after in alone if is_heading(line, after)]
     sections: dict[int, str] = {}
     # The second of two consecutive headings is a subsection. If that recurs, so are the later ones.
     outer = [line.number for line, after in pairwise(headings) if before.get(after.number) == line.number]
@@ -480,10 +490,14 @@ def _carried(rows: Sequence[Line], columns: Sequence[int]) -> int:
         are_groups = are_groups or (2 * len(groups) == len(labels) > 0 and len(rows) > 4 * len(labels))
         # An inner column needs no majority if it has a label wherever an outer group starts.
         starts = [line for line in rows if count and line.first < at and len(line.words) > 1]
-        are_groups = are_groups or (groups and len(starts) > 4 and all(at in line.words for line in starts))
+        if not are_groups and groups and len(starts) > 4:
+            are_groups = all(at in line.words for line in starts)
         opens = all(_WHOLE.search(line.text) for line in takewhile(lambda line, at=at: line.first > at, rows))
-        if not merged and ((count and _are_amounts(labels)) or not (are_groups and once and opens)):
-            break
+        if not merged:
+            if count and _are_amounts(labels):
+                break
+            if not (are_groups and once and opens):
+                break
         count += 1
     rest = [line for line in rows if line.first >= columns[count]]
     # Figures without a label of their own do not belong to the group above.

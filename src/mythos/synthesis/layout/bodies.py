@@ -69,22 +69,23 @@ def body_of(lines: Sequence[Line], header: range) -> Body:
             between = lines[previous + 1 : at]
             blank = not all(row.cells for row in between)
             title = [row for row in between if row.cells and not NOTE.match(row.text)]
-            if line.cells in repeated and all(r.text in titles or _CONTINUED.search(r.text) for r in title):
+            is_old_title = (row.text in titles or _CONTINUED.search(row.text) for row in title)
+            if line.cells in repeated and all(is_old_title):
                 for group in groups[-len(between) - 1 :]:
                     while group and group[-1].number > lines[previous].number:
                         group.pop()
-                doubt = doubt or (
-                    Doubt("repeated header", f"{line.number}-") if blank and not title else None
-                )
+                if not doubt and blank and not title:
+                    doubt = Doubt("repeated header", f"{line.number}-")
                 previous = at
                 continue
-            again = line.cells in repeated or (
-                line.cells.get(left) in corners and any(balance[at] > 0 for at in line.words if at > left)
-            )
+            again = line.cells in repeated
+            if not again and line.cells.get(left) in corners:
+                again = any(balance[column] > 0 for column in line.words if column > left)
             if again or _begins_table(lines, at, previous, balance):
                 stop = at
-                sure = again or (between and (+balance or title))
-                doubt = doubt or (None if sure else Doubt("split", text=str(line.number)))
+                is_set_apart = between and (+balance or title)
+                if not (doubt or again or is_set_apart):
+                    doubt = Doubt("split", text=str(line.number))
                 break
         groups[-1].append(line)
         if line.wide:
@@ -100,7 +101,10 @@ def _begins_table(lines: Sequence[Line], at: int, previous: int, balance: Counte
     """Tell whether a line among the rows of a table is the header of another."""
     line = lines[at]
     between = lines[previous + 1 : at]
-    if (line.values and not between) or not heads(lines, at) or not (below := wide_after(lines, at)):
+    if (line.values and not between) or not heads(lines, at):
+        return False
+    below = wide_after(lines, at)
+    if not below:
         return False
     if line.values:
         several = len({line.cells[column] for column in line.values}) > 1
@@ -119,7 +123,8 @@ def _begins_table(lines: Sequence[Line], at: int, previous: int, balance: Counte
         return True
     elsewhere = not line.cells.keys() <= balance.keys() and line.cells.keys() == below[0].cells.keys()
     titled = not +balance and any(row.cells for row in between)
-    return not all(row.cells for row in between) and (elsewhere or titled)
+    follows_gap = not all(row.cells for row in between)
+    return follows_gap and (elsewhere or titled)
 
 
 def _trimmed(groups: Sequence[list[Line]], measures: set[int]) -> tuple[list[Line], Doubt | None]:
@@ -127,7 +132,9 @@ def _trimmed(groups: Sequence[list[Line]], measures: set[int]) -> tuple[list[Lin
     always: set[int] | None = None
     kept = 0
     for number, group in enumerate(groups, 1):
-        wide = [line for line in group if line.wide and (line.values or not measures)]
+        wide = [line for line in group if line.wide]
+        if measures:
+            wide = [line for line in wide if line.values]
         if (
             always is None
             or 2 * sum(_fits(line, always, measures) for line in wide) > len(wide)
@@ -155,7 +162,9 @@ def _trimmed(groups: Sequence[list[Line]], measures: set[int]) -> tuple[list[Lin
         and groups[1][0].wide
         and groups[1][0] in rows[-_FIGURES:]
     ):
-        doubt = doubt or (None if _is_total(groups[1][0]) or not measures else _below(groups[1][0]))
+        after_gap = groups[1][0]
+        if not doubt and not _is_total(after_gap) and measures:
+            doubt = _below(after_gap)
     return rows, doubt
 
 
@@ -174,7 +183,9 @@ def _ends_in_list(rows: Sequence[Line]) -> bool:
     tail = rows[-_FIGURES - 1 :]
     column = rows[-1].first
     is_unbroken = tail[-1].number - tail[0].number == _FIGURES and column > rows[0].first
-    return is_unbroken and all(line.words == [column] and len(line.text) < 20 for line in tail)
+    if not is_unbroken:
+        return False
+    return all(line.words == [column] and len(line.text) < 20 for line in tail)
 
 
 def _notes_from(rows: Sequence[Line], measures: set[int]) -> int:
@@ -243,12 +254,11 @@ def _without_statistics(rows: list[Line], measures: set[int]) -> tuple[list[Line
         above = rows[: totals[0]]
         total = rows[totals[0]]
         sums = {at: sum(line.amount(at) for line in above) for at in measures}
-        if len(above) > 1 and any(
-            added and abs(added - total.amount(at)) < 0.02 for at, added in sums.items()
-        ):
+        differences = (abs(added - total.amount(at)) for at, added in sums.items() if added)
+        if len(above) > 1 and any(difference < 0.02 for difference in differences):
             rows = [*above, total]
     end = len(rows)
-    while end > 1 and (_is_total(line := rows[end - 1]) or _STATISTIC.fullmatch(_label(line))):
+    while end > 1 and _is_summary(rows[end - 1]):
         end -= 1
     found = [line for line in rows[end:] if not _is_total(line)]
     if not found or len(found[0].words) > 1:
@@ -258,6 +268,10 @@ def _without_statistics(rows: list[Line], measures: set[int]) -> tuple[list[Line
     if len(rows) - end > 1 or not found[0].text.isascii() or _is_statistic(found[0], above):
         return rows[:end], None
     return rows, None if _label(found[0]) in {"max", "min"} else _below(found[0])
+
+
+def _is_summary(line: Line) -> bool:
+    return bool(_is_total(line) or _STATISTIC.fullmatch(_label(line)))
 
 
 def _is_statistic(line: Line, rows: Sequence[Line]) -> bool:

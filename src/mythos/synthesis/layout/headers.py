@@ -91,7 +91,9 @@ def _described(lines: Sequence[Line], end: int) -> int:
     labels = (line.cells.get(0, "") for line in lines[end : end + _DEEPEST])
     found = {at: label for at, text in enumerate(labels, end) if (label := _SERIES.fullmatch(text))}
     is_series = any(label[1] for label in found.values())
-    return max(found) + 1 if is_series and any(row.numbers for row in wide_after(lines, max(found))) else end
+    if is_series and any(row.numbers for row in wide_after(lines, max(found))):
+        return max(found) + 1
+    return end
 
 
 def _are_groups(line: Line, header: Line, left: int) -> bool:
@@ -108,7 +110,9 @@ def _are_groups(line: Line, header: Line, left: int) -> bool:
     twins = len({text for share in shares for text in share}) < sum(map(len, shares))
     merged = all(line.spans.get(at, at) > at for at in starts)
     distinct = all(len({*share}) == len(share) for share in shares[:-1])
-    return shares[0][:2] == shares[1][:2] or (distinct and (twins or merged))
+    if shares[0][:2] == shares[1][:2]:
+        return True
+    return distinct and (twins or merged)
 
 
 def _repeats_title(line: Line) -> bool:
@@ -133,7 +137,8 @@ def _is_preamble(line: Line, below: Sequence[Line]) -> bool:
         distinct = len({*later.cells.values()}) == len(later.cells)
         apart = figures or line.first + 1 not in line.cells
         is_at_left = 3 * max(line.cells) < max(later.cells) and not line.spans
-        return (is_at_left or (len(line.cells) == 2 and distinct)) and later.first == line.first and apart
+        is_pair = len(line.cells) == 2 and distinct
+        return (is_at_left or is_pair) and later.first == line.first and apart
     return False
 
 
@@ -161,12 +166,7 @@ def _continues_header(lines: Sequence[Line], top: int, at: int) -> bool:
         )
     named = {column for row in above for column in row.cells}
     left = min(named | {row.first for row in below})
-    split = any(
-        sum(column <= other <= last for other in line.cells) > 1
-        for row in above
-        for column, last in row.spans.items()
-        if column in row.cells and not any(column < other <= last for other in named)
-    )
+    split = any(_splits_heading(line, row, named) for row in above)
     gaps = {column for column in line.cells if column > min(named)} - named
     label = line.cells.get(left)
     unlabelled = label is None or label in BLANK or label == lines[at - 1].cells.get(left)
@@ -175,8 +175,10 @@ def _continues_header(lines: Sequence[Line], top: int, at: int) -> bool:
     if line.values:
         years = len(line.values) > 2 and line.axis == "years"
         fills = split or bool(gaps & {*line.values})
-        is_axis = heads(lines, at) and (years or fills or (unlabelled and not line.words))
-        is_row = left in line.words and (line.numbers or any(left in row.words for row in above))
+        has_only_values = unlabelled and not line.words
+        is_axis = heads(lines, at) and (years or fills or has_only_values)
+        has_label_above = any(left in row.words for row in above)
+        is_row = left in line.words and (line.numbers or has_label_above)
         return is_axis or (not is_row and _dates_figures(lines, at, left))
     if (line.wide or left in named) and 2 * len(named & line.spans.keys() - line.cells.keys()) > max(
         2, len(line.cells)
@@ -199,6 +201,15 @@ def _continues_header(lines: Sequence[Line], top: int, at: int) -> bool:
     if not line.wide:
         return line.first in gaps and unlabelled
     return unlabelled and (split or bool(gaps)) and left in named
+
+
+def _splits_heading(line: Line, above: Line, named: set[int]) -> bool:
+    """Tell whether a line has several cells under a merged heading that nothing has divided yet."""
+    for first, last in above.spans.items():
+        is_undivided = first in above.cells and not any(first < column <= last for column in named)
+        if is_undivided and sum(first <= column <= last for column in line.cells) > 1:
+            return True
+    return False
 
 
 def _numbers_columns(line: Line, left: int) -> bool:
@@ -243,11 +254,9 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
         twins = any(
             len({*under.cells.values()}) * 2 <= len(under.cells) for under in header[row + 1 : row + 2]
         )
-        merged = any(
-            last > at or (at == columns[0] and not twins)
-            for at, last in line.spans.items()
-            if at in line.cells
-        )
+        spans = {at: last for at, last in line.spans.items() if at in line.cells}
+        merged = any(last > at for at, last in spans.items())
+        merged |= not twins and any(at == columns[0] for at in spans)
         # A lone cell that spans one column and has a heading below it is no group heading.
         merged |= (
             len(line.cells) == 1
@@ -257,9 +266,8 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
         reach = len(columns)
         groups = [column for column in line.cells if column in lower]
         # A group heading centred by hand also covers the empty column before it.
-        early = (
-            not merged and len(groups) > 1 and all(at - 1 in parts and at - 1 not in named for at in groups)
-        )
+        follow_empty_columns = all(at - 1 in parts and at - 1 not in named for at in groups)
+        early = not merged and len(groups) > 1 and follow_empty_columns
         cell = ""
         counts = Counter(line.cells.values())
         for column, text in line.cells.items():
@@ -275,11 +283,9 @@ def names(header: Sequence[Line], columns: Sequence[int]) -> list[str]:
                 last = max(other for other in lower if other < until)
                 reach = until - column
             for other in range(column, last + 1):
-                if (
-                    other in parts
-                    and (other == column or other in lower or line.spans or other < last)
-                    and not (early and other + 1 in groups)
-                ):
+                is_covered = other == column or other in lower or line.spans or other < last
+                is_of_next_group = early and other + 1 in groups
+                if other in parts and is_covered and not is_of_next_group:
                     _add(parts[other], _closed(seen(cell)))
     return [" ".join(parts[column]) for column in columns]
 

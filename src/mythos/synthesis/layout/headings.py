@@ -56,7 +56,8 @@ def find(
         is_large = line[0]["size"] > 1.3 * max(lower[-1]["size"] for lower in found)
         count = sum(not _CAPTION.fullmatch(phrase["text"]) for phrase in heads)
         is_title = is_whole and count < 2 and (is_outside or is_large)
-        if is_far or is_title or TITLE.match(line[0]["text"]) or (crosses and (covered or heads)):
+        runs_into_headings = crosses and (covered or heads)
+        if is_far or is_title or TITLE.match(line[0]["text"]) or runs_into_headings:
             break
         found.insert(0, line)
         covered |= {place(word, columns) for phrase in heads for word in phrase["words"] or [phrase]}
@@ -101,7 +102,9 @@ def _shared(phrase: Box, columns: Line) -> Line:
         min(abs(piece["x1"] - column["x1"]), abs(middle(piece) - middle(column))) < 0.7 * piece["size"]
         for piece, column in pieces
     ]
-    return [piece for piece, _ in pieces] if len(flush) > 1 and sum(flush) > 0.7 * len(flush) else [phrase]
+    if len(flush) > 1 and sum(flush) > 0.7 * len(flush):
+        return [piece for piece, _ in pieces]
+    return [phrase]
 
 
 def _names(heads: Sequence[Line], columns: Line, rules: Rules) -> list[str]:
@@ -135,11 +138,9 @@ def _ruled_span(phrase: Box, others: Line, columns: Line, names: Sequence[str], 
         return span
     own = [other for other in others if inside(other, (left, phrase["top"], right, rule["top"]))]
     # Other text in the cell must belong to this heading: a further line, or a second word beside it.
-    is_alone = all(overlap(other, phrase) > 0 for other in own) or (
-        len({names[at] for at in span}) == len(span) > len(own) == 2
-        and abs(own[0]["top"] - own[1]["top"]) < 1
-        and rules.between(-math.inf, x, phrase)
-    )
+    is_alone = all(overlap(other, phrase) > 0 for other in own)
+    if not is_alone and len({names[at] for at in span}) == len(span) > len(own) == 2:
+        is_alone = abs(own[0]["top"] - own[1]["top"]) < 1 and rules.between(-math.inf, x, phrase)
     is_group = (
         span[0] and all(names[at] for at in span) and rule["top"] - phrase["bottom"] < 4 * phrase["size"]
     )

@@ -93,9 +93,9 @@ class Reading:
                     raise DataError("a table has too many cells", expected=f"at most {MAX_ELEMENTS}")
                 for cells in covered:
                     cells |= dict.fromkeys(range(left, left + columns), text)
-                if columns * len(covered) > 1 or (
-                    (text or page) and top < MAX_ROWS
-                ):  # record the span of a heading even if it is one cell
+                # The span of a heading is recorded even if it is one cell.
+                may_be_heading = (text or page) and top < MAX_ROWS
+                if columns * len(covered) > 1 or may_be_heading:
                     merged.append(((top, left), (top + len(covered) - 1, left + columns - 1)))
         table = [[cells.get(at, "") for at in range(max(cells, default=-1) + 1)] for cells in grid]
         merged = _in_their_columns(table, merged)
@@ -114,7 +114,8 @@ class Reading:
         caption = list[str]()
         over = (self.lines if over is None else over)[-6:]
         for line in reversed([line.strip("#* ") for line in over[-5:] if line.strip()][-3:]):
-            if "|" in line or (caption and (len(line) > 120 or line.endswith((".", "。")))):
+            is_prose = len(line) > 120 or line.endswith((".", "。"))
+            if "|" in line or (caption and is_prose):
                 break
             caption.insert(0, line[-200:])
         above = list(takewhile(lambda line: line and "|" not in line, reversed(over)))
@@ -151,7 +152,8 @@ class Reading:
         )
         figures = any(re.fullmatch(r"\W*(?!(?:19|20)\d\d$)[\d.,]+\W*", text) for text in table[0][1:])
         is_header = any(text and text == above for text, above in zip(table[0], earlier[0], strict=False))
-        return running and (table[0] == earlier[0] or (figures and not is_header))
+        starts_with_data = figures and not is_header
+        return running and (table[0] == earlier[0] or starts_with_data)
 
     def write_table(self, rows: Rows, page: int | None = None, over: Sequence[str] | None = None) -> None:
         """Add a table, and also add its rows to the text."""
@@ -198,7 +200,10 @@ def read_markdown(text: str) -> Reading:
     """Read Markdown or plain text, without comments and what is struck out."""
     kept = list[str]()
     at = 0
-    while (start := text.find("<!--", at)) >= 0 and (end := text.find("-->", start)) >= 0:
+    while (start := text.find("<!--", at)) >= 0:
+        end = text.find("-->", start)
+        if end < 0:
+            break
         kept.append(text[at:start])
         at = end + 3
     text, struck = re.subn(r"(?<!~)~~[^~\n]+~~(?!~)|<(del|s)>[^<]*</\1>", "", "".join(kept) + text[at:])

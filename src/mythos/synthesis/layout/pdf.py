@@ -145,12 +145,16 @@ def _read_page(page: Any, reading: Reading, edges: list[float]) -> bool:
     edges[:] = grids[-1].lefts if grids else []
     lines = lines_of([c for c in letters if not any(inside(c, grid.area) for grid in grids)], rules)
     grids += aligned(lines, rules, [grid.area for grid in grids])
-    lines = [own for line in lines if (own := [p for p in line if p.get("is_prose") or not p.get("is_cell")])]
+    lines = [prose for prose in map(_outside_tables, lines) if prose]
     if sum(map(_is_row_of_figures, lines)) >= _MIN_STRAY_ROWS:
         reading.stray_pages.append(page.page_number)
 
     _write(lines, sorted(grids, key=lambda grid: grid.area[1]), reading, page.page_number)
     return True
+
+
+def _outside_tables(line: Sequence[Box]) -> list[Box]:
+    return [phrase for phrase in line if phrase.get("is_prose") or not phrase.get("is_cell")]
 
 
 def _is_row_of_figures(line: Sequence[Box]) -> bool:
@@ -233,7 +237,9 @@ def _legible(letters: Iterable[Box], shapes: list[Box], images: list[Box], readi
         if letter["text"].isspace():
             return None
         size = letter["height"] if letter["upright"] else letter["width"]
-        if size < 2 or (_is_white(letter) and not any(inside(letter, box) for box in backgrounds)):
+        if size < 2:
+            return HIDDEN
+        if _is_white(letter) and not any(inside(letter, box) for box in backgrounds):
             return HIDDEN
         # A strike-through crosses the middle of the letters. Underlines and cell borders do not.
         for y in range(round(letter["top"] + 0.35 * size), round(letter["top"] + 0.62 * size)):

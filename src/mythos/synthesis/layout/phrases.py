@@ -83,7 +83,8 @@ def is_figure(text: str) -> bool:
 
 def counts_on(texts: Sequence[str]) -> bool:
     """Tell whether figures count upwards, like months, years of an era or column numbers."""
-    counted = [int(digits) for text in texts if (digits := text.strip("()")).isdecimal() and len(digits) < 3]
+    unbracketed = [text.strip("()") for text in texts]
+    counted = [int(text) for text in unbracketed if text.isdecimal() and len(text) < 3]
     steps = [b in {a + 1, 1} for a, b in pairwise(counted) if b > a or b == 1]
     return len(steps) + 1 == len(texts) and len({*counted}) > 2 and sum(steps) > 0.8 * len(steps)
 
@@ -146,11 +147,12 @@ def _words(letters: Sequence[Box], rules: Rules) -> list[Box]:
             # Japanese has no spaces, and is set a little apart from digits and Latin letters.
             near = gap <= (0.5 if _JAPANESE.search(last["text"][-1] + text) else 0.15) * size
             near = near or (gap < 0.25 * size and re.fullmatch(r"\d[.,]\d", last["text"][-2:] + text))
-            begins = (text == "$" and last["text"][-1].isdigit()) or (
-                text[0] not in _DOTS and _LEADER.search(" ".join(w["text"] for w in words[-5:])[-10:])
-            )
+            begins = text == "$" and last["text"][-1].isdigit()
+            if not begins and text[0] not in _DOTS:
+                begins = _LEADER.search(" ".join(word["text"] for word in words[-5:])[-10:])
             goes_on = near and _follows(last, letter) and not begins and not _is_ruled(last, letter, rules)
-            if not space and (goes_on or not (letter["upright"] or last["upright"])):
+            are_rotated = not (letter["upright"] or last["upright"])
+            if not space and (goes_on or are_rotated):
                 last.update(text=last["text"] + text, x1=letter["x1"], size=size, bottom=letter["bottom"])
                 continue
         is_spaced = bool(space) and abs(space["x1"] - letter["x0"]) < size / 10
@@ -171,7 +173,9 @@ def _starts_cell(words: Sequence[Box], word: Box, rules: Rules) -> bool:
     text = word["text"]
     gap = (word["x0"] - words[-1]["x1"]) / word["size"]
     # A sign stands at the left of its column, far from its figure.
-    if (_SIGN.fullmatch(before) and not _SIGN.fullmatch(text)) or (text in ")%" and is_figure(before)):
+    if _SIGN.fullmatch(before) and not _SIGN.fullmatch(text):
+        return False
+    if text in ")%" and is_figure(before):
         return False
     if gap >= 0.8 or _is_ruled(words[-1], word, rules):
         return True

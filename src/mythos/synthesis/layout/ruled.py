@@ -57,10 +57,11 @@ def rules_of(shapes: Sequence[Box]) -> Rules:
         edges += [e for e in obj_to_edges(shape) if e["orientation"] and max(e["width"], e["height"]) >= 1]
     merged = [e for e in merge_edges(edges, *[_NEAR] * 4) if max(e["width"], e["height"]) >= _NEAR]
     merged = merged if len(merged) <= _MAX_RULES else []
-    return Rules(
-        sorted((edge for edge in merged if edge["orientation"] == "h"), key=lambda edge: edge["top"]),
-        sorted((edge for edge in merged if edge["orientation"] == "v"), key=lambda edge: edge["x0"]),
-    )
+    horizontal = [edge for edge in merged if edge["orientation"] == "h"]
+    vertical = [edge for edge in merged if edge["orientation"] == "v"]
+    horizontal.sort(key=lambda edge: edge["top"])
+    vertical.sort(key=lambda edge: edge["x0"])
+    return Rules(horizontal, vertical)
 
 
 def ruled(letters: Sequence[Box], rules: Rules, earlier: Sequence[float]) -> Iterator[Grid]:
@@ -79,9 +80,9 @@ def ruled(letters: Sequence[Box], rules: Rules, earlier: Sequence[float]) -> Ite
         goes_on = len(earlier) == len(lefts) > 1 and all(
             abs(left - lefts[0] - was + earlier[0]) < _NEAR for left, was in zip(lefts, earlier, strict=True)
         )
-        if sum(len(row) > 1 for row in texts) > (not goes_on) and (
-            goes_on or not figures or counts_on(figures)
-        ):
+        wide_rows = sum(len(row) > 1 for row in texts)
+        rows_needed = 1 if goes_on else 2
+        if wide_rows >= rows_needed and (goes_on or not figures or counts_on(figures)):
             under = (area[0], area[3], area[2], area[3] + 25)
             lines = level(
                 p for line in lines_of([c for c in letters if inside(c, under)], rules) for p in line

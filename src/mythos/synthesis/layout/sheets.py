@@ -193,9 +193,9 @@ class Line:
             years = sorted({int(text.strip("()")) for text in texts})
             return "years" if all(later - year <= 20 for year, later in pairwise(years)) else None
         counted = [int(text) for text in texts if text.isdecimal() and len(text) < 5]
-        counts_on = len(counted) == len(texts) > 2 and all(
-            b == a + 1 or (a, b) == (12, 1) for a, b in pairwise(counted)
-        )
+        if not len(counted) == len(texts) > 2:
+            return None
+        counts_on = all(b == a + 1 or (a, b) == (12, 1) for a, b in pairwise(counted))
         return "count" if counts_on else None
 
     def within(self, left: int, right: float) -> Line:
@@ -241,7 +241,9 @@ def lines_of(sheet: Sheet) -> list[Line]:
             break
         if number > until and room > 0:
             interrupted = len(row) != length or len(row) - row.count("") < (2 if len(filled) > 2 else 1)
-            if interrupted or (unused and any(row[at] != "" for at in unused)):
+            if unused and not interrupted:
+                interrupted = any(row[at] != "" for at in unused)
+            if interrupted:
                 until = number + _AROUND
         if number <= until:
             while waiting:

@@ -151,9 +151,9 @@ class _Reader:
         white = white or self._property(run, paragraph, "color", "themeColor") == "background1"
         size = self._property(run, paragraph, "sz") or ""  # in half points
         tiny = size.isdecimal() and int(size) < 4
-        return (
-            HIDDEN if on("vanish") or tiny or (white and not self._has_background(run, paragraph)) else None
-        )
+        if on("vanish") or tiny or (white and not self._has_background(run, paragraph)):
+            return HIDDEN
+        return None
 
     def _has_background(self, run: Any, paragraph: Any) -> bool:
         cell = next(run.iterancestors(f"{_W}tc"), None)

@@ -83,9 +83,9 @@ class _Usage:
         filters = [found for query in queries for found in text_filters(query, own)]
         self._sought = {text.name for *_, texts in filters for text in texts if not excludes(text)}
         counts = [source.get("rows") for source in answer["refs"].values() if "sql" in source]
-        is_named = not any(query.find(exp.Limit, *COMPARISONS) for query in queries) and all(
-            isinstance(count, int) and count <= len(self._sought) for count in counts
-        )
+        compares = any(query.find(exp.Limit, *COMPARISONS) for query in queries)
+        has_a_row_per_name = all(isinstance(count, int) and count <= len(self._sought) for count in counts)
+        is_named = not compares and has_a_row_per_name
         self._is_lookup = is_named or all(map(looks_up, queries))
         # Misread rows elsewhere do not affect rows selected by name, or a list that shows its sections.
         is_short = all(len(shown["rows"]) <= max(1, len(self._sought)) for shown in answer.get("tables", ()))
@@ -118,7 +118,8 @@ class _Usage:
         is_laid_out = self._table.is_laid_out
         is_name = re.fullmatch(r"[^\W\dA-Z]+|[A-Z]?[a-z]+(?:[ _][A-Z]?[a-z]+)*", corner.name) is not None
         by_period = any(re.search(r"\d", name) for name in self._columns)
-        may_scale = (is_laid_out and (by_period or not is_name)) or (is_draft and by_period and not is_name)
+        may_scale = is_laid_out and (by_period or not is_name)
+        may_scale |= is_draft and by_period and not is_name
         if corner.type == "text" and may_scale and corner.name not in {"label", "項目"}:
             texts.append(corner.name)
         selects = [select for query in self._queries for select in query.find_all(exp.Select)]
@@ -138,13 +139,15 @@ class _Usage:
 
     def applied_scales(self) -> list[str]:
         """Say which figures the catalogue's `scale` has multiplied, so that nobody multiplies them again."""
-        # A workbook shows 0.25 as 25%, so that figure is as printed.
+        scaled = [
+            column for column in self._table.columns if column.name in self._columns and column.scale != 1
+        ]
+        if self._table.format == "xlsx":
+            # A workbook shows 0.25 as 25%, so that figure is as printed.
+            scaled = [column for column in scaled if column.unit != "%"]
         return [
             _APPLIED.of(self._language).format(column=column.name, scale=f"{column.scale:,f}")
-            for column in self._table.columns
-            if column.name in self._columns
-            and column.scale != 1
-            and not (column.unit == "%" and self._table.format == "xlsx")
+            for column in scaled
         ]
 
     def left_out(self) -> Iterator[UnreadPart]:
@@ -261,12 +264,13 @@ def _is_unreviewed(table: Table, view: View) -> bool:
 
 def _by_file(unread: Sequence[UnreadPart], language: Language) -> list[str]:
     """Describe each item, naming a file once."""
-    return [
-        describe(left, language).removeprefix(left.file).lstrip(": ")
-        if at and unread[at - 1].file == left.file
-        else describe(left, language)
-        for at, left in enumerate(unread)
-    ]
+    descriptions: list[str] = []
+    for at, part in enumerate(unread):
+        description = describe(part, language)
+        if at and unread[at - 1].file == part.file:
+            description = description.removeprefix(part.file).lstrip(": ")
+        descriptions.append(description)
+    return descriptions
 
 
 def _with_line(

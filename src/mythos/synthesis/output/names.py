@@ -39,7 +39,8 @@ def checked_name(output: exp.Expr, question: str, tables: Tables | None = None) 
     claimed = _numbers([_EACH.sub("", name)])
     given = _numbers([asked, names])
     # A sheet that covers one year may name it only in its title.
-    titles = [place[0].description.en for part in parts if (place := resolve(part, tables or {}))]
+    places = [resolve(part, tables or {}) for part in parts]
+    titles = [place[0].description.en for place in places if place]
     years = {int(year) for title in titles for year in re.findall(r"(?<!\d)(?:19|20)\d\d(?= ?年|\Z)", title)}
     is_own = claimed <= _conditions(parts) | _numbers([names]) | (years if len(years) < 3 else set())
     is_given = all(number < 100 or 1900 <= number < 2100 or number in given for number in claimed)

@@ -121,16 +121,14 @@ def _rows(result: Result, taken: Capture, root: Path, language: Language) -> dic
     table = next((table for table in taken.tables if numbers and table.name in numbers[0]), None)
     units = {column.name: column.unit for column in table.columns} if table else {}
     files = files_of(root, table) if table is not None and table.several else []
+    rows = [
+        [rendered(value, units.get(name), language) for name, value in zip(result.columns, row, strict=True)]
+        for row in result.rows
+    ]
     return {
         "table": "" if table is None else table.name,
         "columns": list(result.columns),
-        "rows": [
-            [
-                rendered(value, units.get(name), language)
-                for name, value in zip(result.columns, row, strict=True)
-            ]
-            for row in result.rows
-        ],
+        "rows": rows,
         "numbers": [_place(next(iter(ids.values()), None), files) for ids in numbers],
         "complete": result.complete,
     }

@@ -70,13 +70,13 @@ class PlanResult:
     def shows(self, text: str) -> bool:
         """Whether the answer has this value, or a date in this year or month."""
         wanted = "".join(fold(text).casefold().split())
-        return any(
-            "".join(str(value).casefold().split()) == wanted
-            or (isinstance(value, date) and str(value).startswith(wanted))
-            for result in self.shown
-            for row in result.rows
-            for value in row.values
-        )
+
+        def matches(value: object) -> bool:
+            if "".join(str(value).casefold().split()) == wanted:
+                return True
+            return isinstance(value, date) and str(value).startswith(wanted)
+
+        return any(matches(value) for result in self.shown for row in result.rows for value in row.values)
 
 
 def _has_values(row: Sequence[Value], values: Sequence[Value]) -> bool:

@@ -180,7 +180,9 @@ class OutputColumn:
             self._unit == HOURS and isinstance(value, Decimal) and int(value.as_tuple().exponent) < -6
         )
         value = short(value) if self._divides or is_duration else value
-        unit = self._unit if scaled or not _SCALE.search(self._unit or "") else None
+        unit = self._unit
+        if not scaled and _SCALE.search(unit or ""):
+            unit = None
         return rendered(value, unit, self._language)
 
     def position(self, value: Value) -> int | None:

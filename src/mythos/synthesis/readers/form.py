@@ -168,7 +168,7 @@ def sql_of(question: str, tables: Sequence[Table], texts: Texts, today: date) ->
         tokens = _tokenize(normalized, names, today)
         if tokens is not None and alone:
             tokens = _with_measure(table, _with_person(table, tokens))
-        elif any(token.or_table or token.kind == "bound" for token in tokens or ()):
+        elif tokens and _needs_only_table(tokens):
             continue
         sql = (
             None
@@ -179,6 +179,11 @@ def sql_of(question: str, tables: Sequence[Table], texts: Texts, today: date) ->
             candidates[sql] = any(token.kind == "table" for token in tokens)
     named = [sql for sql, by_name in candidates.items() if by_name] or list(candidates)
     return named[0] if len(named) == 1 else None
+
+
+def _needs_only_table(tokens: Sequence[Token]) -> bool:
+    """Whether a token is clear only if the catalogue has no other table."""
+    return any(token.or_table or token.kind == "bound" for token in tokens)
 
 
 def _dates(table: Table) -> list[Column]:
@@ -320,7 +325,8 @@ def _names(table: Table, texts: Texts) -> dict[str, Token]:
     value_tokens: dict[str, Token] = {}
     for name, tokens in names.items():
         others = tuple(token.column for token in tokens[1:] if token.column is not None)
-        if name and (len(tokens) == 1 or all(token.kind == "value" for token in tokens)):
+        is_unambiguous = len(tokens) == 1 or all(token.kind == "value" for token in tokens)
+        if name and is_unambiguous:
             value_tokens[name] = replace(tokens[0], others=others)
         elif [token.kind for token in tokens] == ["table", "column"] and others[0].type in _MEASURES:
             value_tokens[name] = replace(tokens[1], or_table=True)
@@ -406,9 +412,8 @@ def _ends(question: str, at: int) -> bool:
 
 def _query(table: Table, tokens: Sequence[Token], *, alone: bool) -> str | None:
     """Build SQL from the tokens, or None if one does not fit. `alone` (the only table) allows lookups."""
-    if Token("word", "verb") in tokens and not any(
-        token.kind == "column" and token.column and token.column.type in _MEASURES for token in tokens
-    ):
+    named_columns = [token.column for token in tokens if token.kind == "column" and token.column]
+    if Token("word", "verb") in tokens and not any(column.type in _MEASURES for column in named_columns):
         return None  # "sold" needs a numeric column
     spec = _QuerySpec()
     pieces = [
@@ -434,13 +439,15 @@ def _finished(spec: _QuerySpec, table: Table, tokens: Sequence[Token], *, alone:
     """SQL for tokens that each have a place; None if together they could mean two things."""
     words = {token.word for token in tokens if token.kind == "word"}
     pieces_of = spec.measure is not None and bare(spec.measure.name) in QUANTITIES
-    if ("who" in words and not isinstance(spec.group, Column)) or ("worth" in words and pieces_of):
+    lacks_person = "who" in words and not isinstance(spec.group, Column)
+    if lacks_person or ("worth" in words and pieces_of):
         return None
     if spec.counted != "*" and spec.values and any(bare(c.name) in QUANTITIES for c in table.columns):
         return None  # "how many items in the east" may ask for pieces
     lists = alone and spec.which and _is_label(spec.group) and not spec.made and not spec.rank
     if bounds := [token.word for token in tokens if token.kind == "bound"]:
-        of_rows = spec.counted == "*" and (spec.made == "count" or (lists and not _has_events(table)))
+        lists_rows = lists and not _has_events(table)
+        of_rows = spec.counted == "*" and (spec.made == "count" or lists_rows)
         if spec.measure is None or not of_rows or len(bounds) > 1:
             return None  # with a sum, the bound could apply to the rows or to the sum
         if is_scaled(spec.measure.unit):
@@ -460,14 +467,16 @@ def _finished(spec: _QuerySpec, table: Table, tokens: Sequence[Token], *, alone:
         return (
             f"SELECT {quote(spec.group.name)}{_rows(spec, table)} GROUP BY 1 ORDER BY 1" if listed else None
         )
-    return (_looked_up(spec, table) if alone or _names_key(spec, table) else None) or _to_sql(spec, table)
+    lookup = _looked_up(spec, table) if alone or _names_key(spec, table) else None
+    return lookup or _to_sql(spec, table)
 
 
 def _is_counted(token: Token, before: str, following: Sequence[Token]) -> bool:
     """Whether this is the column of "how many customers", "顧客数" or "店舗はいくつ"."""
     after = next((one.word for one in following if one.word != "is"), "")
     is_text = token.kind == "column" and token.column is not None and token.column.is_text
-    return is_text and (before == "count" or (after == "count" and before not in {"by", "which", "what"}))
+    count_follows = after == "count" and before not in {"by", "which", "what"}
+    return is_text and (before == "count" or count_follows)
 
 
 def _has_events(table: Table) -> bool:
@@ -518,9 +527,9 @@ def _is_filler(token: Token, after: Token | None) -> bool:
     """Whether a word is filler; before a grouping column, `what` means `which`."""
     if token.word == "what" and after is not None and after.column is not None:
         return after.column.type in _MEASURES
-    return token.word in {"silent", "money", "verb", "who", "worth"} or (
-        token.word == "what" and (after is None or after.kind != "table")
-    )
+    if token.word == "what":
+        return after is None or after.kind != "table"
+    return token.word in {"silent", "money", "verb", "who", "worth"}
 
 
 def _columns(token: Token) -> tuple[Column | None, ...]:
@@ -588,7 +597,9 @@ def _is_unambiguous(spec: _QuerySpec, table: Table) -> bool:
     made = spec.made
     measure = spec.measure
     group = spec.group
-    if (spec.which and group is None) or (spec.rank == "min" and isinstance(group, str)):
+    if spec.which and group is None:
+        return False
+    if spec.rank == "min" and isinstance(group, str):
         return False
     if made and spec.rank and group is None:
         return False  # "the highest average" of what?
@@ -597,10 +608,10 @@ def _is_unambiguous(spec: _QuerySpec, table: Table) -> bool:
     if measure is None:
         counted = made == "count" and not (spec.rank and group is None)
         one_each = len(table.primary_key) < 2 and not _ROWS_PER_THING.search(called([table]))
-        return (counted and (one_each or spec.counted != "*")) or made in {"sum", "avg"}
-    events = bool(table.foreign_keys) or any(
-        c.type in {"date", "timestamp"} or c.kind == "year" for c in table.columns
-    )
+        is_clear_count = counted and (one_each or spec.counted != "*")
+        return is_clear_count or made in {"sum", "avg"}
+    is_dated = any(column.type in {"date", "timestamp"} or column.kind == "year" for column in table.columns)
+    events = bool(table.foreign_keys) or is_dated
     pieces = bare(measure.name) in QUANTITIES and group is not None
     return made != "count" and (bool(made) or events or pieces or bool(spec.rank))
 

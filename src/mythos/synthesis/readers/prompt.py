@@ -116,7 +116,8 @@ def read_reply(text: str) -> Reply:
     if not isinstance(body, dict):
         raise DataError("the reply is not the JSON object that was asked for", code="reply")
     fields = cast("dict[str, Any]", body)
-    steps = [Step("answer", sql)] if isinstance(sql := fields.get("sql"), str) and sql.strip() else []
+    sql = fields.get("sql")
+    steps = [Step("answer", sql)] if isinstance(sql, str) and sql.strip() else []
     for number, step in enumerate(_list(fields.get("steps")), 1):
         step_fields = cast("dict[str, Any]", step) if isinstance(step, dict) else {"sql": step}
         name = str(step_fields.get("name") or f"step{number}")
@@ -126,13 +127,9 @@ def read_reply(text: str) -> Reply:
         steps.append(Step(name, sql, name in _list(fields.get("show"))))
     if len(steps) > MAX_STEPS or len({step.name.lower() for step in steps}) < len(steps):
         raise DataError(f"a reply has at most {MAX_STEPS} steps, each with a name of its own", code="reply")
-    quote = tuple(_read_quote(one) for one in _list(fields.get("quote")))
-    reply = Reply(
-        tuple(steps),
-        tuple(one for one in quote if one.text.strip()),
-        str(fields.get("look") or ""),
-        str(fields.get("cannot") or ""),
-    )
+    citations = map(_read_quote, _list(fields.get("quote")))
+    quotes = tuple(citation for citation in citations if citation.text.strip())
+    reply = Reply(tuple(steps), quotes, str(fields.get("look") or ""), str(fields.get("cannot") or ""))
     if not (reply.steps or reply.quote or reply.look or reply.cannot):
         raise DataError("the reply holds neither sql nor quote nor cannot", code="reply")
     return reply
@@ -149,11 +146,9 @@ def _read_quote(one: Any) -> Citation:
         return Citation(str(one))
     fields = cast("dict[str, Any]", one)
     passage = fields.get("passage")
-    return Citation(
-        str(fields.get("text") or ""),
-        passage if isinstance(passage, int) else None,
-        str(fields.get("if") or ""),
-    )
+    text = str(fields.get("text") or "")
+    condition = str(fields.get("if") or "")
+    return Citation(text, passage if isinstance(passage, int) else None, condition)
 
 
 def messages(

@@ -169,7 +169,8 @@ class ConfirmedQuestionStore:
         for at, period in periods(original, confirmed_on):
             bounds = _bounds(period)
             used = [one for one in literals if one.name in bounds]
-            if len({one.name for one in used}) > 1 or any(one.name.isdecimal() for one in used):
+            used_bounds = {constant.name for constant in used}
+            if len(used_bounds) > 1 or any(bound.isdecimal() for bound in used_bounds):
                 yield _Slot(at, at + len(period.text), period, used)
         for table, column, texts in (test for tree in trees for test in text_filters(tree, self._tables)):
             for text in texts:
@@ -194,7 +195,9 @@ class ConfirmedQuestionStore:
             return _bounds(new)[_bounds(slot.kind).index(old.name)] if new and new.text == words else None
         text = next((text for text in self._texts(*slot.kind) if words in slot.kind[1].spellings(text)), None)
         exact = old.parent is None or old.parent.find(exp.Lower, exp.Upper) is None
-        return text if exact or text is None else text.lower() if old.name.islower() else text.upper()
+        if exact or text is None:
+            return text
+        return text.lower() if old.name.islower() else text.upper()
 
 
 def _bounds(period: Period) -> list[str | None]:

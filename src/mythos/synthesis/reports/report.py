@@ -116,15 +116,18 @@ def report(
     used = {table.name: table for own in asked for table in tables_read(own.found, view)}
     digests = asker.capture.sources
     files = {table.file for table in used.values()}
+    sources = sorted((name, place_of(table), str(digests[name][1])) for name, table in used.items())
+    skipped = tuple(named(entry) for entry in view.catalog.skipped if entry.file in files)
+    body = tuple(entry for entry in placed if entry is not title)
     return Report(
         title,
         language,
         view.person.id,
         view.catalog.today.isoformat(),
         str(asker.capture.digest),
-        tuple(sorted((name, place_of(table), str(digests[name][1])) for name, table in used.items())),
-        tuple(named(entry) for entry in view.catalog.skipped if entry.file in files),
-        tuple(entry for entry in placed if entry is not title),
+        tuple(sources),
+        skipped,
+        body,
         tuple(asked),
         is_authored,
     )

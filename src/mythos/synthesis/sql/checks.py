@@ -167,7 +167,7 @@ class Checks:
         is_key = column.type == "code" and table.primary_key == (column.name,)
         if self._cells.server_lists(table, column):
             values = self._cells.server_values(table, column) or ()
-            texts = [text for text in values if 2 <= len(text) <= 60 or (is_key and text.isdecimal())]
+            texts = [text for text in values if _can_be_named(text, is_key=is_key)]
             return frozenset(texts if len(texts) <= MAX_VALUES else ())
 
         name = quote(column.name)
@@ -182,3 +182,8 @@ class Checks:
             if result.complete:
                 return frozenset(str(row[0]) for row in result.rows)
         return frozenset()
+
+
+def _can_be_named(text: str, *, is_key: bool) -> bool:
+    """Whether a question could name a cell: it is neither too short nor too long, or is a numeric key."""
+    return 2 <= len(text) <= 60 or (is_key and text.isdecimal())

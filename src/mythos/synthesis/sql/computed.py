@@ -23,7 +23,7 @@ from mythos.errors import DataError
 from mythos.synthesis.gate import parse
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.sql.trees import aggregates, group_keys, origin, resolve, selected, sources
-from mythos.synthesis.terms import ROW_ID, Capture, Value
+from mythos.synthesis.terms import ROW_ID, Capture, Column, Table, Value
 from mythos.units import Digest
 
 _DIGITS: Final = 12
@@ -146,15 +146,17 @@ def tied(tree: exp.Query, cells: QuerySandbox) -> int:
         tables = {table.name.lower(): table for table in cells.capture.tables}
         places = [resolve(origin(selected(key.this, tree)), tables) for key in order.expressions]
         if places[0] is None or places[0][1].type in {"integer", "decimal"}:
-            names = [
-                place and (place[1].is_text or place[1].name in place[0].primary_key) for place in places
-            ]
+            names = [place and _is_name_or_key(*place) for place in places]
             keys = [keys[0], *(key for key, is_name in zip(keys[1:], names[1:], strict=True) if not is_name)]
     kept = int(limit.expression.name)
     with suppress(DataError):
         rows = cells.run(tree.select(*keys).limit(kept + MAX_TIED).sql(dialect="duckdb")).rows
         return sum(row[-len(keys) :] == rows[kept - 1][-len(keys) :] for row in rows[kept:])
     return 0
+
+
+def _is_name_or_key(table: Table, column: Column) -> bool:
+    return column.is_text or column.name in table.primary_key
 
 
 def _columns(tree: exp.Query) -> tuple[str, ...]:

@@ -118,11 +118,7 @@ def _is_allowed(constant: exp.Literal, select: exp.Select, given: set[Decimal], 
 def _is_bin_width(constant: exp.Literal) -> bool:
     """Whether this is the width in `FLOOR(price / 25) * 25`."""
     product = constant.find_ancestor(exp.Mul)
-    return (
-        product is not None
-        and product.expression == constant
-        and any(
-            one.expression == constant and one.this.find(exp.Column)
-            for one in product.this.find_all(exp.Div, exp.IntDiv)
-        )
-    )
+    if product is None or product.expression != constant:
+        return False
+    divisions = product.this.find_all(exp.Div, exp.IntDiv)
+    return any(division.expression == constant and division.this.find(exp.Column) for division in divisions)

@@ -110,9 +110,9 @@ class Joins:
             f"NOT EXISTS (SELECT 1 FROM {quote(other[0])} AS parent WHERE parent.{quote(other[1])} = {cell})"
         )
         conditions = " AND ".join([*own, f"{cell} IS NOT NULL", stray])
-        return self._holds(f"SELECT count(*) > 0 FROM {rows} WHERE {conditions}") and (
-            self._keys.get(one) == other or (self._points(one, other) and not self.is_unique([one]))
-        )
+        if not self._holds(f"SELECT count(*) > 0 FROM {rows} WHERE {conditions}"):
+            return False
+        return self._keys.get(one) == other or (self._points(one, other) and not self.is_unique([one]))
 
     def is_unique(self, places: Sequence[Place]) -> bool:
         """Whether no two rows of a table agree in these columns."""
@@ -145,9 +145,9 @@ class Joins:
         if one[1] in named or not self.is_unique([key]):
             return False
         others = {column.name.lower() for column in self._tables[one[0]].columns} - {one[1]}
-        return one[0] != key[0] and any(
-            name in named or self._keys.get((one[0], name)) == key for name in others
-        )
+        if one[0] == key[0]:
+            return False
+        return any(name in named or self._keys.get((one[0], name)) == key for name in others)
 
     def _points(self, one: Place, other: Place) -> bool:
         """Whether most cells of a column occur exactly once in another."""

@@ -103,8 +103,11 @@ def _confuses_rows(cells: QuerySandbox, select: exp.Select, tables: Tables) -> b
     probe = ungrouped(select).select(*named, append=False).distinct()
     rows = cells.run(probe.sql(dialect="duckdb"), limit=_FEW + 1).rows
     is_cut = select.args.get("limit") is not None
-    distinct_labels = {
-        tuple(cell for cell, output in zip(row, shown, strict=True) if not is_cut and not is_figure(output))
-        for row in rows
-    }
+
+    def labels_of(row: tuple[object, ...]) -> tuple[object, ...]:
+        return tuple(
+            cell for cell, output in zip(row, shown, strict=True) if not is_cut and not is_figure(output)
+        )
+
+    distinct_labels = {labels_of(row) for row in rows}
     return len(distinct_labels) < len(rows) <= _FEW

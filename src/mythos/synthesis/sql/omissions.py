@@ -116,18 +116,16 @@ def doubts(tree: exp.Query, question: str, tables: dict[str, Table], texts: Text
 
 def _dated_by_title(used: Sequence[Table], tables: dict[str, Table]) -> str:
     """Collect the titles of sheets without a time column. A year there needs no condition."""
-    files = {
-        table.file
-        for table in used
-        if (table.is_laid_out or table.header_row > 1)
-        and not any(
-            (c.kind == "year" or c.type in {"date", "timestamp"}) and not c.of_file for c in table.columns
-        )
-    }
-    titles = [
-        f" {t.file} {t.description.en}" for t in tables.values() if t.file in files and (t in used or t.page)
-    ]
+    titled = [table for table in used if table.is_laid_out or table.header_row > 1]
+    files = {table.file for table in titled if not _has_time_column(table)}
+    of_files = [table for table in tables.values() if table.file in files]
+    titles = [f" {table.file} {table.description.en}" for table in of_files if table in used or table.page]
     return fold(" ".join([*titles, *(t.columns[0].name for t in used if t.file in files)])).lower()
+
+
+def _has_time_column(table: Table) -> bool:
+    in_sheet = [column for column in table.columns if not column.of_file]
+    return any(column.kind == "year" or column.type in {"date", "timestamp"} for column in in_sheet)
 
 
 def _used(tree: exp.Expr, tables: dict[str, Table]) -> list[Table]:

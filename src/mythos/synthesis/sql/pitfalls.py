@@ -168,14 +168,15 @@ class Pitfalls:
         rows = f"SELECT COUNT(*) FROM {quote(table.name)} WHERE {name} IS NOT NULL"
         if self._finds(f"{rows} HAVING {is_whole}"):
             return True
-        return any(
-            self._finds(f"{rows} GROUP BY {quote(by.name)} HAVING NOT ({is_whole})") is False
-            and not in_any_group(
-                self._cells, total, f"COUNT(DISTINCT {quote(named.table)}.{quote(by.name)}) > 1"
-            )
-            for by in table.columns[:_MAX_PROBED]
-            if by.kind or by.type not in {"integer", "decimal"}
-        )
+        groupings = [
+            by for by in table.columns[:_MAX_PROBED] if by.kind or by.type not in {"integer", "decimal"}
+        ]
+        for by in groupings:
+            each_is_whole = self._finds(f"{rows} GROUP BY {quote(by.name)} HAVING NOT ({is_whole})") is False
+            mixes_groups = f"COUNT(DISTINCT {quote(named.table)}.{quote(by.name)}) > 1"
+            if each_is_whole and not in_any_group(self._cells, total, mixes_groups):
+                return True
+        return False
 
     def of_lines(self, scope: Scope, source: Tables, question: str) -> Iterator[str]:
         """Report miscounts in exports that fill in some fields only on the first line of an order."""

@@ -74,7 +74,10 @@ def _unit_of_quotient(node: exp.Div, tables: Tables) -> str | None:
 def _common(units: Collection[str | None]) -> str | None:
     """The fullest spelling of units that are all alike, such as `million` and `million USD`."""
     fullest = max(sorted(filter(None, units)), key=len, default="")
-    return fullest if fullest and all(unit and are_alike(unit, fullest) for unit in units) else None
+    if not fullest:
+        return None
+    are_all_alike = all(unit and are_alike(unit, fullest) for unit in units)
+    return fullest if are_all_alike else None
 
 
 def _is_percent(product: exp.Mul) -> bool:

@@ -45,7 +45,8 @@ def label_filters(query: exp.Expr, table: Table, without: str = "") -> Iterator[
         )
         places = [s for s in sources(select) if isinstance(s, exp.Table) and s.name.lower() in own]
         # In an outer join, and in a join of the table with itself, a row counts even if it fails a condition.
-        is_simple = len(places) == 1 and not any(join.side for join in select.args.get("joins") or ())
+        has_outer_join = any(join.side for join in select.args.get("joins") or ())
+        is_simple = len(places) == 1 and not has_outer_join
         for place in places:
             kept = [test.copy() for test in tests if is_simple and tests_label(test)]
             yield exp.select("1").from_(place.copy()).where(*kept)

@@ -54,7 +54,8 @@ def _date_as_text(column: exp.Column) -> None:
         column.replace(exp.cast(column, "VARCHAR"))
     elif isinstance(parent, exp.Predicate):
         texts = [one for one in parent.iter_expressions() if not isinstance(one, exp.Column)]
-        if texts and all(one.is_string and re.fullmatch(r"\d{4}-\d\d", one.name) for one in texts):
+        are_months = all(text.is_string and re.fullmatch(r"\d{4}-\d\d", text.name) for text in texts)
+        if texts and are_months:
             column.replace(exp.TimeToStr(this=column.copy(), format=exp.Literal.string("%Y-%m")))
 
 

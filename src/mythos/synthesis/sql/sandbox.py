@@ -86,7 +86,7 @@ class QuerySandbox:
             raise DataError(
                 "the query could not be answered", found=answer["error"][:200], code=answer["code"]
             )
-        rows = [tuple(cell and _TYPES[cell[0]](cell[1]) for cell in row) for row in answer["rows"]]
+        rows = [_decoded_row(row) for row in answer["rows"]]
         return _result(text, self.capture, answer["columns"], rows, complete=answer["complete"])
 
     @contextmanager
@@ -195,21 +195,27 @@ class QuerySandbox:
             child.end(process)
 
 
+def _decoded_row(row: list[Any]) -> tuple[Value, ...]:
+    """Read a row whose cells are null, or pairs of a type and a text."""
+    return tuple(cell and _TYPES[cell[0]](cell[1]) for cell in row)
+
+
 def _result(
     sql: str, taken: Capture, columns: list[str], rows: list[tuple[Value, ...]], *, complete: bool
 ) -> Result:
     hidden = {i: name.partition(":")[2] for i, name in enumerate(columns) if name.partition(":")[0] == ROW_ID}
     shown = [i for i in range(len(columns)) if i not in hidden]
-    row_ids = tuple(
-        tuple((table, n) for i, table in hidden.items() if isinstance(n := row[i], int))
-        for row in rows
-        if hidden
-    )
+
+    def ids_in(row: tuple[Value, ...]) -> tuple[tuple[str, int], ...]:
+        return tuple((table, number) for i, table in hidden.items() if isinstance(number := row[i], int))
+
+    row_ids = tuple(map(ids_in, rows)) if hidden else ()
+    shown_rows = tuple(tuple(row[i] for i in shown) for row in rows)
     return Result(
         sql=sql,
         capture=taken.digest,
         columns=tuple(columns[i] for i in shown),
-        rows=tuple(tuple(row[i] for i in shown) for row in rows),
+        rows=shown_rows,
         complete=complete,
         row_ids=row_ids,
     )

@@ -229,7 +229,9 @@ class SelectChecks:
         totals = scope.find_all(exp.Count, exp.Sum, exp.Avg)
         total = next((one for one in totals if not isinstance(one.this, exp.Distinct)), None)
         merges = select.args.get("distinct") or select.args.get("group") or scope.find(exp.AggFunc)
-        if not question or len(source) == 1 or (total is None and (merges or not self._answers(scope))):
+        if not question or len(source) == 1:
+            return
+        if total is None and (merges or not self._answers(scope)):
             return
         for alias, table in source.items():
             keys = [(table.name.lower(), column.name) for column in scope.columns if column.table == alias]
@@ -287,12 +289,12 @@ def _counts_per_row(total: exp.Expr | None, others: Tables) -> bool:
 def _is_used(scope: Scope, alias: str) -> bool:
     """Whether a source is needed for more than its own join."""
     columns = [column for column in scope.columns if column.table == alias]
-    return any(
-        not (
-            is_join(column.parent or column)
-            and isinstance(column.find_ancestor(exp.Join, exp.Select), exp.Join)
-        )
-        for column in columns
+    return not all(map(_is_join_key, columns))
+
+
+def _is_join_key(column: exp.Column) -> bool:
+    return is_join(column.parent or column) and isinstance(
+        column.find_ancestor(exp.Join, exp.Select), exp.Join
     )
 
 
@@ -304,7 +306,9 @@ def _links(scope: Scope, alias: str) -> bool:
 def _picks_latest(total: exp.Expr, times: Iterable[str]) -> bool:
     """Whether a time is matched with a computed one, as in "the latest balance of each account"."""
     names = {time.lower() for time in times}
-    return any(
-        (is_join(test) or test.find(exp.Max, exp.Min)) and names & {c.name for c in test.find_all(exp.Column)}
-        for test in (total.parent_select or total).find_all(exp.EQ, exp.In)
-    )
+    select = total.parent_select or total
+    for test in select.find_all(exp.EQ, exp.In):
+        is_computed = is_join(test) or test.find(exp.Max, exp.Min)
+        if is_computed and names & {column.name for column in test.find_all(exp.Column)}:
+            return True
+    return False

@@ -110,7 +110,9 @@ def _sibling_tests(text: exp.Literal, tables: Tables) -> list[tuple[Table, Colum
     union = text.find_ancestor(exp.Union)
     while union is not None and isinstance(union.parent, exp.Union):
         union = union.parent
-    return beside + [test for test in (text_filters(union, tables) if union else ()) if test[2] == [text]]
+    if union:
+        beside += [test for test in text_filters(union, tables) if test[2] == [text]]
+    return beside
 
 
 def _alternatives(text: exp.Literal, tables: Tables, cells: QuerySandbox) -> list[str]:
@@ -125,7 +127,8 @@ def _elsewhere(table: Table, column: Column, text: exp.Literal, tables: Tables, 
     """Say if the label is among the sheet's totals or in another column, as indented labels often are."""
     twin = tables.get(table.name.lower().removesuffix("_totals") + "_totals" * (not table.totals))
     places = [(table, other) for other in table.columns if other is not column and table.is_laid_out]
-    places += [(twin, other) for other in twin.columns] if twin and twin.totals != table.totals else []
+    if twin and twin.totals != table.totals:
+        places += [(twin, other) for other in twin.columns]
     for there, other in [place for place in places if place[1].type == "text"][:_MAX_OFFERED]:
         if _matches(there, other, text, cells):
             return f", but one of {there.name}.{other.name}."

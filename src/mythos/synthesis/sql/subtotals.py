@@ -59,7 +59,8 @@ def unlike_total(cells: QuerySandbox, scope: Scope, source: Tables, tables: Tabl
     marks = [column.name.lower() for column in table.columns if column.kind == "sums"]
     plain = [f"{quote(mark)} IS NULL" for mark in marks]
     tests = [*select.args["where"].find_all(exp.Predicate)] if select.args.get("where") else []
-    if table.totals or [test.this.name if isinstance(test, exp.Is) else "" for test in tests] != marks:
+    tested_for_null = [test.this.name if isinstance(test, exp.Is) else "" for test in tests]
+    if table.totals or tested_for_null != marks:
         return
     twin = tables.get(f"{table.name.lower()}_totals")
     places = [f"{quote(table.name)} WHERE NOT {test}" for test in plain]

@@ -144,12 +144,13 @@ def aggregates(node: exp.Expr) -> bool:
 def folds(tree: exp.Expr) -> list[exp.Expr]:
     """Find the calls that add, count or rank rows. `MAX(CASE …)` is excluded, as it only looks up a cell."""
     calls = (*tree.find_all(exp.AggFunc), *(window.this for window in tree.find_all(exp.Window)))
-    return [
-        call
-        for call in calls
-        if not isinstance(call, exp.Max | exp.Min)
-        or not (call.find(exp.Case) or isinstance(call.parent, exp.Filter))
-    ]
+    return [call for call in calls if not _picks_cell(call)]
+
+
+def _picks_cell(call: exp.Expr) -> bool:
+    if not isinstance(call, exp.Max | exp.Min):
+        return False
+    return bool(call.find(exp.Case)) or isinstance(call.parent, exp.Filter)
 
 
 def looks_up(tree: exp.Expr) -> bool:

@@ -53,7 +53,7 @@ def mixed_units(
         sides = (
             side.this if isinstance(side, exp.Sum | exp.Avg) else side for side in (added.left, added.right)
         )
-        units = sorted({column.unit for side in sides if (column := described(side)) and column.unit})
+        units = sorted({column.unit for column in map(described, sides) if column and column.unit})
         if len(units) > 1 and not are_alike(*units):
             fault = Finding(f"{' and '.join(units)} cannot be added.", f"{' と '.join(units)} は足せません。")
             yield fault, True

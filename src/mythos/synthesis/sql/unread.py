@@ -37,7 +37,8 @@ def touched(sql: str, left: Sequence[UnreadPart]) -> Iterator[UnreadPart]:
     for one in left:
         called = {"", *(alias for alias, name in tables if name == one.table.lower())}
         column = one.column.lower()  # SQL names are case-insensitive
-        if len(called) > 1 and (not column or whole or any((alias, column) in named for alias in called)):
+        reads_column = not column or whole or any((alias, column) in named for alias in called)
+        if len(called) > 1 and reads_column:
             yield one
 
 

@@ -210,10 +210,12 @@ def _draft_table(table: Table, cut: Cut, block: Block) -> UntypedTable:
     look = cut.sheet.look
     top = block.header[-1].number
     blank = {line.number for line in cut.lines if not line.cells}
-    if hidden := [row for row in look.hidden_rows if top < row <= block.last and row not in blank]:
+    hidden = [row for row in look.hidden_rows if top < row <= block.last and row not in blank]
+    if hidden:
         rows = write_rows(hidden) if len(hidden) <= _MAX_LISTED else f"{min(hidden)}-"
         table = doubted(table, Doubt("hidden rows", rows))
-    if unseen := [letters(at) for at in block.columns if any(a <= at < b for a, b in look.hidden_columns)]:
+    unseen = [letters(at) for at in block.columns if any(a <= at < b for a, b in look.hidden_columns)]
+    if unseen:
         entries.insert(-1, replace(entry, what="hidden", text=f"read all the same: {', '.join(unseen)}"))
     headed = {
         at
@@ -270,4 +272,8 @@ def written(entries: Iterable[Entry]) -> list[str]:
                 [f"{place}table {table}: {', '.join(parts)}"] if table else [place + part for part in parts]
             )
     # A name or a cell may hold a line break, which would end a comment of YAML, or an escape for a terminal.
-    return ["".join(c if c.isprintable() else " " for c in line) for line in lines]
+    return [_printable(line) for line in lines]
+
+
+def _printable(line: str) -> str:
+    return "".join(character if character.isprintable() else " " for character in line)

@@ -129,13 +129,12 @@ def capture(view: View, cache: Path, fetched: Mapping[str, RawColumns] | None = 
     drafted = tuple(one for one in view.catalog.unread if one.what == "column")
     stored: dict[str, Notes] = strict_json.loads(beside.read_bytes())["tables"]
     notes = {name: stored[name] for name in keys}
-    return replace(
-        taken,
-        unread=(*drafted, *(UnreadPart(**entry) for own in notes.values() for entry in own["unread"])),
-        captions={name: own["caption"] for name, own in notes.items()},
-        doubts={name: tuple(starmap(_doubt, own["doubts"])) for name, own in notes.items()},
-        locations={name: tuple(starmap(Location, own["locations"])) for name, own in notes.items()},
-    )
+
+    unread = [UnreadPart(**entry) for note in notes.values() for entry in note["unread"]]
+    captions = {name: note["caption"] for name, note in notes.items()}
+    doubts = {name: tuple(starmap(_doubt, note["doubts"])) for name, note in notes.items()}
+    locations = {name: tuple(starmap(Location, note["locations"])) for name, note in notes.items()}
+    return replace(taken, unread=(*drafted, *unread), captions=captions, doubts=doubts, locations=locations)
 
 
 def _lacks_rows(tables: Sequence[Table], fetched: Mapping[str, RawColumns]) -> bool:
@@ -163,16 +162,18 @@ def _key(whole: Table, seen: Table, view: View, source: Digest, ancestors: Seque
     """Digest a table's source and every rule for reading it. Equal keys mean equal cells and notes."""
     catalog = view.catalog
     tenants = {*catalog.tenants, *(person.tenant or "" for person in catalog.people)}
+    files = [path.relative_to(catalog.root).as_posix() for path in _files(catalog.root, whole)]
+    foreign_keys = None if catalog.everybody_sees_all else repr(whole.foreign_keys)
     named = [
         FORMAT,
         str(source),
-        [path.relative_to(catalog.root).as_posix() for path in _files(catalog.root, whole)],
+        files,
         _rule(whole, seen, view.person),
         _layouts(whole, catalog.tables) if whole.layout else None,
         sorted(tenants) if whole.tenant_column else None,
         catalog.time_zone,
         ancestors,
-        None if catalog.everybody_sees_all else repr(whole.foreign_keys),
+        foreign_keys,
         [whole.tenant_column, is_wholly_hidden(whole, catalog, view.person)],
     ]
     return Digest.of(json.dumps(named).encode()).hex
@@ -188,23 +189,25 @@ def _files(root: Path, table: Table) -> list[Path]:
 def _rule(whole: Table, seen: Table, person: Person) -> list[Any]:
     """Everything that decides which cells a table has, as JSON."""
     referring = {key.column for key in whole.foreign_keys}
-    columns = [
-        [
-            c.name,
-            c.type,
-            c.unit,
-            str(c.scale),
-            sorted(c.missing),
-            c.decimal,
-            c.date_order,
-            c.brackets,
-            c.kind,
-            c.of_file,
-            c in seen.columns,
-            c.type == "text" and (bool(c.values) or c.name in referring),
+
+    def rule_of(column: Column) -> list[Any]:
+        has_fixed_values = column.type == "text" and (bool(column.values) or column.name in referring)
+        return [
+            column.name,
+            column.type,
+            column.unit,
+            str(column.scale),
+            sorted(column.missing),
+            column.decimal,
+            column.date_order,
+            column.brackets,
+            column.kind,
+            column.of_file,
+            column in seen.columns,
+            has_fixed_values,
         ]
-        for c in whole.columns
-    ]
+
+    columns = [rule_of(column) for column in whole.columns]
     keys = [list(whole.primary_key), repr(whole.duplicates), [list(rule) for rule in rows_of(whole, person)]]
     layout = [whole.file, whole.format, whole.encoding, whole.header_row, whole.sheet, whole.several]
     layout += [whole.block, whole.totals, whole.is_laid_out and whole.description.en]
@@ -301,13 +304,10 @@ def _add_table(
         lasting = key if isinstance(error, DataError) else None
         return {"key": lasting, "unread": [asdict(failed)], "caption": "", "doubts": [], "locations": []}
 
-    return {
-        "key": key,
-        "unread": [asdict(part) for part in unread],
-        "caption": builder.caption,
-        "doubts": [astuple(doubt) for doubt in builder.staged.doubts],
-        "locations": [astuple(location) for location in builder.staged.locations],
-    }
+    parts = [asdict(part) for part in unread]
+    doubts = [astuple(doubt) for doubt in builder.staged.doubts]
+    locations = [astuple(location) for location in builder.staged.locations]
+    return {"key": key, "unread": parts, "caption": builder.caption, "doubts": doubts, "locations": locations}
 
 
 def _why(error: Exception, seen: Table) -> str:
@@ -643,7 +643,8 @@ class _Builder:
             spared = column.is_figure and column.name not in self._deciding and len(self._left) < _MAX_UNREAD
             # In a formatted sheet, words among figures are marks or headings.
             is_word = self._table.is_laid_out and not re.search(r"\d", folded)
-            if folded.lower() in NOTHING or (spared and (is_word or BOUND.fullmatch(folded))):
+            is_mark = spared and (is_word or BOUND.fullmatch(folded))
+            if folded.lower() in NOTHING or is_mark:
                 self._left.append((*place, ""))
                 return None
             row = self._one(f"SELECT min(rid) FROM mine WHERE {name} = ?", [text])
@@ -768,11 +769,8 @@ def _column_type(column: Column, values: Sequence[Any]) -> tuple[str, list[str |
         case "integer" | "decimal":
             numbers = [Decimal(v) for v in values if v is not None]
             places = max((-int(n.as_tuple().exponent) for n in numbers), default=0)
-            kind = (
-                "BIGINT"
-                if places <= 0 and all(abs(n) < 1 << 62 for n in numbers)
-                else f"DECIMAL(38,{max(places, 0)})"
-            )
+            fits_bigint = places <= 0 and all(abs(number) < 1 << 62 for number in numbers)
+            kind = "BIGINT" if fits_bigint else f"DECIMAL(38,{max(places, 0)})"
             return kind, [None if v is None else format(Decimal(v), "f") for v in values]
         case "text" | "code":
             return "VARCHAR", [None if v is None else fold(v) for v in values]

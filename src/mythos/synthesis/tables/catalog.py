@@ -120,20 +120,29 @@ def parse_catalog(text: str | bytes, folder: Path, *, today: date, now: datetime
         _File, strict_yaml.loads(text, where=NAME, limit=MAX_BYTES, anchors=True), NAME
     )
     zone = None if file.time_zone is None else _zone(file.time_zone)
+    if file.today:
+        today = file.today
+    elif now and zone:
+        today = now.astimezone(zone).date()
+
+    tenants = {fold(tenant.id): tenant.name or Words() for tenant in file.tenants}
+    tables = tuple(each for table in file.tables for each in with_totals(table))
+    questions = tuple(
+        ConfirmedQuestion(entry.question, (Step("answer", entry.sql),), entry.reviewed_by)
+        for entry in file.questions
+    )
     catalog = Catalog(
         root=folder,
-        today=file.today or (now.astimezone(zone).date() if now and zone else today),
+        today=today,
         time_zone=file.time_zone,
         covers=file.covers and (file.covers.from_, file.covers.to),
-        tenants={fold(tenant.id): tenant.name or Words() for tenant in file.tenants},
+        tenants=tenants,
         terms=file.terms,
         people=file.people,
-        tables=tuple(each for table in file.tables for each in with_totals(table)),
+        tables=tables,
         documents=file.documents,
         metrics=file.metrics,
-        questions=tuple(
-            ConfirmedQuestion(q.question, (Step("answer", q.sql),), q.reviewed_by) for q in file.questions
-        ),
+        questions=questions,
     )
     _check(catalog)
     return catalog
@@ -182,11 +191,7 @@ class _CatalogReader(Reader):
         def read_record(value: Any) -> Any:
             if kind is Words and (value is None or isinstance(value, str)):
                 return Words(value or "", value or "")
-            given = {
-                key: fold(one) if key == "tenant" and isinstance(one, str) else one
-                for key, one in exactly(dict, "a mapping")(value).items()
-                if one is not None and (one != "" or key in _ACCESS_RULES)
-            }
+            given = _filled_fields(value)
             try:
                 return _RECORDS[kind](read, given) if kind in _RECORDS else read(given)
             except MisreadError as error:
@@ -195,6 +200,16 @@ class _CatalogReader(Reader):
                 raise
 
         return read_record if is_dataclass(kind) else read
+
+
+def _filled_fields(record: Any) -> dict[str, Any]:
+    """Drop a record's empty fields, except an access rule that is an empty text, and fold its tenant."""
+    filled: dict[str, Any] = {}
+    for key, value in exactly(dict, "a mapping")(record).items():
+        if value is None or (value == "" and key not in _ACCESS_RULES):
+            continue
+        filled[key] = fold(value) if key == "tenant" and isinstance(value, str) else value
+    return filled
 
 
 def _file(read: Read, given: dict[str, Any]) -> _File:

@@ -149,7 +149,9 @@ class _Tally(NamedTuple):
 def _judged(cells: _Cells, tally: _Tally | None, name: str, stored: str, *, coded: bool) -> Column:
     if stored != "VARCHAR":
         native: list[ColumnType] = [column_type for mark, column_type in _NATIVE if mark in stored]
-        return Column(name, "code" if coded and "INT" in stored else native[0] if native else "text")
+        if coded and "INT" in stored:
+            return Column(name, "code")
+        return Column(name, native[0] if native else "text")
     if coded or (tally and tally.has_leading_zero):
         return Column(name, "code")
     if tally is None:
@@ -285,7 +287,8 @@ def _read(cells: _Cells, column: Column, clean: int) -> tuple[Column, list[Any]]
         column, values, wrong = _values(column, counts)
         good = clean + sum(counts.values()) - sum(wrong)
         bad = sum(wrong)
-        if not good or (bad > 0.1 * good and (len(wrong) > 1 or bad >= good)):
+        has_too_many_bad = bad > 0.1 * good and (len(wrong) > 1 or bad >= good)
+        if not good or has_too_many_bad:
             return None
         if len(frequencies) < most:
             break

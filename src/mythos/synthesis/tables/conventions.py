@@ -66,7 +66,8 @@ def settled(column: Column, texts: Iterable[str]) -> Column:
 
 
 def _numbers(column: Column, texts: list[str]) -> Column:
-    units = {match[1] for text in texts if (match := MONEY.search(text)) is not None and _bare(text)}
+    amounts = filter(None, map(MONEY.search, texts))
+    units = {amount[1] for amount in amounts if _bare(amount.string)}
     units = {UNITS_OF_SIGNS.get(unit, unit) for unit in units}
     if "USD" in units:
         units.discard("$")

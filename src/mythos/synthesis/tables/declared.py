@@ -172,15 +172,15 @@ class DeclaredTable:
         """Find rows that are headings or notes: they have only words where the figures should be."""
         marks = {fold(text) for column in self._figures for text in column.missing}
         valued = {cell[0] for cell in self.figure_cells if self._grid.is_value(cell)}
-        words = [
-            cell
-            for cell in self.figure_cells
-            if cell[0] not in valued
-            and cell[1] in self._grid.lines[cell[0]].words
-            and (text := fold(self._grid.text(cell))) not in marks
-            and not BOUND.fullmatch(text)
-            and self._grid.figure(cell) is None
-        ]
+
+        def is_word(cell: Cell) -> bool:
+            row, column = cell
+            if column not in self._grid.lines[row].words:
+                return False
+            text = fold(self._grid.text(cell))
+            return text not in marks and not BOUND.fullmatch(text) and self._grid.figure(cell) is None
+
+        words = [cell for cell in self.figure_cells if cell[0] not in valued and is_word(cell)]
         # A single word in a row may mark a missing figure, which answers then report.
         counts = Counter(row for row, _ in words)
         if words := [cell for cell in words if counts[cell[0]] > 1]:

@@ -124,11 +124,10 @@ def _untyped(source: Table, given: Json, grid: Grid) -> Table:
         raise DataError(f"{name}: its range {layout.range} is blank")
     places = {at: [at] for at in filled if not any(at in own for own in joined.values())} | joined
     places = dict(sorted(places.items()))
-    lines = [
-        grid.lines[row].within(min(own), max(own) + 1)
-        for row in sorted({row for row, _ in placed.headings})
-        if (own := [at for number, at in placed.headings if number == row])
-    ]
+    heading_columns: dict[int, list[int]] = {}
+    for row, at in sorted(placed.headings):
+        heading_columns.setdefault(row, []).append(at)
+    lines = [grid.lines[row].within(min(span), max(span) + 1) for row, span in heading_columns.items()]
     every = sorted({at for own in places.values() for at in own})
     headings = dict(zip(every, headers.names(lines, every) if lines else [""] * len(every), strict=True))
     names = {at: next(filter(None, map(headings.get, own)), "") for at, own in places.items()}
@@ -183,7 +182,10 @@ def _typed(root: Path, table: Table, given: Json, tables: Sequence[Table], grid:
             made.append(replace(own, from_=column.from_, type=kind))
             runs = grid.sheet.look.runs(places[0], declared.numbers[0] - 1, declared.numbers[-1])
             is_read = SAYS_THOUSANDS.search(declared.wording)
-            signs[column.name] = frozenset("" if is_read and sign == THOUSANDS else sign for *_, sign in runs)
+            printed_signs = [sign for *_, sign in runs]
+            if is_read:
+                printed_signs = ["" if sign == THOUSANDS else sign for sign in printed_signs]
+            signs[column.name] = frozenset(printed_signs)
     table = replace(table, columns=tuple(made))
     if given.get("unit"):
         table = with_formats(table, signs)

@@ -142,7 +142,10 @@ def shown(grid: Grid, rows: Sequence[range] = (), *, whole: bool = False) -> lis
 
     Unless rows or the `whole` are asked for, a wide row like the two above it shows only its first cells.
     """
-    wanted = [line for row, line in grid.lines.items() if not rows or any(row in span for span in rows)]
+    if rows:
+        wanted = [line for row, line in grid.lines.items() if any(row in span for span in rows)]
+    else:
+        wanted = list(grid.lines.values())
     texts: list[str] = []
     for at, line in enumerate(wanted):
         is_like = at > 1 and all(other.values == line.values for other in wanted[at - 2 : at])

@@ -428,7 +428,8 @@ def _judged(
     ]
     # In a report, `Total net sales` is a figure that people ask for and compute with.
     named = any(len(label) > 9 or "計" in label[2:] for label in staged.totals.values())
-    if staged.totals and (table.block or ((named or table.header_row > 1) and table.format != "csv")):
+    is_report = (named or table.header_row > 1) and table.format != "csv"
+    if staged.totals and (table.block or is_report):
         return [table, replace(read, name=f"{table.name}_totals", totals=True)], totals
     return [table], totals
 
@@ -463,9 +464,9 @@ def _is_settled(doubt: Doubt, sums: Mapping[int, str]) -> bool:
 def _dated(folder: Path, table: Table) -> Table:
     """If a table has no date or year, add a column with the one in its file names."""
     has_dates = any(c.type in {"date", "timestamp"} or c.kind == "year" for c in table.columns)
-    times = (
-        [] if has_dates or table.format == "parquet" else [of_name(f.stem) for f in files_of(folder, table)]
-    )
+    if has_dates or table.format == "parquet":
+        return table
+    times = [of_name(file.stem) for file in files_of(folder, table)]
     kinds = {None if time is None else time[0] for time in times}
     if len(kinds) != 1 or None in kinds:
         return table

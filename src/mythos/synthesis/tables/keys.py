@@ -50,23 +50,23 @@ def with_keys(first_row: FirstRow, tables: Sequence[Table], rows: Mapping[str, s
     keys = [key for table in tables for key in _keys(first_row, table, rows[table.name])]
     made: list[Table] = []
     for table in tables:
-        foreign = tuple(
-            ForeignKey(column.name, owner.table.name, owner.column)
-            for at, column in enumerate(table.columns)
-            if column.type in {"code", "integer", "text"}
-            and (owner := _owner(first_row, table, column.name, f"{rows[table.name]}", quote(str(at)), keys))
-        )
+        foreign: list[ForeignKey] = []
+        for at, column in enumerate(table.columns):
+            if column.type not in {"code", "integer", "text"}:
+                continue
+            if owner := _owner(first_row, table, column.name, rows[table.name], quote(str(at)), keys):
+                foreign.append(ForeignKey(column.name, owner.table.name, owner.column))
+
         referring = {key.column for key in foreign}
         own = next((key.column for key in keys if key.table is table and key.column not in referring), None)
         key = _by_year(first_row, table, rows[table.name]) or (() if own is None else (own,))
-        made.append(replace(table, primary_key=key, foreign_keys=foreign))
+        made.append(replace(table, primary_key=key, foreign_keys=tuple(foreign)))
+
     referred = {(key.table, key.references) for table in made for key in table.foreign_keys}
-    return tuple(
-        replace(table, primary_key=(wanted[0],))
-        if (wanted := [c for t, c in referred if t == table.name])
-        else table
-        for table in made
-    )
+    for at, table in enumerate(made):
+        if referenced := [column for name, column in referred if name == table.name]:
+            made[at] = replace(table, primary_key=(referenced[0],))
+    return tuple(made)
 
 
 def _numbered(first_row: FirstRow, table: Table, rows: str) -> Table:

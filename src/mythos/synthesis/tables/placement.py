@@ -165,5 +165,7 @@ def with_anchors(layout: Layout, grid: Grid) -> Layout:
 
 
 def _by_row(cells: Iterable[Cell]) -> dict[int, Area]:
-    rows = ((row, [at for _, at in own]) for row, own in groupby(sorted(cells), lambda cell: cell[0]))
-    return {row: Area(row, row, own[0], own[-1]) for row, own in rows}
+    rows: dict[int, list[int]] = {}
+    for row, at in sorted(cells):
+        rows.setdefault(row, []).append(at)
+    return {row: Area(row, row, filled[0], filled[-1]) for row, filled in rows.items()}

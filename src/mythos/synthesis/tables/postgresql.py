@@ -418,7 +418,9 @@ def _columns(rows: Sequence[Any], keys: set[str], file: str, account: list[Entry
     """Make a table's columns. Those with an unsupported type or a clashing name are noted in `account`."""
     columns: dict[str, Column] = {}
     for name, kind, comment, labels in rows:
-        ours = "code" if labels or (name in keys and _TYPES.get(kind) == "integer") else _TYPES.get(kind)
+        ours = _TYPES.get(kind)
+        if labels or (name in keys and ours == "integer"):
+            ours = "code"
         if ours is None or name.lower() in {*columns, ROW_ID}:
             why = f"column {name} of type {kind}; a view can cast or rename it"
             account.append(Entry(file, "left out", text=why))

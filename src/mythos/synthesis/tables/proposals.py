@@ -42,7 +42,8 @@ def with_layouts(catalog: Catalog) -> Catalog:
             sheets.setdefault((table.file, sheet_name(catalog.root, table)), []).append(table)
     replaced: dict[str, list[Table]] = {}
     for (file, _), tables in sheets.items():
-        is_untidy = file in untidy or any(t.block or t.header_row > 1 or t.doubts for t in tables)
+        is_irregular = any(table.block or table.header_row > 1 or table.doubts for table in tables)
+        is_untidy = file in untidy or is_irregular
         if is_untidy and (proposed := propose(catalog.root, tables)):
             replaced |= {table.name: [] for table in tables} | {t.name: with_totals(t) for t in proposed}
     return replace(catalog, tables=tuple(t for old in catalog.tables for t in replaced.get(old.name, [old])))
@@ -86,18 +87,18 @@ def propose(root: Path, tables: Sequence[Table]) -> list[Table]:
 
 
 def _cells(rows: Iterable[tuple[int, list[str | None]]], width: int) -> dict[int, list[str]]:
-    return {
-        row: [" ".join((t or "").split()) for t in texts[:width]] for row, texts in rows if any(texts[:width])
-    }
+    filled: dict[int, list[str]] = {}
+    for row, texts in rows:
+        if any(texts[:width]):
+            filled[row] = [" ".join((text or "").split()) for text in texts[:width]]
+    return filled
 
 
 def completed(tables: Sequence[Table], grid: Grid, ignorable: Collection[Cell]) -> list[Table]:
     """Add anchors to a sheet's layouts, and assign each ignorable cell to the nearest table above it."""
     declared = [DeclaredTable(grid, table) for table in tables]
     used = set[Cell]().union(*(each.used for each in declared))
-    corners = [
-        (min(each.used)[0], min(at for _, at in each.used)) if each.used else (0, 0) for each in declared
-    ]
+    corners = [_top_left(table.used) for table in declared]
     ignored: list[list[Area]] = [[] for _ in tables]
     for area in _rectangles(grid, sorted(set(ignorable) - used), used):
         before = [at for at, (top, left) in enumerate(corners) if top <= area.top and left <= area.right]
@@ -107,6 +108,12 @@ def completed(tables: Sequence[Table], grid: Grid, ignorable: Collection[Cell]) 
         replace(t.layout or Layout(""), ignore=_text(own)) for t, own in zip(tables, ignored, strict=True)
     )
     return [replace(t, layout=with_anchors(own, grid)) for t, own in zip(tables, layouts, strict=True)]
+
+
+def _top_left(cells: Collection[Cell]) -> Cell:
+    top = min((row for row, _ in cells), default=0)
+    left = min((column for _, column in cells), default=0)
+    return top, left
 
 
 def _text(listed: Iterable[Area]) -> str:
@@ -122,7 +129,9 @@ def _rectangles(grid: Grid, cells: Iterable[Cell], others: Collection[Cell]) -> 
             continue
         wider = last and Area(last.top, row, min(last.left, at), max(last.right, at))
         # Only the new row need be looked at, unless the area also gains columns.
-        gained = wider and (wider._replace(top=row) if last and wider[2:] == last[2:] else wider)
+        gained = wider
+        if last and wider and wider[2:] == last[2:]:
+            gained = wider._replace(top=row)
         if (
             last
             and wider
@@ -279,7 +288,7 @@ def _candidates(row: int, totals: Mapping[int, str], within: Sequence[Area]) -> 
         first, last = map(int, totals[row].split("-"))
         spans.insert(0, range(first, last + 1))
     for span in spans:
-        if parts := runs_of(
-            n for n in span if n not in totals and any(a.top <= n <= a.bottom for a in within)
-        ):
+        plain = (number for number in span if number not in totals)
+        inside = (number for number in plain if any(area.top <= number <= area.bottom for area in within))
+        if parts := runs_of(inside):
             yield parts

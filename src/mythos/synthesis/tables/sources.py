@@ -245,9 +245,8 @@ def find_block(data: bytes, table: Table, file: str) -> tuple[Cut, Block]:
     # Prefer a match by title, so that inserting a similar table above does not change what is read.
     fitting = [(each, block) for each, block in blocks if {*wanted} <= {*map(fold, block.names)}]
     titled = [pair for pair in fitting if pair[1].caption(pair[0].sheet) == table.description.en]
-    numbered = [
-        pair for pair in blocks[(table.block or 1) - 1 :][:1] if any(pair[1] is b for _, b in fitting)
-    ]
+    at_its_number = blocks[(table.block or 1) - 1 :][:1]
+    numbered = [pair for pair in at_its_number if any(pair[1] is block for _, block in fitting)]
     found = next((some for some in (titled, fitting, numbered) if len(some) == 1), None)
     if found is None:
         raise DataError(
@@ -271,12 +270,16 @@ def block_rows(data: bytes, table: Table, file: str) -> tuple[Batches, list[str]
                 raise _ragged(file, line.number, line.length, width)
     places = [list(map(fold, block.names)).index(fold(column.name)) for column in table.columns]
     rows = block.rows(each.sheet, each.lines)
-    batches = (
-        ([number for number, _ in batch], [[row[at] for _, row in batch] for at in places])
-        for batch in iter(lambda: list(islice(rows, BATCH)), [])
-    )
+    batches = _column_batches(rows, places)
     title = block.title or each.blocks[0].title  # a sheet's first title may be meant for all of its tables
     return batches, [each.sheet.caption[-300:], *map(printed, title)], block.below
+
+
+def _column_batches(rows: Iterator[tuple[int, list[str | None]]], places: Sequence[int]) -> Batches:
+    """Yield batches of row numbers, each with the cells of the columns at these places."""
+    while batch := list(islice(rows, BATCH)):
+        numbers = [number for number, _ in batch]
+        yield numbers, [[row[at] for _, row in batch] for at in places]
 
 
 def locate(data: bytes, table: Table, file: str) -> Location:
@@ -499,7 +502,8 @@ def _chinese(data: bytes, others: Mapping[str, str]) -> str | None:
     share = {name: _common(text) for name, text in texts.items()}
     best = max(share, key=lambda name: share[name], default="")
     is_chinese = best not in others and share.get(best, 0) > 0.15
-    return best if is_chinese and share[best] > 2 * max((share[name] for name in others), default=0) else None
+    best_other_share = max((share[name] for name in others), default=0)
+    return best if is_chinese and share[best] > 2 * best_other_share else None
 
 
 def _common(text: str) -> float:

@@ -343,15 +343,14 @@ def figures_of(
         f"AND (rid < (SELECT min(rid) + {limit} {own_rows}) "
         f"OR rid > (SELECT max(rid) - 5 {own_rows})) ORDER BY rid"
     )
-    return [
-        Row(
-            row,
-            [str(text) for text in texts if text],
-            [n if n and math.isfinite(n) else 0.0 for n in numbers],
-            part_of or "",
-        )
-        for row, texts, numbers, part_of in rows.fetchall()
-    ]
+    return [_figure_row(*row) for row in rows.fetchall()]
+
+
+def _figure_row(number: int, texts: list[Any], values: list[float | None], part_of: str | None) -> Row:
+    labels = [str(text) for text in texts if text]
+    figures = [value or 0.0 for value in values]
+    finite = [figure if math.isfinite(figure) else 0.0 for figure in figures]
+    return Row(number, labels, finite, part_of or "")
 
 
 def _view(database: duckdb.DuckDBPyConnection, name: str, files: Sequence[Path], table: Table) -> None:
@@ -453,7 +452,8 @@ def _sums(database: duckdb.DuckDBPyConnection, name: str, width: int, since: int
             equal: list[float] = [
                 n for n, total in pairs if total and abs(n - total) < max(0.02, min(count / 2, n / 1000))
             ]
-            if equal and (2 * len(equal) >= len(pairs) or sum(abs(n) >= 100 for n in equal) > 1):
+            large_matches = sum(abs(number) >= 100 for number in equal)
+            if equal and (2 * len(equal) >= len(pairs) or large_matches > 1):
                 proof = count > 1 and (max(map(abs, equal)) >= 10 or len(runs) > 3)
                 found[tuple(row)] = proof or found.get(tuple(row), False)
     # A match with one row, a small sum, or only a few of many such labels could be chance.
@@ -461,10 +461,11 @@ def _sums(database: duckdb.DuckDBPyConnection, name: str, width: int, since: int
 
 
 def _plus(sums: list[Any], more: list[Any]) -> list[Any]:
-    return [(first or 0) + (second or 0) for first, second in zip(sums, more, strict=True)]
+    return [sum(filter(None, pair)) for pair in zip(sums, more, strict=True)]
 
 
 def _is_total(cells: Sequence[str | None]) -> bool:
     """Whether a row that begins with `Total` holds nothing else but numbers."""
     others = [cell for cell in cells if cell is not None and cell.strip()][1:]
-    return bool(others) and all(_STARTS_WITH_DIGIT.match(cell) or cell == NO_VALUE for cell in others)
+    are_numbers = all(_STARTS_WITH_DIGIT.match(cell) or cell == NO_VALUE for cell in others)
+    return bool(others) and are_numbers

@@ -85,7 +85,8 @@ class Row:
 
 def sums_among(rows: Sequence[Row], *, by_label: bool) -> dict[int, str]:
     """Map each subtotal row to its parts, such as `6-12`. With `by_label`, a label alone is enough."""
-    columns = [[row.figures[at] for row in rows] for at in range(len(rows[0].figures) if rows else 0)]
+    width = len(rows[0].figures) if rows else 0
+    columns = [[row.figures[at] for row in rows] for at in range(width)]
     keys = sorted(range(len(columns)), key=lambda at: -sum(figure >= 10 for figure in columns[at]))[:3]
     spans = {row.number: (row.number, row.number) for row in rows}
     found: dict[int, str] = {}
@@ -117,7 +118,8 @@ def sums_among(rows: Sequence[Row], *, by_label: bool) -> dict[int, str]:
     if keys and len(rows) <= _MAX_DISTANT_ROWS:
         for row, parts in list(_distant_sums(rows, found, keys[0])):
             mark(row, parts)
-    called = [row.number for row in rows if (by_label or found) and row.is_called_total]
+    trusts_labels = by_label or found
+    called = [row.number for row in rows if trusts_labels and row.is_called_total]
     called = called if len(called) < len(rows) else []
     called += [row.number for row in rows if by_label and any(map(_RECENT_TOTAL.fullmatch, row.labels[:1]))]
     return dict.fromkeys([*called, *_averages(rows, repeats=by_label)], ALL) | found
@@ -184,7 +186,10 @@ def _averages(rows: Sequence[Row], *, repeats: bool) -> list[int]:
     def is_amid(row: Row) -> bool:
         may_exceed = not wholes.isdisjoint(row.labels)
         pairs = zip(row.figures, bounds, strict=True)
-        amid = [low <= own and (may_exceed or own <= high) for own, (low, high) in pairs if own]
+        if may_exceed:
+            amid = [low <= figure for figure, (low, _) in pairs if figure]
+        else:
+            amid = [low <= figure <= high for figure, (low, high) in pairs if figure]
         return 2 * sum(amid) >= len(amid) and (may_exceed or bool(amid))
 
     return [number for number, row in called.items() if is_amid(row)]
@@ -220,9 +225,14 @@ def _run(row: Row, stack: Sequence[Row], keys: Iterable[int]) -> int:
 
 def _is_named_sum(row: Row, parts: Sequence[Row]) -> bool:
     """Tell whether labels say so: a total, `札幌市` before `札幌市北区`, or a prefecture before its towns."""
-    own = row.name
-    are_longer = own and all(part.name.startswith(own) and part.name != own for part in parts)
-    return row.is_called_total or (len(parts) > 1 and (bool(are_longer) or _are_places_in(row, parts)))
+    if row.is_called_total:
+        return True
+    if len(parts) < 2:
+        return False
+
+    name = row.name
+    are_longer = all(part.name.startswith(name) and part.name != name for part in parts)
+    return bool(name and are_longer) or _are_places_in(row, parts)
 
 
 def _are_places_in(row: Row, parts: Sequence[Row]) -> bool:

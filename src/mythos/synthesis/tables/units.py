@@ -107,7 +107,10 @@ def with_caption(table: Table, caption: str) -> Table:
     given, lost = _of_headings(figures)
     given |= {column.name: column for column in figures if is_scaled(column.unit)}
     rest = [column for column in figures if column.name not in given]
-    if rest and (stated := _stated(caption) or _stated(" ".join(_UNKNOWN.findall(table.sheet or "")))):
+    stated = None
+    if rest:
+        stated = _stated(caption) or _stated(" ".join(_UNKNOWN.findall(table.sheet or "")))
+    if stated:
         counted = "numbers in" in fold(caption).lower()
         measured = {column.name: _measured(column, stated, counted=counted) for column in rest}
         is_placed = all(measured.values()) or any(column.unit == stated.unit for column in given.values())
@@ -157,16 +160,19 @@ def _measured(column: Column, stated: _StatedUnit, *, counted: bool) -> Column |
         # Without its currency sign, a figure claims no scale, and the caption stands beside it.
         return replace(column, unit=None) if _MAYBE_PER_UNIT.search(name) else _in_scale(column, unit)
 
-    is_other = (unit != "%" and _OTHER.search(name)) or (counted and _PAY.search(name))
+    is_pay = counted and _PAY.search(name)
+    is_other = (unit != "%" and _OTHER.search(name)) or is_pay
     is_count = not counted and _COUNTS.search(name)
     if unit and (is_other or column.unit == "%"):
         return column
     if not unit or is_count or _UNSURE.search(name):
-        return column if is_count and (MONEY.search(unit) or not unit.isascii()) else None
+        is_exempt = is_count and (MONEY.search(unit) or not unit.isascii())
+        return column if is_exempt else None
     if column.unit is None:
         counts = unit.endswith("円") and re.search("(?<![減指])数|人員", name)
         return column if counts or _OWN.search(fold(name)) else replace(column, unit=unit)
-    return None if (stated.times > 1 or unit[0] in "千百万億") and not _OWN.search(fold(name)) else column
+    multiplies = stated.times > 1 or unit[0] in "千百万億"
+    return None if multiplies and not _OWN.search(fold(name)) else column
 
 
 def _is_money(column: Column) -> bool:

@@ -275,10 +275,10 @@ def _measure(part: IO[bytes], file: str, styles: Styles, *, is_computed: bool) -
                 look.errors[int(digits) - 1, _ordinal(letters) - 1] = error_text.decode(errors="replace")
         if b"f>" in text or b"f " in text:
             for letters, digits, zero in _FORMULA.findall(text):
+                if zero and is_computed:
+                    continue
                 # One such cell refuses its column, so beyond the limit only a further column matters.
-                if not (zero and is_computed) and (
-                    len(look.errors) < MAX_ERRORS or letters not in uncomputed
-                ):
+                if len(look.errors) < MAX_ERRORS or letters not in uncomputed:
                     look.errors[int(digits) - 1, _ordinal(letters) - 1] = NO_VALUE
                     uncomputed.add(letters)
         observe(look, text, styles)

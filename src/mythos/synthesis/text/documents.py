@@ -92,7 +92,13 @@ def _read(data: bytes, document: Document) -> Extracted:
 
 def _printable(line: str) -> str:
     """Drop control characters. Non-breaking and wide spaces become ordinary spaces."""
-    return "".join(c if c in "\n\t" or c.isprintable() else " " * (c in _SPACES) for c in line)
+    kept: list[str] = []
+    for character in line:
+        if character in "\n\t" or character.isprintable():
+            kept.append(character)
+        elif character in _SPACES:
+            kept.append(" ")
+    return "".join(kept)
 
 
 def passages(document: Document, text: str) -> Iterator[Passage]:
