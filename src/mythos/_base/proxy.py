@@ -156,7 +156,8 @@ def _is_exempt(url: SplitResult) -> bool:
             return True
 
         domain = exception.lstrip("*.")
-        if domain and any(name == domain or name.endswith(f".{domain}") for name in spellings):
+        is_within = any(name == domain or name.endswith(f".{domain}") for name in spellings)
+        if domain and is_within:
             return True
 
     return False

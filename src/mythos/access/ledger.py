@@ -264,14 +264,13 @@ def _status_of_hub(
     else:
         state = "red" if hub.serves(now) else "stopped"
 
-    first = matching[0] if matching else None
-    return {
-        "hub": name,
-        "acknowledged_at": first and str(first.acknowledged_at),
-        "streams_cut": first and first.streams_cut,
-        "persons_refused": first and first.persons_refused,
-        "state": state,
-    }
+    status: dict[str, Any] = dict.fromkeys(("acknowledged_at", "streams_cut", "persons_refused"))
+    if matching:
+        first = matching[0]
+        status["acknowledged_at"] = str(first.acknowledged_at)
+        status["streams_cut"] = first.streams_cut
+        status["persons_refused"] = first.persons_refused
+    return {"hub": name, **status, "state": state}
 
 
 def _superseded(directive: str, law: Directives) -> dict[str, str] | None:

@@ -103,7 +103,8 @@ class Owners:
         """Why the tenant needs review on a day, given that evidence is valid for `days` days."""
         lines = self.held(tenant, on)
         parents = {(plain(line.parent), line.country) for line in lines}
-        if not parents or not all(name and headquarters for name, headquarters in parents):
+        are_identified = all(name and headquarters for name, headquarters in parents)
+        if not parents or not are_identified:
             return "no_owner"
         if len(parents) > 1:
             return "two_parents"

@@ -190,13 +190,15 @@ def declare(actor: Party, weights: str, name: str, **method: Any) -> None:
         emit(answer, f"{name}: unknown, and nothing logged; a total stays incomplete")
         return
     index = compute.declare(actor, subject, figure, imported=bool(method["logs"]))
+    parameters = None if figure.parameters is None else str(figure.parameters)
+    tokens = None if figure.tokens is None else str(figure.tokens)
     answer |= {
         "flop": str(figure.model_flop),
         "method": figure.method,
         "convention": figure.convention,
         "complete": figure.complete,
-        "parameters": None if figure.parameters is None else str(figure.parameters),
-        "tokens": None if figure.tokens is None else str(figure.tokens),
+        "parameters": parameters,
+        "tokens": tokens,
         "sources": [source.to_dict() for source in figure.sources],
         "index": index,
     }
@@ -224,27 +226,30 @@ def ledger(paths: Sequence[Path], vkeys: Sequence[str]) -> None:
     if missing:
         say(f"note: no ledger of {', '.join(missing)[:200]}: the total is too low")
     unsigned = [path.name for path, h in zip(paths, histories, strict=True) if keys and not h.signed]
+    is_complete = not missing and not any(h.unregistered for h in histories)
+    unregistered = sorted({name for h in histories for name in h.unregistered})
+    runs = [
+        {
+            "run": h.header["run"],
+            "rank": h.header["rank"],
+            "steps": h.step,
+            "attempts": h.attempt,
+            "dropped": h.dropped,
+            "lines": h.head.lines,
+            "signed": h.signed,
+            "head": str(h.head.digest),
+        }
+        for h in histories
+    ]
     answer: dict[str, Any] = {
         "model_flop": str(effective.model),
         "effective": effective.to_dict(),
         "executed": executed.to_dict(),
         "exact": all(h.exact for h in histories),
-        "complete": not missing and not any(h.unregistered for h in histories),
+        "complete": is_complete,
         "missing": list(missing),
-        "unregistered": sorted({name for h in histories for name in h.unregistered}),
-        "runs": [
-            {
-                "run": h.header["run"],
-                "rank": h.header["rank"],
-                "steps": h.step,
-                "attempts": h.attempt,
-                "dropped": h.dropped,
-                "lines": h.head.lines,
-                "signed": h.signed,
-                "head": str(h.head.digest),
-            }
-            for h in histories
-        ],
+        "unregistered": unregistered,
+        "runs": runs,
     }
     if unsigned:
         say(f"mythos: no line of {', '.join(unsigned)} is signed by a key that --key names")

@@ -213,6 +213,7 @@ def _index(text: str, size: int, home: Home, log: str | None) -> int:
     if text.isdecimal() and len(text) < names.SHORT:
         raise InputError("no such entry", expected=f"an index below {size}", found=text)
     places = {Digest(leaf_hash(data)): place for place, data in read_log(home, log).acts}
-    if (leaf := names.resolve(text, "acts", lambda: [(leaf, "") for leaf in places])) not in places:
+    leaf = names.resolve(text, "acts", lambda: [(digest, "") for digest in places])
+    if leaf not in places:
         raise InputError("no such entry", found=text)
     return places[leaf]

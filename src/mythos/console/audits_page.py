@@ -43,22 +43,26 @@ def audits_page(audits: Sequence[Act], incidents: Sequence[Act], visitor: Visito
 
     waiting = [act for act in alarms if str(act.leaf) not in states]
     drifting = [act for act in waiting if act.predicate["kind"] == DRIFT]
+    of_model = [act for act in audits if act.predicate["suite"] != DRIFT_SUITE]
+    of_use = [act for act in audits if act.predicate["suite"] == DRIFT_SUITE]
+    waiting_first = sorted(alarms, key=lambda act: (str(act.leaf) in states, -act.index))
+    clusters = [
+        (topic, count, act.index)
+        for act in drifting[::-1][:_SHOWN]
+        for topic, count in clusters_in(act.predicate["description"]).items()
+    ]
     return render(
         "audits",
         visitor,
         audits=list(audits),
-        of_model=[act for act in audits if act.predicate["suite"] != DRIFT_SUITE],
-        of_use=[act for act in audits if act.predicate["suite"] == DRIFT_SUITE],
-        alarms=sorted(alarms, key=lambda act: (str(act.leaf) in states, -act.index)),
+        of_model=of_model,
+        of_use=of_use,
+        alarms=waiting_first,
         states=states,
         result=result,
         waiting=waiting,
         drifting=drifting,
-        clusters=[
-            (topic, count, act.index)
-            for act in drifting[::-1][:_SHOWN]
-            for topic, count in clusters_in(act.predicate["description"]).items()
-        ],
+        clusters=clusters,
         tones=_TONES,
         DRIFT=DRIFT,
         SHOWN=_SHOWN,

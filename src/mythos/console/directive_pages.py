@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -74,12 +75,14 @@ def person_page(name: str, snapshot: Snapshot, visitor: Visitor) -> bytes:
 def draft_page(snapshot: Snapshot, models: Iterable[str], visitor: Visitor) -> bytes:
     """Render the form for a draft."""
     offered = [word for word in FACTS_READ if word != "located_in"]  # a request's location is not known
+    whom = {word: phrase("who", word, of="…").text(visitor.language) for word in offered}
+    authorities = list(dict.fromkeys(known.authority for known in reversed(list(snapshot.held.law))))
     return render(
         "directives/draft",
         visitor,
         models={name: name for name in models},
-        whom={word: phrase("who", word, of="…").text(visitor.language) for word in offered},
-        authorities=list(dict.fromkeys(known.authority for known in reversed(list(snapshot.held.law)))),
+        whom=whom,
+        authorities=authorities,
     )
 
 
@@ -118,10 +121,7 @@ def preview_page(
 
 def file_name(directive: str) -> str:
     """A shell-safe file name for a directive."""
-    return (
-        "".join(c if c.isascii() and (c.isalnum() or c in "-_.") else "_" for c in directive).lstrip("-.")
-        + ".yaml"
-    )
+    return re.sub(r"[^A-Za-z0-9_.-]", "_", directive).lstrip("-.") + ".yaml"
 
 
 def _changed(counts: Mapping[str, int], before: str = "") -> int:

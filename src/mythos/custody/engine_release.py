@@ -163,7 +163,8 @@ def _selections(opened: Mapping[int, _Opened], quorums: Iterable[Collection[int]
 def _has_unlike_times(opened: Sequence[_Opened]) -> bool:
     """Tell whether one of these shares would take half of the lease that another states, or its renewal."""
     shares = [share for share, _ in opened]
-    if len({share.not_after for share in shares}) != 1 or any(share.renewers is None for share in shares):
+    ends = {share.not_after for share in shares}
+    if len(ends) != 1 or any(share.renewers is None for share in shares):
         return True
 
     longest = max(share.lease_until.since(share.signed_at) for share in shares)

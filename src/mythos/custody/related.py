@@ -35,8 +35,12 @@ class Relations:
         links: list[set[str | Digest]] = [{g.request.model, g.request.weights} for _, g in record.all(Grant)]
         links += [{s.name, s.digest} for entry, _ in record.all(Seal) for s in entry.statement.subjects]
         model: set[str | Digest] = {request.model, request.weights}
-        while further := [link for link in links if link & model and not link <= model]:
+        while True:
+            further = [link for link in links if link & model and not link <= model]
+            if not further:
+                break
             model = model.union(*further)
+
         own = VerifyKey.parse(request.hub.key)
         held = [(key, t.organisations[keyid]) for _, t in record.trusts for keyid, key in t.keys.items()]
         organisations = {name for key, name in held if key.name == own.name or key.public == own.public}

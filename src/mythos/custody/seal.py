@@ -173,11 +173,15 @@ def check_sealable(files: Mapping[str, PlainFile], out: Path) -> None:
         InputError: `out` is not empty, there are too many files, or a name is too long.
         MachineError: the disk has too little room.
     """
-    if out.is_symlink() or (out.exists() and (not out.is_dir() or any(out.iterdir()))):
+    if out.is_symlink() or _is_occupied(out):
         raise InputError(f"{out} is not empty", expected="a new folder", advice="Choose another with --out.")
     check_limits(files)
     shutil.rmtree(_staging_path(out), ignore_errors=True)
     check_room(files, out)
+
+
+def _is_occupied(path: Path) -> bool:
+    return path.exists() and (not path.is_dir() or any(path.iterdir()))
 
 
 def check_limits(files: Mapping[str, PlainFile]) -> None:

@@ -62,16 +62,20 @@ class Dataset:
 
     def to_bytes(self) -> bytes:
         """Serialise the manifest as canonical JSON."""
+        documents: list[list[str]] = []
+        for name, record, digest in self.documents:
+            twin = [self.twins[name]] if name in self.twins else []
+            documents.append([name, record, str(digest), *twin])
+
+        records = {name: record.document() for name, record in sorted(self.records.items())}
+        decisions = [str(decision) for decision in self.decisions]
         return canonical(
             {
                 "name": self.name,
                 "region": self.region,
-                "documents": [
-                    [name, record, str(digest), *([self.twins[name]] if name in self.twins else [])]
-                    for name, record, digest in self.documents
-                ],
-                "records": {name: record.document() for name, record in sorted(self.records.items())},
-                "decisions": [str(one) for one in self.decisions],
+                "documents": documents,
+                "records": records,
+                "decisions": decisions,
             }
         )
 
@@ -117,14 +121,15 @@ class Dataset:
             rows = [
                 (name, record, Digest.parse(text), *twin) for name, record, text, *twin in body["documents"]
             ]
-            return cls(
-                body["name"],
-                body["region"],
-                tuple((name, record, text) for name, record, text, *_ in rows),
-                {name: Record.parse(one, f"records.{name}") for name, one in body["records"].items()},
-                tuple(Digest.parse(one) for one in body["decisions"]),
-                {name: twin for name, _, _, *twins in rows for twin in twins},
-            )
+            dataset_name = body["name"]
+            region = body["region"]
+            documents = tuple((name, record, text) for name, record, text, *_ in rows)
+            records = {
+                name: Record.parse(record, f"records.{name}") for name, record in body["records"].items()
+            }
+            decisions = tuple(map(Digest.parse, body["decisions"]))
+            twin_of = {name: twin for name, _, _, *twins in rows for twin in twins}
+            return cls(dataset_name, region, documents, records, decisions, twin_of)
         except (MythosError, ValueError, KeyError, TypeError, AttributeError) as error:
             raise DataError(f"the manifest of {digest} is invalid", found=type(error).__name__) from error
 
@@ -135,19 +140,17 @@ class Dataset:
         def joined(values: Iterable[str | None]) -> str:
             return ", ".join(sorted({value or "unknown" for value in values}))
 
+        countries = [country for record in used for country in record.residency or (None,)]
+        decisions = self.decisions
+        if len(decisions) > MAX_LISTED_DECISIONS:
+            decisions = [_combined_digest(decisions)]
+
         return DatasetAdmitted(
             croissant=croissant,
             licence=joined(record.licence for record in used),
             origin=joined(record.origin for record in used),
-            residency=joined(country for record in used for country in record.residency or (None,)),
-            decisions=tuple(
-                map(
-                    str,
-                    self.decisions
-                    if len(self.decisions) <= MAX_LISTED_DECISIONS
-                    else [_combined_digest(self.decisions)],
-                )
-            ),
+            residency=joined(countries),
+            decisions=tuple(map(str, decisions)),
             documents=len(self.documents),
             admitted_at=now,
         )
@@ -287,19 +290,19 @@ def admit(
                 {"refused": refused, "by_record": refused_by_record},
             )
             return AdmissionResult(None, tuple(decided), refused)
-        dataset = Dataset(
-            name,
-            region,
-            tuple((key, one.record, one.digest) for key, one in sorted(kept.items())),
-            {key: records[key] for key in {one.record for one in kept.values()}},
-            tuple(decision.digest for _, decision in decided if decision.allowed),
-            {key: one.twin for key, one in kept.items() if one.twin},
-        )
+
+        listing = tuple((key, entry.record, entry.digest) for key, entry in sorted(kept.items()))
+        used_records = {key: records[key] for key in {entry.record for entry in kept.values()}}
+        permissions = tuple(decision.digest for _, decision in decided if decision.allowed)
+        twin_of = {key: entry.twin for key, entry in kept.items() if entry.twin}
+        dataset = Dataset(name, region, listing, used_records, permissions, twin_of)
+
         # Write the manifest first, so that a takedown can find every stored text even after a crash.
         folder = private_folder(store.region(region) / "datasets")
         write_atomic(folder / f"{dataset.digest.hex}.json", dataset.to_bytes(), mode=0o600)
         taken_down = ledger.taken(store.ledger(region))
-        if restore and (restored := sorted(taken_down & {str(one.digest) for one in kept.values()})):
+        restored = sorted(taken_down & {str(entry.digest) for entry in kept.values()}) if restore else []
+        if restored:
             for batch in ledger.parts(restored):
                 ledger.append(store.ledger(region), "restored", {"documents": batch, "reason": restore})
             taken_down -= set(restored)

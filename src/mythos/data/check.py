@@ -118,7 +118,10 @@ def _lookup(text: str, answer: str) -> bool:
     table, _, question = text.rpartition("\n\n")
     head, _, *lines = ([cell.strip() for cell in line.strip("| ").split("|")] for line in table.splitlines())
     match = _LOOKUP.fullmatch(question)
-    column, row = (match[1] or match[4], match[2] or match[3]) if match else ("", "")
+    column = row = ""
+    if match:
+        column = match[1] or match[4]
+        row = match[2] or match[3]
     return [line[head.index(column)] for line in lines if line[0] == row] == [answer]
 
 
@@ -132,7 +135,8 @@ def _order(text: str, answer: str) -> bool:
 
 def _convert(text: str, answer: str) -> bool:
     match = _CONVERT.fullmatch(text)
-    value, a, b = (part for part in (match.groups() if match else ()) if part)
+    parts = match.groups() if match else ()
+    value, a, b = filter(None, parts)
     [group] = [group for group in _UNITS if a in group and b in group]
     return Fraction(answer) * Fraction(*group[b]) == Fraction(value) * Fraction(*group[a])
 

@@ -178,6 +178,30 @@ def croissant(run: Run, records: Mapping[str, Record], issuer: str) -> dict[str,
         }
         for name, one in records.items()
     ]
+    distribution = [
+        {
+            "@type": "cr:FileObject",
+            "@id": name,
+            "name": name,
+            "contentUrl": name,
+            "encodingFormat": "application/jsonlines" if name.endswith("l") else "application/octet-stream",
+            "sha256": digest.removeprefix("sha256:"),
+        }
+        for name, digest in sorted(files.items())
+    ]
+    fields = [
+        {
+            "@type": "cr:Field",
+            "@id": f"documents/{column}",
+            "name": column,
+            "dataType": "sc:Text",
+            "source": {
+                "fileObject": {"@id": "documents.jsonl"},
+                "extract": {"jsonPath": f"$.{column}"},
+            },
+        }
+        for column in text
+    ]
     return {
         "@context": strict_yaml.loads(CONTEXT.read_bytes()),
         "@type": "sc:Dataset",
@@ -191,37 +215,13 @@ def croissant(run: Run, records: Mapping[str, Record], issuer: str) -> dict[str,
         "license": sorted({_licence(one.licence) for one in records.values()}),
         "citeAs": f"{issuer}: {run.manifest['name']}, {run.digest}",
         "prov:wasDerivedFrom": sources,
-        "distribution": [
-            {
-                "@type": "cr:FileObject",
-                "@id": name,
-                "name": name,
-                "contentUrl": name,
-                "encodingFormat": "application/jsonlines"
-                if name.endswith("l")
-                else "application/octet-stream",
-                "sha256": digest.removeprefix("sha256:"),
-            }
-            for name, digest in sorted(files.items())
-        ],
+        "distribution": distribution,
         "recordSet": [
             {
                 "@type": "cr:RecordSet",
                 "@id": "documents",
                 "name": "documents",
-                "field": [
-                    {
-                        "@type": "cr:Field",
-                        "@id": f"documents/{column}",
-                        "name": column,
-                        "dataType": "sc:Text",
-                        "source": {
-                            "fileObject": {"@id": "documents.jsonl"},
-                            "extract": {"jsonPath": f"$.{column}"},
-                        },
-                    }
-                    for column in text
-                ],
+                "field": fields,
             }
         ],
     }
@@ -232,6 +232,9 @@ def provenance(run: Run, records: Mapping[str, Record], issuer: str, on: date) -
     manifest = run.manifest
     sources = records.values()
     copied = sorted(str(one.copied_on) for one in sources if one.copied_on)
+    origins = [{"name": name} for name in sorted({one.source for one in sources})]
+    countries = _countries({one.origin or "unknown" for one in sources})
+    period = {"generation-period": {"start": copied[0], "end": copied[-1]}} if copied else {}
     return {
         "source": {
             "version": "1.0.0",
@@ -243,10 +246,10 @@ def provenance(run: Run, records: Mapping[str, Record], issuer: str, on: date) -
         },
         "provenance": {
             "source": manifest["dataset"],
-            "origin": [{"name": name} for name in sorted({one.source for one in sources})],
-            "origin-geography": _countries({one.origin or "unknown" for one in sources}),
+            "origin": origins,
+            "origin-geography": countries,
             "date": str(on),
-            **({"generation-period": {"start": copied[0], "end": copied[-1]}} if copied else {}),
+            **period,
             "generation-method": [{"code": "other", "description": "copied, then the pipeline in run.json"}],
             "format": ["application/jsonlines", "application/vnd.apache.parquet"],
         },
@@ -255,12 +258,13 @@ def provenance(run: Run, records: Mapping[str, Record], issuer: str, on: date) -
 
 
 def _use_section(records: list[Record], purpose: str) -> dict[str, Any]:
+    licences = sorted({one.licence or "unknown" for one in records})
     use: dict[str, Any] = {
         # A record's evidence mixes consents with captures such as robots.txt, so point at the record.
         "consents": sorted({f"{DATASET}: the record of {one.source}" for one in records if one.consent}),
         # The schema describes `tool-used` but requires `tool`.
         "privacy-enhancing": [dict.fromkeys(("tool", "tool-used"), "masking by pattern and check digit")],
-        "license": sorted({one.licence or "unknown" for one in records}),
+        "license": licences,
         "intended-purpose": [{"code": purpose, "description": f"rights were decided for: {purpose}"}],
     }
     subjects = {one.subject for one in records}
@@ -269,7 +273,8 @@ def _use_section(records: list[Record], purpose: str) -> dict[str, Any]:
             {"regulation": {"code": "personal-data"}, "evaluated": "personal" in subjects}
         ]
     # The run may be stored and processed only in countries that all of its records allow.
-    if limits := [set(one.residency or ()) for one in records if ANYWHERE not in (one.residency or ())]:
+    residencies = [set(record.residency or ()) for record in records]
+    if limits := [countries for countries in residencies if ANYWHERE not in countries]:
         use["processing-included"] = use["storage-allowed"] = _countries(limits[0].intersection(*limits))
     return use
 

@@ -139,7 +139,8 @@ def read(capture: Capture) -> OptOutFindings:
 def _embedded(capture: Capture, path: str, head: Named | None) -> Reserved | None:
     """The reservation inside a PDF or EPUB; unknown if the copy is one but its bytes were not given."""
     copies = (capture.page, capture.asset)
-    if documents := [one for one in copies if isinstance(one, bytes) and embedded.is_document(one)]:
+    documents = [copy for copy in copies if isinstance(copy, bytes) and embedded.is_document(copy)]
+    if documents:
         return _combine(*map(embedded.reservation, documents))
     media_type = (head or {}).get("content-type", [""])[-1].lower()  # the last one, after any redirects
     by_name = path.lower().endswith((".pdf", ".epub")) and "html" not in media_type
@@ -198,11 +199,16 @@ def _disallowed(rules: list[tuple[str, str]], path: str) -> bool:
     """The longest matching rule decides; `allow` wins a tie."""
     # RFC 9309 distinguishes %2F from /. To be conservative, `disallow` rules treat them as equal.
     exact = _ENCODED_SLASH.sub("%252F", path)
+
+    def applies(key: str, pattern: str) -> bool:
+        if key == "allow":
+            return matches(_ENCODED_SLASH.sub("%252F", pattern), exact)
+        return matches(pattern, path)
+
     matching = [
         (len(unquote(value).encode()), key == "allow")
         for key, value in rules
-        if value
-        and (matches(_ENCODED_SLASH.sub("%252F", value), exact) if key == "allow" else matches(value, path))
+        if value and applies(key, value)
     ]
     return bool(matching) and not max(matching)[1]
 

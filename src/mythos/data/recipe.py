@@ -312,7 +312,8 @@ def record(root: Path, source: Source, deb: str, on: date) -> Record:
 def choose(*, copyleft: bool, families: Sequence[str] = (), more: bool = False) -> tuple[Source, ...]:
     """Select sources by licence and family (empty: all). `more` or any family adds those of `sources.csv`."""
     known = SOURCES + (more_sources() if more or families else ())
-    return tuple(s for s in known if (copyleft or not s.copyleft) and (not families or s.family in families))
+    licensed = [source for source in known if copyleft or not source.copyleft]
+    return tuple(source for source in licensed if not families or source.family in families)
 
 
 def resolve(source: Source) -> Source:

@@ -75,19 +75,15 @@ def table(store: Store, dataset: Dataset, purpose: Purpose, pack: Pack, on: date
     taken = ledger.taken(store.ledger(region))
     rows: list[dict[str, Any]] = []
     for name, record, digest in dataset.documents:
-        taken_down = str(digest) in taken
-        refused = not decisions[record].allowed
-        rows.append(
-            {
-                "id": name,
-                "record": record,
-                "twin": dataset.twins.get(name),
-                "text": "" if taken_down or refused else store.get(region, digest).decode(),
-                "removed": "takedown" if taken_down else "rights" if refused else None,
-                "reason": "taken down" if taken_down else decisions[record].words if refused else None,
-                "evidence": str(decisions[record].digest) if refused and not taken_down else None,
-            }
-        )
+        decision = decisions[record]
+        row = {"id": name, "record": record, "twin": dataset.twins.get(name), "text": ""}
+        if str(digest) in taken:
+            row.update(removed="takedown", reason="taken down", evidence=None)
+        elif not decision.allowed:
+            row.update(removed="rights", reason=decision.words, evidence=str(decision.digest))
+        else:
+            row.update(text=store.get(region, digest).decode(), removed=None, reason=None, evidence=None)
+        rows.append(row)
     return pa.Table.from_pylist(rows, schema=pa.schema(COLUMNS))
 
 

@@ -97,7 +97,8 @@ def decide_training(store: Store, region: str, run: Digest, to: str, pack: Pack,
     taken = ledger.taken(store.ledger(region))
     texts = {name: text for name, _, text in dataset.documents}
     remaining = [row for row in loaded.verdicts() if row["removed"] is None]
-    if not remaining or any(row["id"] not in texts or row["record"] not in decisions for row in remaining):
+    has_strays = any(row["id"] not in texts or row["record"] not in decisions for row in remaining)
+    if not remaining or has_strays:
         refused = "the run is empty, or contains documents that are not in its dataset"
     elif any(str(texts[row["id"]]) in taken for row in remaining):
         refused = "the run contains a document that was taken down"

@@ -239,14 +239,19 @@ def rehearse(
         ]
         drill = _Drill(deployment, told, real is not None, clients)
         seconds = sorted(asyncio.run(drill.run()))
+
+    latencies: dict[str, float | None] = dict.fromkeys(("p50_s", "p99_s", "max_s"))
+    if seconds:
+        latencies["p50_s"] = round(statistics.median(seconds), 4)
+        latencies["p99_s"] = round(seconds[math.ceil(0.99 * len(seconds)) - 1], 4)
+        latencies["max_s"] = round(seconds[-1], 4)
+
     return {
         "engine": "real model from a plain file" if real else f"canned tokens, {rate:g} a second each",
         "hubs": hubs,
         "streams": streams,
         "refused_streams": len(seconds),
-        "p50_s": round(statistics.median(seconds), 4) if seconds else None,
-        "p99_s": round(seconds[math.ceil(0.99 * len(seconds)) - 1], 4) if seconds else None,
-        "max_s": round(seconds[-1], 4) if seconds else None,
+        **latencies,
         "wrongly_cut": drill.wrongly_cut,
         "wrongly_served": drill.wrongly_served,
         "phases": drill.phases,

@@ -51,10 +51,11 @@ def _rehearse(deployment: DrillDeployment, report: Report) -> None:
     engine = deployment.launch()
     request = deployment.release_request(grant, engine)
     answers = [deployment.ask(name, "/v1/release", request) for name in APPROVERS]
+    statuses = [answer.status for answer in answers]
     report.promise(
         "no share leaves: a release is an act, and acts cannot be logged now",
-        kept=[a.status for a in answers] == [503, 503] and b"log_full" in answers[0].body,
-        found=", ".join(str(a.status) for a in answers),
+        kept=statuses == [503, 503] and b"log_full" in answers[0].body,
+        found=", ".join(map(str, statuses)),
     )
     code, late = deployment.ends(running, 5)
     report.event("stopped", f"the engine, not renewed again: {code}, {late:+.2f} s from its lease's end")
@@ -95,10 +96,11 @@ def _rehearse(deployment: DrillDeployment, report: Report) -> None:
 def _refused(deployment: DrillDeployment, report: Report) -> None:
     """Check that one entry and a batch of 300 both fail with `log_full` and leave nothing behind."""
     size = deployment.size("acknowledged")
-    codes = [
-        refused(lambda n=count: deployment.append(*(deployment.usage() for _ in range(n))))
-        for count in (1, 300)
-    ]
+
+    def refusal_of(count: int) -> str:
+        return refused(lambda: deployment.append(*(deployment.usage() for _ in range(count))))
+
+    codes = [refusal_of(1), refusal_of(300)]
     with Peer(deployment.home.address("log")) as peer:
         status = peer.request(
             "POST", "/v1/append", pack([deployment.usage()]), headers={"Content-Type": BUNDLE}

@@ -116,10 +116,11 @@ class OpenAIClient:
         cache = _samples(_CACHE_GAUGES, metrics)
 
         # Each data-parallel rank reports its own values. Requests add up, and the cache's use is averaged.
+        cache_use = round(min(1.0, sum(cache) / len(cache)), 2) if cache else None
         return EngineLoad(
             waiting=round(sum(waiting)) if waiting else None,
             running=round(sum(running)) if running else None,
-            cache=round(min(1.0, sum(cache) / len(cache)), 2) if cache else None,
+            cache=cache_use,
         )
 
     async def prompt_tokens(self, body: Body) -> list[int] | None:

@@ -717,8 +717,9 @@ def _chat_score(entry: Any) -> Json:
 
 def _score(token: Any, logprob: Any, token_bytes: Any = None) -> Json:
     """Return a token's log probability in the hub's form. JSON has no infinity, so a floor replaces it."""
-    return {
-        "token": _text(token),
-        "logprob": logprob if math.isfinite(logprob) else _LOWEST_LOGPROB,
-        "bytes": None if token_bytes is None else [int(byte) for byte in token_bytes],
-    }
+    score: Json = {"token": _text(token), "logprob": logprob, "bytes": None}
+    if not math.isfinite(logprob):
+        score["logprob"] = _LOWEST_LOGPROB
+    if token_bytes is not None:
+        score["bytes"] = [int(byte) for byte in token_bytes]
+    return score

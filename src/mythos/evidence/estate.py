@@ -91,12 +91,11 @@ def first_root(
             found=f"no {', '.join(sorted(missing))}",
             advice="Make them with `mythos keys new --as PARTY --name NAME`.",
         )
-    roles = {
-        role: Role(
-            ROOT_THRESHOLD if role == "root" else 1, tuple(holders[name].key.id for name in keys), acts
-        )
-        for role, (keys, acts) in ROLES.items()
-    }
+    roles: dict[str, Role] = {}
+    for role, (key_names, acts) in ROLES.items():
+        threshold = ROOT_THRESHOLD if role == "root" else 1
+        roles[role] = Role(threshold, tuple(holders[name].key.id for name in key_names), acts)
+
     keys = {h.key.id: h.trusted for h in holders.values()}
     identity = LogIdentity(log.name, str(log))
     root = TrustRoot(1, now, identity, roles, keys, tuple(str(key) for key in witnesses), verifier)
@@ -251,10 +250,11 @@ def without_key(root: TrustRoot, keyid: str, *, version: int, now: Instant) -> T
     witnesses = tuple(text for text in root.witnesses if VerifyKey.parse(text).id != keyid)
     if keyid not in root.keys and witnesses == root.witnesses:
         raise InputError("the trust root has no such key", found=keyid)
+    kept = {
+        name: role for name, role in root.roles.items() if role.keys != (keyid,) or name not in FURTHER_ROLES
+    }
     roles = {
-        name: replace(role, keys=tuple(k for k in role.keys if k != keyid))
-        for name, role in root.roles.items()
-        if role.keys != (keyid,) or name not in FURTHER_ROLES
+        name: replace(role, keys=tuple(k for k in role.keys if k != keyid)) for name, role in kept.items()
     }
     if below_threshold := [name for name, role in roles.items() if len(role.keys) < role.threshold]:
         raise InputError(
@@ -262,14 +262,17 @@ def without_key(root: TrustRoot, keyid: str, *, version: int, now: Instant) -> T
             advice="Give that role to another key first: mythos trust add",
         )
     organisations = root.witness_organisations
+    if organisations:
+        organisations = {other: name for other, name in organisations.items() if other != keyid}
+    keys = {other: key for other, key in root.keys.items() if other != keyid}
     return replace(
         root,
         version=version,
         issued_at=now,
         roles=roles,
         witnesses=witnesses,
-        keys={k: v for k, v in root.keys.items() if k != keyid},
-        witness_organisations=organisations and {k: v for k, v in organisations.items() if k != keyid},
+        keys=keys,
+        witness_organisations=organisations,
     )
 
 
@@ -281,14 +284,12 @@ def with_successor(root: TrustRoot, keyid: str, holder: Holder, *, version: int,
     """
     if keyid not in root.keys:
         raise InputError("the trust root has no such key", found=keyid)
-    keys = {
-        (holder.key.id if k == keyid else k): (holder.trusted if k == keyid else v)
-        for k, v in root.keys.items()
-    }
-    roles = {
-        name: replace(role, keys=tuple(holder.key.id if k == keyid else k for k in role.keys))
-        for name, role in root.roles.items()
-    }
+
+    def new_id(old_id: str) -> str:
+        return holder.key.id if old_id == keyid else old_id
+
+    keys = {new_id(old_id): key for old_id, key in (root.keys | {keyid: holder.trusted}).items()}
+    roles = {name: replace(role, keys=tuple(map(new_id, role.keys))) for name, role in root.roles.items()}
     return replace(root, version=version, issued_at=now, roles=roles, keys=keys)
 
 
@@ -325,10 +326,11 @@ def policy_text(root: TrustRoot, *later: TrustRoot) -> str:
     name_counts = Counter(key.name for key in witnesses)
     labels = [key.name if name_counts[key.name] == 1 else key.id for key in witnesses]
     count = "all" if (root, *later)[-1].notice_seconds is None else str(min(2, len(witnesses)))
+    log_keys = dict.fromkeys(version.log.key for version in (root, *later))
     lines = [
         "# What this reader trusts (C2SP tlog-policy; `root` and `threshold` name who may sign the first",
         "# trust root). Compare the keys with those that the parties gave you in person.",
-        *(f"log {key}" for key in dict.fromkeys(version.log.key for version in (root, *later))),
+        *(f"log {key}" for key in log_keys),
         *(f"witness {label} {key}" for label, key in zip(labels, witnesses, strict=True)),
     ]
     if len(witnesses) > 1:

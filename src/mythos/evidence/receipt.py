@@ -131,18 +131,19 @@ class ReceiptTemplate:
     ) -> bytes:
         """Return the canonical file of one receipt."""
         body = parse_canonical(leaf)
+        encoded_openings = {
+            label: {
+                "data": None if opening.data is None else encode64(opening.data),
+                "salt": encode64(opening.salt),
+            }
+            for label, opening in openings.items()
+        }
         own = {
             "formatVersion": 1,
             "id": body["id"],
             "kind": "receipt",
             "leaf": body,
-            "openings": {
-                label: {
-                    "data": None if opening.data is None else encode64(opening.data),
-                    "salt": encode64(opening.salt),
-                }
-                for label, opening in openings.items()
-            },
+            "openings": encoded_openings,
             "path": {"count": count, "hashes": [encode64(h) for h in path], "index": place},
         }
         return b",".join((self._first, canonical(own)[1:-1], self._last))

@@ -235,11 +235,11 @@ def files_of(
 def _is_transient(path: Path, size: int) -> bool:
     """Whether a file is a lock, a write in progress, or the journal of a database that is copied whole."""
     database, _, suffix = path.name.rpartition("-")
-    return (
-        (path.name in _LOCKS and not size)
-        or (path.name.startswith(".") and path.suffix == ".tmp")
-        or (suffix in {"wal", "shm", "journal"} and _holds_database(path.parent / database))
-    )
+    if path.name in _LOCKS and not size:
+        return True
+    if path.name.startswith(".") and path.suffix == ".tmp":
+        return True
+    return suffix in {"wal", "shm", "journal"} and _holds_database(path.parent / database)
 
 
 def _holds_database(path: Path) -> bool:

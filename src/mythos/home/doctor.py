@@ -129,9 +129,10 @@ def _serves(home: Home, port: int) -> bool:
     }
     paths = [home.path / "up.lock", *home.path.glob("*/hub.lock"), *home.path.glob("*/hubs/*/hub.lock")]
     locks = {str(path.resolve()) for path in paths}
-    return bool(sockets) and any(
-        held & sockets and held & locks for held in map(_open_files, Path("/proc").glob("[0-9]*"))
-    )
+    if not sockets:
+        return False
+    processes = Path("/proc").glob("[0-9]*")
+    return any(held & sockets and held & locks for held in map(_open_files, processes))
 
 
 def _open_files(process: Path) -> set[str]:

@@ -65,9 +65,12 @@ def resolve(
     matches = dict([*named, *prefixed] if text else [])
     if len(matches) == 1:
         return next(iter(matches))
+
+    notes = notes or {}
+    candidates = matches or dict(pairs)
     listed = [
-        " ".join(filter(None, (short(digest), name, (notes or {}).get(digest))))
-        for digest, name in (matches or dict(pairs)).items()
+        " ".join(filter(None, (short(digest), name, notes.get(digest))))
+        for digest, name in candidates.items()
     ]
     choices = ", ".join(listed[-_SHOWN:]) + (f" and {len(listed) - _SHOWN} earlier" * (len(listed) > _SHOWN))
     raise InputError(

@@ -165,7 +165,9 @@ def _expected_replica(staged: Home, home: Home) -> Path | None:
     used = _used_replica(staged)
 
     # `mythos up` gives each of its services a folder inside the default one.
-    return default if used is None or (default and used.is_relative_to(default)) else used
+    if used is None or (default and used.is_relative_to(default)):
+        return default
+    return used
 
 
 def _used_replica(staged: Home) -> Path | None:

@@ -194,11 +194,10 @@ async def _leased(release: Release, serving: Serving, *, renew: bool) -> AsyncGe
         watching.cancel()
         running = not serving.engine.ended.done()
         ended = await serving.engine.close()
-        ended = (
-            Ended("stopped", "the grant was revoked" if revoked else "the work is over")
-            if running or revoked
-            else ended
-        )
+        if revoked:
+            ended = Ended("stopped", "the grant was revoked")
+        elif running:
+            ended = Ended("stopped", "the work is over")
         await release.wiped(current, ended)
 
 

@@ -92,11 +92,7 @@ def open_suspect(path: Path) -> list[Matrix]:
     """List the matrices of a file or folder. Any part of a model will do."""
     files = [path]
     if path.is_dir():
-        files = [
-            file
-            for file in sorted(path.rglob("*"))
-            if file.is_file() and (file.suffix in {".gguf", ".safetensors"} or format_of(file) != "other")
-        ]
+        files = [file for file in sorted(path.rglob("*")) if _holds_weights(file)]
     matrices = matrices_of(files)
     projections = [matrix for matrix in matrices if matrix.is_projection]
     if not projections:
@@ -106,6 +102,10 @@ def open_suspect(path: Path) -> list[Matrix]:
     if not any(matrix.readable for matrix in projections):
         _refuse_packed(matrices)
     return matrices
+
+
+def _holds_weights(file: Path) -> bool:
+    return file.is_file() and (file.suffix in {".gguf", ".safetensors"} or format_of(file) != "other")
 
 
 def find_marks(

@@ -149,7 +149,7 @@ def matrices_in(headers: Mapping[Path, Header]) -> list[Matrix]:
     """List the matrices that these headers describe."""
     matrices: list[Matrix] = []
     scales = {  # they may lie in another shard than their matrix
-        _SCALE.sub(lambda end: ".weight" * (end[0] == ".scale"), tensor.name): (path, tensor)
+        _matrix_name(tensor.name): (path, tensor)
         for path, header in headers.items()
         for tensor in header.tensors
         if _SCALE.search(tensor.name) and tensor.elements
@@ -168,6 +168,11 @@ def matrices_in(headers: Mapping[Path, Header]) -> list[Matrix]:
                     matrix = _scaled(matrix, *scales[tensor.name], index, count)
                 matrices.append(matrix)
     return matrices
+
+
+def _matrix_name(scale_name: str) -> str:
+    """Name the matrix that a tensor of scales belongs to."""
+    return _SCALE.sub(lambda suffix: ".weight" if suffix[0] == ".scale" else "", scale_name)
 
 
 def _stack_of(tensor: Tensor, form: str) -> tuple[int, int, int]:

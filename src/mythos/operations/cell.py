@@ -69,8 +69,9 @@ def describe_model(model: Path, *, adapter: bool = False) -> ModelFiles:
     template = None
     with contextlib.suppress(WeightsError):  # the server's Jinja may accept a template that ours rejects
         template = ChatTemplate(source, (), {}) if isinstance(source, str) else None
+    gguf_files = [name for name, file in files.items() if format_of(file) == "gguf"]
     return ModelFiles(
-        [name for name, file in files.items() if format_of(file) == "gguf"],
+        gguf_files,
         _json_object(files, "config.json"),
         adapter,
         names=list(files),

@@ -53,7 +53,9 @@ def _adoption_file(home: Home, party: str) -> Path:
 
 def _read(folder: Path | None, home: Home) -> Pack:
     law = law_of(home)
-    return shipped() if folder is None and law.edition is None else read_pack(folder or HERE / "jp", law=law)
+    if folder is None and law.edition is None:
+        return shipped()
+    return read_pack(folder or HERE / "jp", law=law)
 
 
 def pack_of(folder: Path | None, home: Home, party: str) -> Pack:
@@ -144,17 +146,9 @@ def admit(
     known = admission.read_records(records)
     lines = admission.read_documents(documents, next(iter(known)) if len(known) == 1 else None)
     store = store_of(holder.home, holder.name)
-    result = admission.admit(
-        name or documents.stem,
-        lines,
-        known,
-        purposes or ("train",),
-        store,
-        region,
-        pack,
-        on,
-        restore=restore or "",
-    )
+    name = name or documents.stem
+    purposes = purposes or ("train",)
+    result = admission.admit(name, lines, known, purposes, store, region, pack, on, restore=restore or "")
     if not ((dataset := result.dataset) and logged):
         return result, None
     statement = dataset.act(None, Instant.now()).statement(Subject(dataset.name, dataset.digest))

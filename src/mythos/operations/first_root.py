@@ -163,7 +163,8 @@ def _refuse_unused_cards(root: TrustRoot, cards: Iterable[Path]) -> None:
                     f"{path} and an earlier card disagree about {key.name}",
                     advice="Give only the newest card of each party.",
                 )
-        if not main_keys and (not card.witnesses or any(key.id not in root.keys for key in keys)):
+        is_listed_witness = card.witnesses and all(key.id in root.keys for key in keys)
+        if not main_keys and not is_listed_witness:
             raise InputError(
                 f"the first trust root has no place for the keys on {path}",
                 expected=f"a card of {', '.join(HOLDERS)} or a witness",

@@ -87,10 +87,11 @@ def take_from(
     if is_same_operator and not only_answers and typed.get("origin") in {None, facts.get("origin")}:
         of_transfer = frozenset(facts.keys() - common - ABOUT_THE_SITE - {"owner_refused"})
 
+    not_taken = tuple(name for name in facts if name not in {*common, *of_transfer, *ROUTE_FACTS})
     return FiledFacts(
         common={name: value for name, value in facts.items() if name in common},
         of_transfer={name: value for name, value in facts.items() if name in of_transfer},
-        not_taken=tuple(name for name in facts if name not in {*common, *of_transfer, *ROUTE_FACTS}),
+        not_taken=not_taken,
     )
 
 

@@ -70,6 +70,8 @@ def _identity(
 ) -> ModelIdentity:
     metadata = contents.metadata
     stated = licence or metadata.get("general.license")
+    parameters = Count(contents.parameters) if contents.headers else None
+    architecture = str(metadata["general.architecture"]) if "general.architecture" in metadata else None
     return ModelIdentity(
         name=name,
         version=version,
@@ -77,8 +79,8 @@ def _identity(
         format=next(iter(contents.formats), "other"),
         licence=str(stated) if stated else None,
         source=None,
-        parameters=Count(contents.parameters) if contents.headers else None,
-        architecture=str(metadata["general.architecture"]) if "general.architecture" in metadata else None,
+        parameters=parameters,
+        architecture=architecture,
         identified_at=Instant.now(),
     )
 

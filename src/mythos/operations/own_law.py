@@ -116,11 +116,10 @@ def _refusal(
     mine = Verdict.of(own)
     theirs = Verdict.of(owners)
     barring = {name for name in mine.applying if "applies" in law[name].bars_when}
-    unseen = (
-        (mine.barred and not (theirs.barred and barring <= set(theirs.applying)))
-        or not set(mine.needs) <= {*theirs.needs, *theirs.unstated}
-        or not set(mine.review) <= set(theirs.review)
-    )
+    owner_saw_bars = theirs.barred and barring <= set(theirs.applying)
+    owner_saw_needs = set(mine.needs) <= {*theirs.needs, *theirs.unstated}
+    owner_saw_reviews = set(mine.review) <= set(theirs.review)
+    unseen = (mine.barred and not owner_saw_bars) or not owner_saw_needs or not owner_saw_reviews
     if is_named_override(request.override) and not own.embargoes and not unseen:
         return None
     cites = [

@@ -343,15 +343,15 @@ def read_machines(path: Path, today: date) -> tuple[InspectedMachine, ...]:
     # A day of grace: the inspector may be in a time zone that is ahead.
     if ahead := [entry for entry in entries if (entry.date - today).days > 1]:
         raise InputError(f"{path} has an inspection that lies in the future", found=f"{ahead[0].date}")
-    return tuple(
-        InspectedMachine(
-            entry.chip if entry.chip.startswith(ANONYMOUS) else _hex(entry.chip),
-            tuple(_hex(serial).lstrip("0") for serial in entry.gpus),
-            tuple(_hex(serial).lstrip("0") for serial in entry.switches),
-            Inspection(entry.site, entry.country.upper(), entry.inspector, entry.date.isoformat()),
-        )
-        for entry in entries
-    )
+    return tuple(map(_inspected_machine, entries))
+
+
+def _inspected_machine(entry: _Entry) -> InspectedMachine:
+    chip = entry.chip if entry.chip.startswith(ANONYMOUS) else _hex(entry.chip)
+    gpus = tuple(_hex(serial).lstrip("0") for serial in entry.gpus)
+    switches = tuple(_hex(serial).lstrip("0") for serial in entry.switches)
+    inspection = Inspection(entry.site, entry.country.upper(), entry.inspector, entry.date.isoformat())
+    return InspectedMachine(chip, gpus, switches, inspection)
 
 
 def _hex(text: str) -> str:

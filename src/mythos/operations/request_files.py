@@ -85,7 +85,7 @@ def _columns(tables: Iterable[Iterator[list[Any]]], names: Sequence[str], path: 
     seen = list[str]()
     found = False
     for table in tables:
-        rows = enumerate(([(cell_text(cell) or "").strip() for cell in row] for row in table), 1)
+        rows = enumerate(map(_cell_texts, table), 1)
         for _, header in islice(rows, HEAD):
             folded = [cell.casefold() for cell in header]
             seen = seen if len(seen) > 1 else list(filter(None, folded)) or seen
@@ -97,6 +97,10 @@ def _columns(tables: Iterable[Iterator[list[Any]]], names: Sequence[str], path: 
                 break
     if not found:
         raise _no_column(path, names, seen)
+
+
+def _cell_texts(row: list[Any]) -> list[str]:
+    return [(cell_text(cell) or "").strip() for cell in row]
 
 
 def _cells(rows: Iterable[tuple[int, list[str]]], header: list[str], place: int) -> Iterator[str]:

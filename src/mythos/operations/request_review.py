@@ -124,14 +124,14 @@ def _determinations(
         )
         yield Term("LATER LAW", "history", sentence, warns=route_objection(found) is not None)
     shown = {request.determination.value, *(entry.leaf for entry, _ in later)}
-    others: dict[object, tuple[Entry, Determination]] = {
-        (entry.statement.subjects, found.legs, found.barred): (entry, found)  # the newest of each kind
-        for entry, found in record.all(Determination)
-        if (found.barred or found.embargoes or found.review)
-        and entry.leaf not in shown
-        and related.is_about_model(entry)
-        and places & {leg.to for leg in found.legs}
-    }
+    others: dict[object, tuple[Entry, Determination]] = {}  # the newest of each kind
+    for entry, found in record.all(Determination):
+        objects = found.barred or found.embargoes or found.review
+        if not objects or entry.leaf in shown:
+            continue
+        if related.is_about_model(entry) and places & {leg.to for leg in found.legs}:
+            others[entry.statement.subjects, found.legs, found.barred] = (entry, found)
+
     for entry, found in others.values():
         weights = DigestText(entry.statement.subjects[0].digest)
         verdict = verdict_sentence(found, law)
@@ -156,6 +156,7 @@ def _incidents(related: Relations, record: Record) -> Iterator[Phrase]:
 
 def plain_values(request: GrantRequest) -> dict[str, str]:
     """Return the rows that `--json` gives as plain values, where a person is shown a sentence."""
+    required = "".join(f", {name} among them" for name in request.required_organisations)
     return {
         "model": f"{request.model}, {request.weights}",
         "purpose": request.purpose,
@@ -166,6 +167,5 @@ def plain_values(request: GrantRequest) -> dict[str, str]:
         "hub": f"{request.hub.name} of {request.hub.organisation}, {VerifyKey.parse(request.hub.key).id}",
         "lease": f"{request.lease_seconds} s, at most {request.max_opens} opens",
         "egress": f"{Bytes(request.egress_bytes_per_day).human} a day, kept {request.retention_days} days",
-        "quorum": f"{request.organisations_required} organisations"
-        + "".join(f", {name} among them" for name in request.required_organisations),
+        "quorum": f"{request.organisations_required} organisations" + required,
     }

@@ -34,6 +34,7 @@ def term_facts(
     length = Fraction(request.not_after.micros - request.not_before.micros, 86_400 * 10**6)
     is_required = organisation in request.required_organisations
 
+    needs_own_consent = is_required and may_revoke(request, record, organisation)
     terms = {
         "purpose": request.purpose.partition(":")[0],
         "hub_country": hubs_of(request, record)[hub],
@@ -46,7 +47,7 @@ def term_facts(
         "withholds_reasoning": "reasoning" in request.withheld,
         "withholds_logprobs": "logprobs" in request.withheld,
         "organisations": request.organisations_required,
-        "own_consent": is_required and may_revoke(request, record, organisation),
+        "own_consent": needs_own_consent,
         "compute_source": figure.source if figure.complete else "unknown",
     }
     return {f"{TERM_PREFIX}{name}": value for name, value in terms.items()}

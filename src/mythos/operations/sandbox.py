@@ -113,14 +113,16 @@ def adapt(
         for limit in limits:
             _LOG.info("before: %s: %s: limit %s operations (%s)", name, limit.words, limit.limit, limit.cite)
     schedule = asdict(settings.run)
+    trust_root = record.root.to_dict() if record.root else {}
+    signed_grant = (record.acts or {})[granted.leaf].data
     message = {
         "run": str(digest),
         "dataset": str(decided.dataset.digest),
         "schedule": schedule,
         "data": str((store.region(region) / "runs" / digest.hex).resolve()),
         "how": {name: value for name, value in asdict(settings).items() if name != "run"},
-        "trustRoot": record.root.to_dict() if record.root else {},
-        "grant": encode64((record.acts or {})[granted.leaf].data),
+        "trustRoot": trust_root,
+        "grant": encode64(signed_grant),
         "admitted": encode64(adaptation.find_statement(record, DatasetAdmitted, decided.dataset.digest)),
     }
     done = _work(job, view, "adapt", message, renew=renew, keeping=keeping)

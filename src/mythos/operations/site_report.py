@@ -7,7 +7,7 @@ import json
 import logging
 import secrets
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
@@ -143,24 +143,29 @@ class SiteReview:
         if self.ahead:
             text = f"usage is recorded until {self.ahead}, in the future: a hub's clock was ahead"
             notices.append(Notice("clock", text, act=True, values={"time": str(self.ahead)}))
+        countries = [row.to_dict() for row in self.tally.rows()]
+        flagged = [flag.tenant for flag in self.flags if flag.stands]
+        is_owner_refused = any(flag.stands and flag.doubt in PRESUMED for flag in self.flags)
+        api_counts = {"api_counts": self.site.api.counts} if self.site.api else {}
+        unverified = [*rule.unverified, *([control] if self.uncontrolled else [])]
         return {
             "site": self.site.name,
             "period": self.span.name,
             "from": str(self.span.since),
             "until": str(self.span.until),
             "over": now >= self.span.times[1],
-            "countries": [row.to_dict() for row in self.tally.rows()],
+            "countries": countries,
             "mainUser": {"country": country, "percent": percent(share)},
             "tpp": self.site.own_tpp,
             "linkedTpp": self.site.linked_tpp,
             "notices": [notice._asdict() for notice in notices],
             "refused": sorted(self.found.refused),
-            "flagged": [flag.tenant for flag in self.flags if flag.stands],
+            "flagged": flagged,
             "facts": {
                 "site_tpp": self.site.own_tpp + self.site.linked_tpp,
                 "serves_d5": self.found.serves,
-                "owner_refused": any(flag.stands and flag.doubt in PRESUMED for flag in self.flags),
-                **({"api_counts": self.site.api.counts} if self.site.api else {}),
+                "owner_refused": is_owner_refused,
+                **api_counts,
             },
             "rule": {
                 "cite": rule.cite,
@@ -168,7 +173,7 @@ class SiteReview:
                 "open": dict(rule.open),
                 "thresholdTpp": rule.line,
                 "countries": sorted(rule.countries),
-                "unverified": [*rule.unverified, *([control] if self.uncontrolled else [])],
+                "unverified": unverified,
                 "uncontrolled": self.uncontrolled,
             },
         }
@@ -207,7 +212,7 @@ class SiteFiles:
         if named:
             for path in own:
                 with UsageDatabase(path) as record:
-                    if path.resolve() in named or ((copy := record.copy()) and copy.resolve() in named):
+                    if _is_among(path, record, named):
                         raise InputError(
                             "a hub of this home would be counted twice",
                             found=str(path),
@@ -242,6 +247,8 @@ class SiteFiles:
         # A row for `Studio` does not match the tenant `studio`, so a change of owner could go unnoticed.
         misspelt = bool(strangers) and not set(map(plain, strangers)).isdisjoint(map(plain, known))
         rule = _without_unearned_grace(rule_on(day, law_of(self.home)), paths, owners)
+        ahead = last if last is not None and last.since(now) > 2 * 3600 else None
+        uncontrolled = sum(not owners.of_tenant(tenant, day).control for tenant in used)
         return SiteReview(
             site,
             span,
@@ -252,8 +259,8 @@ class SiteFiles:
             tuple(sorted(set(missing))),
             tuple(sorted(strangers)),
             misspelt,
-            last if last is not None and last.since(now) > 2 * 3600 else None,
-            sum(not owners.of_tenant(tenant, day).control for tenant in used),
+            ahead,
+            uncontrolled,
         )
 
     def _flags(
@@ -400,6 +407,14 @@ class SiteFiles:
         return private_folder(self.home.party(self.party) / "served")
 
 
+def _is_among(path: Path, database: UsageDatabase, paths: Collection[Path]) -> bool:
+    """Whether a hub's database, or its copy, is one of these resolved paths."""
+    if path.resolve() in paths:
+        return True
+    copy = database.copy()
+    return copy is not None and copy.resolve() in paths
+
+
 def _check_may_state(read: Read, keyid: str, span: Period, until: Instant) -> None:
     """Raise unless the witnesses agree that the period is over and the trust root authorises the key."""
     if read.fresh < until:
@@ -442,7 +457,10 @@ def _uses(paths: Sequence[Path], since: Instant, until: Instant) -> Iterator[Use
 def _case_key(owners: Owners, tenant: str, doubt: str, day: date) -> str:
     """Identify a tenant's case as JSON text. Changing its ownership rows gives a new case."""
     # Control is added only where it is stated, so that cases signed without that column keep their key.
-    lines = [[*(str(cell or "") for cell in line[:-1]), *line.control] for line in owners.held(tenant, day)]
+    lines: list[list[object]] = []
+    for line in owners.held(tenant, day):
+        cells = [str(cell or "") for cell in line[:-1]]
+        lines.append([*cells, *line.control])
     return json.dumps({"tenant": tenant, "doubt": doubt, "lines": lines}, sort_keys=True)
 
 

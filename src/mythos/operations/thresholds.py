@@ -68,7 +68,8 @@ def _first_approval(request: GrantRequest, record: Record) -> int | None:
 def _has_later_figures(record: Record, index: int) -> bool:
     """Whether anything that can change a model's compute was logged after an index."""
     kinds = {Derivation.NAME, TrainingCompute.NAME, Determination.NAME}
-    return any(entry.act in kinds and entry.index > index for entry in (record.acts or {}).values())
+    acts = record.acts or {}
+    return any(entry.act in kinds and entry.index > index for entry in acts.values())
 
 
 def _readable_rules(party: Party, law: Pack) -> OwnRules | None:

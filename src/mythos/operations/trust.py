@@ -163,7 +163,8 @@ def init(
 
 def _make_owner_keys(owner: Party, origin: str | None, own: Card | None) -> None:
     """Make the owner's missing keys, if the log has a name: `origin`, or one after the owner's host."""
-    log_name = origin or (f"{own.host.name}/log" if own and own.host else None)
+    after_host = f"{own.host.name}/log" if own and own.host else None
+    log_name = origin or after_host
     if log_name is None:
         return
 
@@ -703,11 +704,11 @@ def _sign_with_all(root: TrustRoot, before: Trust | None, *homes: Home) -> Envel
     listed = [key for home in homes for key in keys_in(home) if key.id in root.keys]
     root_keys = root.roles["root"].keys
     spoken_for = {root.keys[key.id].organisation for key in listed if key.id in root_keys}
-    signers = [
-        key
-        for key in listed
-        if key.id in root_keys or (root.version > 1 and root.keys[key.id].organisation not in spoken_for)
-    ]
+
+    def may_count(keyid: str) -> bool:
+        return keyid in root_keys or (root.version > 1 and root.keys[keyid].organisation not in spoken_for)
+
+    signers = [key for key in listed if may_count(key.id)]
     return Envelope.sign(_statement_of(root, before), *signers)
 
 
@@ -768,9 +769,9 @@ def differences(before: TrustRoot, after: TrustRoot) -> list[str]:
         lines(replace(root, version=after.version, issued_at=after.issued_at)) for root in (before, after)
     )
     gone = [f"- {line.strip()}" for line in old if line not in new]
-    changed = [
-        item for item in (after.platforms or {}).items() if item not in (before.platforms or {}).items()
-    ]
+    old_platforms = before.platforms or {}
+    new_platforms = after.platforms or {}
+    changed = [item for item in new_platforms.items() if item not in old_platforms.items()]
     kept = [f"= {line.strip()}" for item in changed for line in _platform_lines(*item) if line in old]
     return [*gone, *(f"+ {line.strip()}" for line in new if line not in old), *kept]
 

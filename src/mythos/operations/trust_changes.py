@@ -76,9 +76,10 @@ def add(
         has_moved |= holder.country != known.country
         root = replace(root, keys=root.keys | {key.id: replace(known, country=holder.country)})
 
+    is_for_recovery = name.endswith(RECOVERY) or (name.endswith(ROOT_KEY) and not roles)
     if isinstance(holder, Holder) and key.cosigns:
         root = with_witness(root, key, holder.organisation, version=root.version, now=root.issued_at)
-    elif isinstance(holder, Holder) and (name.endswith(RECOVERY) or (name.endswith(ROOT_KEY) and not roles)):
+    elif isinstance(holder, Holder) and is_for_recovery:
         root = with_recovery(root, holder)
     elif roles or (has_moved and key.id in root.keys):
         root = next_root(root, holder, roles, version=root.version, now=root.issued_at)

@@ -190,11 +190,11 @@ def _licences(answer: Answer) -> Iterator[Relaxation]:
             for region, route in zip(problem.regions, band.routes, strict=True)
             if site.capacity and not problem.out_of_reach(site, region)
         ]
-        needed = {
-            tuple(sorted({one.instrument for one in obstacles}))
-            for obstacles in blocked
-            if obstacles and all(one.licensable for one in obstacles)
-        }
+        needed: set[tuple[str, ...]] = set()
+        for obstacles in blocked:
+            if obstacles and all(obstacle.licensable for obstacle in obstacles):
+                needed.add(tuple(sorted({obstacle.instrument for obstacle in obstacles})))
+
         for instruments in sorted(needed):
             licences = (*problem.licences, *(Licence(site.name, name, "what if") for name in instruments))
             change = f"licence under {', '.join(instruments)}"

@@ -105,10 +105,11 @@ class Law:
 
     def size_limited(self, problem: Problem, site: Site) -> set[int]:
         """The regions that a site may serve only while it stays under a threshold."""
-        allowed = [
-            {region for region, route in enumerate(band.routes) if not (route or band.obstacles)}
-            for band in self.bands(problem, site)
-        ]
+        allowed: list[set[int]] = []
+        for band in self.bands(problem, site):
+            allowed.append(
+                {region for region, route in enumerate(band.routes) if not (route or band.obstacles)}
+            )
         return set[int]().union(*allowed) - allowed[-1]
 
 
@@ -226,17 +227,11 @@ class _Checker:
         on_data = {rule.id for rule in self._pack.instruments if rule.binds == "data_holder"}
         # A plan forecasts customers whom nobody can describe yet, so it only names the unanswered questions.
         forecast = replace(result, unanswered=())
-        obstacles = frozenset(
-            Obstacle(
-                bar.instrument,
-                "prompts" if transfer == "answers" and bar.instrument in on_data else transfer,
-                bar.reason,
-                bar.cite,
-                bar.needs,
-            )
-            for bar in bars(forecast)
-        )
-        return obstacles, result.coverage[0]
+        obstacles: set[Obstacle] = set()
+        for bar in bars(forecast):
+            stopped = "prompts" if transfer == "answers" and bar.instrument in on_data else transfer
+            obstacles.add(Obstacle(bar.instrument, stopped, bar.reason, bar.cite, bar.needs))
+        return frozenset(obstacles), result.coverage[0]
 
 
 def _tpp_thresholds(pack: Pack) -> Iterable[Fraction]:

@@ -175,9 +175,8 @@ def _label_boxes(point: _Point, radius: float, label: str) -> Iterator[_Box]:
 def _is_free(box: _Box, taken: Sequence[_Box]) -> bool:
     left, top, right, bottom = box
     inside = left >= 0 and top >= 0 and right <= _WIDTH and bottom <= _HEIGHT
-    return inside and not any(
-        left < x2 and x1 < right and top < y2 and y1 < bottom for x1, y1, x2, y2 in taken
-    )
+    overlaps = (left < x2 and x1 < right and top < y2 and y1 < bottom for x1, y1, x2, y2 in taken)
+    return inside and not any(overlaps)
 
 
 def _leader(point: _Point, radius: float, box: _Box) -> str:

@@ -28,6 +28,10 @@ def document(answer: Answer) -> Document:
     million_tokens = unserved * problem.period_hours * 3600 / 1e6
     costs: dict[str, float] = {part: sum(site["costs"][part] for site in sites) for part in sites[0]["costs"]}
     costs["unserved"] = million_tokens * problem.unserved_cost_per_million_tokens
+    served_share = round(1 - unserved / demand, 6) if demand else 1
+    regions = [_region(answer, index) for index in range(len(problem.regions))]
+    what_ifs = [_what_if(answer, one) for one in answer.what_ifs]
+    gaps = [*law.reasons("en"), *([law.law_line("en")] if law.law_warns else [])]
     return {
         "on": str(answer.on),
         "currency": problem.currency,
@@ -35,12 +39,12 @@ def document(answer: Answer) -> Document:
         "costs": {part: round(cost, 2) for part, cost in costs.items()},
         "gap": round(solution.gap, 7),
         "finished": solution.finished,
-        "served_share": round(1 - unserved / demand, 6) if demand else 1,
+        "served_share": served_share,
         "sites": sites,
-        "regions": [_region(answer, index) for index in range(len(problem.regions))],
-        "what_ifs": [_what_if(answer, one) for one in answer.what_ifs],
+        "regions": regions,
+        "what_ifs": what_ifs,
         "instruments": [one.id for one in answer.law.instruments],
-        "gaps": [*law.reasons("en"), *([law.law_line("en")] if law.law_warns else [])],
+        "gaps": gaps,
         "notes": list(_notes(answer)),
     }
 
@@ -85,11 +89,13 @@ def _region(answer: Answer, index: int) -> Document:
     for number, (site, flows) in enumerate(zip(problem.sites, answer.solution.flows, strict=True)):
         band = answer.band(number, answer.solution.servers)
         latency = problem.latency(site, region)
+        site_share = round(float(flows[index].sum()) / demand, 6) if demand else 0
+        rates = flows[index].round(3).tolist() if flows[index].any() else []
         routes.append(
             {
                 "site": site.name,
-                "share": round(float(flows[index].sum()) / demand, 6) if demand else 0,
-                "tokens_per_second": flows[index].round(3).tolist() if flows[index].any() else [],
+                "share": site_share,
+                "tokens_per_second": rates,
                 "latency_ms": None if latency is None else round(latency, 1),
                 "size_limited": index in answer.law.size_limited(problem, site),
                 "out_of_reach": problem.out_of_reach(site, region),
@@ -105,16 +111,16 @@ def _what_if(answer: Answer, what_if: WhatIf) -> Document:
     best = answer.solution
     relaxation = what_if.relaxation
     relaxed = what_if.solution
-    counts = zip(answer.problem.sites, best.servers, (relaxed or best).servers, strict=True)
-    return {
-        "limit": relaxation.limit,
-        "site": relaxation.site,
-        "change": relaxation.change,
-        "finished": relaxed is not None and relaxed.finished,
-        "saves": relaxed and round(max(0, best.cost - relaxed.cost), 2),
-        "saves_at_most": relaxed and round(max(0, best.cost - relaxed.bound), 2),
-        "servers": {site.name: after - before for site, before, after in counts if after != before},
-    }
+    effect: Document = {"finished": False, "saves": None, "saves_at_most": None, "servers": {}}
+    if relaxed is not None:
+        counts = zip(answer.problem.sites, best.servers, relaxed.servers, strict=True)
+        effect = {
+            "finished": relaxed.finished,
+            "saves": round(max(0, best.cost - relaxed.cost), 2),
+            "saves_at_most": round(max(0, best.cost - relaxed.bound), 2),
+            "servers": {site.name: after - before for site, before, after in counts if after != before},
+        }
+    return {"limit": relaxation.limit, "site": relaxation.site, "change": relaxation.change, **effect}
 
 
 def _notes(answer: Answer) -> Iterator[str]:
@@ -133,13 +139,15 @@ def _notes(answer: Answer) -> Iterator[str]:
         if site.not_linked:
             yield f"Assumed that {site.name} is linked with no other site: {site.not_linked}"
     yield from notes_on_restricted(answer)
-    unmeasured = Counter(
-        "unknown, so they are not used"
-        if problem.latency(site, region) is None
-        else "estimated from distance"
+    estimates = [
+        problem.latency(site, region)
         for site in problem.sites
         for region in problem.regions
         if region.max_latency_ms is not None and (site.name, region.name) not in problem.latency_ms
+    ]
+    unmeasured = Counter(
+        "unknown, so they are not used" if estimate is None else "estimated from distance"
+        for estimate in estimates
     )
     yield from (f"The latency of {count} routes is {how}." for how, count in unmeasured.items())
     bands = [
@@ -227,11 +235,8 @@ def _region_rows(result: Document) -> Iterator[list[str]]:
 
 
 def _shortfall_reason(route: Document, site: Document) -> str:
-    limits = (
-        "law"
-        if route["obstacles"] or (route["size_limited"] and not route["share"])
-        else " and ".join(site["limited_by"])
-    )
+    is_barred = route["obstacles"] or (route["size_limited"] and not route["share"])
+    limits = "law" if is_barred else " and ".join(site["limited_by"])
     return route["out_of_reach"] or limits or "cost or a limit of the plan"
 
 

@@ -56,14 +56,9 @@ def serve(app: Starlette, address: str) -> None:
     if socket is None and not is_tcp:
         raise InputError("invalid listen address", expected="unix:PATH or http[s]://HOST:PORT", found=address)
 
-    server = HttpServer(
-        app,
-        tls.listening() if parts.scheme == "https" else None,
-        uds=socket,
-        host=parts.hostname or "127.0.0.1",
-        port=parts.port or 0,
-        lifespan="auto",
-    )
+    context = tls.listening() if parts.scheme == "https" else None
+    host = parts.hostname or "127.0.0.1"
+    server = HttpServer(app, context, uds=socket, host=host, port=parts.port or 0, lifespan="auto")
     app.state.leaving = server.stopping  # `while_serving` waits for this event.
 
     proxy.announce(logging.getLogger(__name__))

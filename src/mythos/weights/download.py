@@ -70,10 +70,10 @@ def list_files(
             lambda: ask(repository, revision=revision or None, files_metadata=True, timeout=METADATA_TIMEOUT),
             patience,
         )
-    files = {
-        file.rfilename: RemoteFile(file.size or 0, file.lfs.sha256 if file.lfs else "")
-        for file in about.siblings or ()
-    }
+
+    files: dict[str, RemoteFile] = {}
+    for file in about.siblings or ():
+        files[file.rfilename] = RemoteFile(file.size or 0, file.lfs.sha256 if file.lfs else "")
     return about.sha or revision or "main", files
 
 
@@ -111,9 +111,8 @@ def download(repository: str, commit: str, files: Mapping[str, RemoteFile], fold
                 xet = _through_xet(repository, commit, name, scratch, partial)
             if not (by_xet and xet):
                 _resume(url, partial, file.size)
-        if (file.size and partial.stat().st_size != file.size) or (
-            file.sha256 and file_digest(partial).hex != file.sha256
-        ):
+        has_wrong_size = file.size and partial.stat().st_size != file.size
+        if has_wrong_size or (file.sha256 and file_digest(partial).hex != file.sha256):
             partial.write_bytes(b"")
             raise DigestError(f"{name} of hf:{repository} arrived damaged", advice="Try again.")
         partial.replace(target)

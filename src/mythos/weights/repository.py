@@ -171,9 +171,8 @@ def choose_files(source: Source, sizes: dict[str, int]) -> list[str]:
         preferred = ([name for name in models if _matches_name(name, tag)] for tag in _PREFERRED)
         named = next((matches for matches in preferred if len(matches) == 1), named)
     if len(named) != 1:
-        sized = {
-            name: Bytes(sum(sizes[file] for file in models[name])) for name in (named or list(models))[:12]
-        }
+        candidates = named or list(models)
+        sized = {name: Bytes(sum(sizes[file] for file in models[name])) for name in candidates[:12]}
         raise InputError(
             f"which file of hf:{source.repository}?",
             expected=f"one GGUF file by its name or quantisation, as in hf:{source.repository}:Q8_0",
@@ -207,12 +206,14 @@ def _one_form(files: list[str]) -> list[str]:
         if rank is not None and not file.endswith(".json"):
             folder = file.rpartition("/")[0]
             best[folder] = min(rank, best.get(folder, rank))
-    return [
-        file
-        for file, rank in forms.items()
-        if (rank is None or rank <= best.get(file.rpartition("/")[0], rank))
-        and not ("" in best and file.startswith(_EXPORTS))
-    ]
+
+    kept: list[str] = []
+    for file, rank in forms.items():
+        is_best_form = rank is None or rank <= best.get(file.rpartition("/")[0], rank)
+        is_export = "" in best and file.startswith(_EXPORTS)
+        if is_best_form and not is_export:
+            kept.append(file)
+    return kept
 
 
 def _matches_name(file: str, name: str) -> bool:

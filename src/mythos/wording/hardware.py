@@ -63,7 +63,7 @@ def _weakness_names(platform: Platform) -> list[str]:
     kind = KINDS.get(platform.kind, _UNKNOWN_KIND)
     unlisted = platform.machines is None  # such a platform has no list of weaknesses, and allows them all
     pods = [pod_of(platform, image) for image in platform.images]
-    computed = [pod is not None and (kind.computes_pods or bool(pod.registers)) for pod in pods]
+    computed = [kind.computes_pods or bool(pod.registers) for pod in pods if pod is not None]
     guests = [pod.registers for pod in platform.pods if pod.registers]
     knows_firmware = all("mrtd" in registers for registers in guests)
 
@@ -73,7 +73,7 @@ def _weakness_names(platform: Platform) -> list[str]:
     applies = {
         "unlisted": unlisted,
         "uninspected": any(machine.inspection is None for machine in platform.machines or ()),
-        "copied-image": not all(computed),
+        "copied-image": None in pods or not all(computed),
         "guest-rebuild": bool(guests),
         "copied-firmware": not knows_firmware,
         "copied-tables": bool(guests) and knows_firmware,
@@ -115,18 +115,20 @@ def recipe_terms(recipe: Recipe) -> Iterator[Term]:
     variables = (f"{name}={shlex.quote(value)}" for name, value in sorted(recipe.environment.items()))
     digest = DigestText(Digest.of(canonical(recipe.to_dict())))
     files = shlex.join(recipe.files)
+    summary = say(
+        "recipe-vision" if recipe.vision else "recipe",
+        digest=digest,
+        server=recipe.server,
+        slots=recipe.slots,
+        scratch=Bytes(recipe.scratch_bytes).human,
+        patience=duration(recipe.patience_seconds),
+    )
+    devices = say("devices", names=", ".join(recipe.devices)) if recipe.devices else say("no-devices")
     sentences = {
-        "recipe": say(
-            "recipe-vision" if recipe.vision else "recipe",
-            digest=digest,
-            server=recipe.server,
-            slots=recipe.slots,
-            scratch=Bytes(recipe.scratch_bytes).human,
-            patience=duration(recipe.patience_seconds),
-        ),
+        "recipe": summary,
         "command": say("text", text=" ".join([*variables, shlex.join(recipe.command)])),
         "engine": say("image" if recipe.image else "files", digest=DigestText(recipe.digest), files=files),
-        "devices": say("devices", names=", ".join(recipe.devices)) if recipe.devices else say("no-devices"),
+        "devices": devices,
     }
     yield from (Term(label, "hardware", sentence) for label, sentence in sentences.items())
     walls = say("walls", level=recipe.walls, meaning=isolation(recipe.walls))

@@ -191,13 +191,12 @@ def _entry(record: Record) -> Entry:
 def _merged(parts: list[Entry]) -> Entry:
     if len(parts) == 1:
         return parts[0]
-    return Entry(
-        *parts[0].key,
-        _distinct(name for part in parts for name in part.names),
-        _distinct(country for part in parts for country in part.countries),
-        _distinct(date for part in parts for date in part.born),
-        _combined(part.version for part in parts),
-    )
+
+    names = _distinct(name for part in parts for name in part.names)
+    countries = _distinct(country for part in parts for country in part.countries)
+    born = _distinct(date for part in parts for date in part.born)
+    version = _combined(part.version for part in parts)
+    return Entry(*parts[0].key, names, countries, born, version)
 
 
 def _distinct(values: Iterable[object]) -> tuple[str, ...]:

@@ -49,10 +49,11 @@ def screen(listing: tuple[Path, ...], names: Path, threshold: int | None, cases:
     lines = [
         f"{m.id}: {m.hits[0].listed} ({m.hits[0].score}), {len(m.hits)} hits  {m.path or ''}".rstrip()
         for m in found.matches
-    ] or (["no hits"] if found.complete else [])
-    lines += (
-        [] if found.complete else ["nobody is cleared, because the lists may be incomplete: see the warnings"]
-    )
+    ]
+    if not found.complete:
+        lines.append("nobody is cleared, because the lists may be incomplete: see the warnings")
+    elif not lines:
+        lines.append("no hits")
     lines += [
         f"read from {file}: {clean(source)}, entries: {count:,}" for file, source, count in found.counts
     ]

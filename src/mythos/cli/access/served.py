@@ -165,11 +165,13 @@ def devices() -> None:
 def _lines(look: SiteReview, document: dict[str, Any]) -> list[str]:
     main = document["mainUser"]
     lines = [f"{document['site']}, {document['period']}{'' if document['over'] else ' (in progress)'}"]
-    lines += [
-        f"  {row['country'] or '??'}  {row['computePercent']:>5} %  {row['tokens']:>14,} tokens"
-        f"  {row['tenants']} tenant{'' if row['tenants'] == 1 else 's'}"
-        for row in document["countries"]
-    ] or ["  nothing was computed"]
+    for row in document["countries"]:
+        country = row["country"] or "??"
+        tenants = "1 tenant" if row["tenants"] == 1 else f"{row['tenants']} tenants"
+        lines.append(f"  {country}  {row['computePercent']:>5} %  {row['tokens']:>14,} tokens  {tenants}")
+    if not document["countries"]:
+        lines.append("  nothing was computed")
+
     lines.append(f"main user: {main['percent']} %, parent in {main['country'] or 'an unknown country'}")
     lines.append(f"{document['tpp']:,} TPP here, {document['linkedTpp']:,} at linked sites")
     lines += _notice_lines(document["notices"])

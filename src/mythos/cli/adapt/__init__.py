@@ -104,9 +104,11 @@ def _document(adapted: Adapted) -> dict[str, Any]:
         language: {"before": f"{adapted.before[language]:.4f}", "after": f"{adapted.after[language]:.4f}"}
         for language in sorted(adapted.after)
     }
+    adapter = str(adapted.adapter) if adapted.adapter.exists() else None
+    preferred = asdict(adapted.preferred) if adapted.preferred.pairs else None
     return {
         "path": str(adapted.path),
-        "adapter": str(adapted.adapter) if adapted.adapter.exists() else None,
+        "adapter": adapter,
         "weights": str(adapted.weights),
         "base": str(adapted.base),
         "flop": str(Flop(history.effective.model)),
@@ -114,7 +116,7 @@ def _document(adapted: Adapted) -> dict[str, Any]:
         "method": "counted" if history.exact else "replayed",
         "steps": history.step,
         "bits_per_byte": bits,
-        "preferred": asdict(adapted.preferred) if adapted.preferred.pairs else None,
+        "preferred": preferred,
         "limits": limits_as_json(adapted.limits),
     }
 
@@ -127,11 +129,17 @@ def limits_as_json(limits: Mapping[str, Sequence[Limit]]) -> list[dict[str, Any]
             "words": limit.words,
             "cite": limit.cite,
             "limit": limit.limit,
-            "above": limit.held if limit.comparator == "gt" or limit.held is None else not limit.held,
+            "above": _is_above(limit),
         }
         for name, entries in limits.items()
         for limit in entries
     ]
+
+
+def _is_above(limit: Limit) -> bool | None:
+    if limit.held is None:
+        return None
+    return limit.held if limit.comparator == "gt" else not limit.held
 
 
 def _lines(document: dict[str, Any]) -> str:

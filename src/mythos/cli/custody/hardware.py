@@ -109,6 +109,8 @@ def examine(evidence: Path, time: str | None) -> None:
 
 def _show(report: Examined) -> None:
     quote = report.quote
+    gpus = [_device(gpu) for gpu in report.gpus]
+    switches = [_device(switch) for switch in report.switches]
     document: dict[str, Any] = {
         "kind": quote.kind,
         "chip": quote.chip,
@@ -117,8 +119,8 @@ def _show(report: Examined) -> None:
         "protections": list(quote.features),
         "verdict": quote.verdict or None,
         "advisories": list(quote.advisories),
-        "gpus": [_device(gpu) for gpu in report.gpus],
-        "switches": [_device(switch) for switch in report.switches],
+        "gpus": gpus,
+        "switches": switches,
         "evidence": str(report.evidence),
     }
     rows = [("chip", quote.chip), *quote.registers.items()]

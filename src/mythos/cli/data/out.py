@@ -48,12 +48,14 @@ def where(run: str, region: str, tokens: str, tokenizer: Path | None, party: str
     from mythos.data.export import dataset_of
 
     parts = tokens.split(":")
-    if len(parts) != 3 or not all(part.isascii() and part.isdigit() and len(part) < 16 for part in parts):
+    are_numbers = all(part.isascii() and part.isdigit() and len(part) < 16 for part in parts)
+    if len(parts) != 3 or not are_numbers:
         raise InputError("not a range of tokens", expected="SHARD:FIRST:END", found=tokens[:60])
     store = store_of(home, party)
     loaded = _stored_run(store, region, run)
     records = dataset_of(store, region, loaded).records
     shard, start, end = map(int, parts)
+    spans = lineage.where(loaded, shard, start, end, str(tokenizer) if tokenizer else None)
     body = [
         {
             "id": span.id,
@@ -64,7 +66,7 @@ def where(run: str, region: str, tokens: str, tokenizer: Path | None, party: str
             "source": records[span.record].source,
             "licence": records[span.record].licence,
         }
-        for span in lineage.where(loaded, shard, start, end, str(tokenizer) if tokenizer else None)
+        for span in spans
     ]
     lines = "\n".join(
         f"{b['tokens']}  {b['id']}  bytes {b['bytes']}  {b['source']} ({b['licence']})" for b in body

@@ -130,12 +130,16 @@ def platform(
         )
 
     made_at = Instant.parse(time) if time else Instant.now()
+    examined = platforms.examine(evidence, made_at) if evidence else None
+    pins = [device_pins.read_manifest(path, made_at) for path in manifests]
+    expected = platforms.read_expected(pod) if pod else None
+    inspected = platforms.read_machines(machines, datetime.now(UTC).date()) if machines else None
     change = platforms.PlatformChange(
-        evidence=platforms.examine(evidence, made_at) if evidence else None,
-        manifests=[device_pins.read_manifest(path, made_at) for path in manifests],
-        pod=platforms.read_expected(pod) if pod else None,
+        evidence=examined,
+        manifests=pins,
+        pod=expected,
         replace=only,
-        machines=platforms.read_machines(machines, datetime.now(UTC).date()) if machines else None,
+        machines=inspected,
         least=dict(item.split("=", 1) for item in least),
         tolerated=tolerate,
         **rules,

@@ -273,7 +273,8 @@ def serve(actor: Party, calibration: Path | None, hours: int, every: int, **samp
                 _check_and_show(check, report, time.process_time() - began)
                 return
             say("renewed the seed keys; no new answers")
-            if (use := check.run(now)) and (use.drawn or use.alarms):
+            use = check.run(now)
+            if use and (use.drawn or use.alarms):
                 emit({"drift": use.to_dict()}, "\n".join(audit_lines.drift(use, time.process_time() - began)))
 
         for error in check.watcher.rounds(audit, hours, Instant.now):

@@ -50,7 +50,8 @@ def check_cmdline(cmdline: str, *, has_initrd: bool) -> None:
         InputError: a word is unknown or repeated, or the root file system is not measured.
     """
     words: list[str] = _WORD.findall(cmdline)
-    if not has_initrd and not (_ROOT in words and any(word.startswith("dm-mod.create=") for word in words)):
+    has_verity_root = _ROOT in words and any(word.startswith("dm-mod.create=") for word in words)
+    if not has_initrd and not has_verity_root:
         raise InputError(
             "the guest's root file system is not measured",
             expected=f"guest.initrd, or {_ROOT} and dm-mod.create with a verity table in guest.cmdline",

@@ -47,6 +47,7 @@ def remove(table: Table, step: str, removals: Removals) -> Table:
     for name, value in (("removed", step), ("reason", None), ("evidence", None)):
         which = 0 if name == "reason" else 1
         old = table.column(name).to_pylist()
-        new = [(value or removals[i][which]) if i in removals else kept for i, kept in enumerate(old)]
+        changed = {row: value or removal[which] for row, removal in removals.items()}
+        new = [changed.get(row, kept) for row, kept in enumerate(old)]
         table = put(table, name, new, pa.string())
     return table

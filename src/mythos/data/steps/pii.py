@@ -174,9 +174,9 @@ def find(text: str, *, named: bool = False) -> list[tuple[int, int, str]]:
 
 def _no_overlap(findings: list[tuple[int, int, str]], start: int, end: int) -> bool:
     index = bisect(findings, (start, end, ""))
-    return (index == 0 or findings[index - 1][1] <= start) and (
-        index == len(findings) or end <= findings[index][0]
-    )
+    is_after_previous = index == 0 or findings[index - 1][1] <= start
+    is_before_next = index == len(findings) or end <= findings[index][0]
+    return is_after_previous and is_before_next
 
 
 def _masked(text: str, findings: list[tuple[int, int, str]]) -> Iterator[str]:

@@ -121,7 +121,8 @@ def slots_for(server: str, command: Sequence[str], chosen: int | None) -> int | 
         )
 
     # vLLM and SGLang queue what exceeds their limit. llama-server is told the slot of each request.
-    if chosen is not None and (chosen < wanted or (chosen > wanted and server == "llamacpp")):
+    must_be_equal = server == "llamacpp"
+    if chosen is not None and (chosen != wanted if must_be_equal else chosen < wanted):
         raise InputError(
             f"{option} asks for {wanted} requests at once, and the hub would let {chosen} through",
             advice=f"Give only one of {option} and --slots (`slots` in a draft).",

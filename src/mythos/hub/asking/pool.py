@@ -302,6 +302,8 @@ class DataAnswer:
         folder = self.desk.folder(self.data, self.person)
         private_folder(folder.parent)
         rights = await self._rights()
+        files_by_right = None if rights is None else {name: list(files) for name, files in rights.items()}
+        ability = "unknown" if serving.size is None else "reads" if serving.size >= READS else "none"
         message: dict[str, Any] = {
             "folder": str(self.data.folder),
             "person": self.person,
@@ -311,8 +313,8 @@ class DataAnswer:
             "reading": request.reading,
             "call": request.call,
             "cache": str(private_folder(folder)),
-            "rights": None if rights is None else {name: list(files) for name, files in rights.items()},
-            "model": "unknown" if serving.size is None else "reads" if serving.size >= READS else "none",
+            "rights": files_by_right,
+            "model": ability,
         }
         process = await self.desk.worker()
         try:

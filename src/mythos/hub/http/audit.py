@@ -166,14 +166,19 @@ class AuditRoute:
         if transcript is None:
             return _refusal(Problem(410, "This hub has no transcript of that receipt.", "receipt_erased"))
         leaf, path, salts, data = transcript
+        opened_salts = {label: encode64(salts[label]) for label in (*OPENED, RESPONSE) if label in salts}
+        opened_data = {label: encode64(data[label]) for label in (*OPENED, RESPONSE, CLOSED) if label in data}
+        tenant = (
+            pseudonym(self._hub, strict_json.loads(data["decision"])["principals"][1])
+            if request.tenant
+            else ""
+        )
         opened = ReceiptOpening(
             encode64(leaf),
             tuple(map(encode64, path)),
-            {label: encode64(salts[label]) for label in (*OPENED, RESPONSE) if label in salts},
-            {label: encode64(data[label]) for label in (*OPENED, RESPONSE, CLOSED) if label in data},
-            pseudonym(self._hub, strict_json.loads(data["decision"])["principals"][1])
-            if request.tenant
-            else "",
+            opened_salts,
+            opened_data,
+            tenant,
         )
         _LOG.warning(
             "opened receipt %d of batch %d for the auditor %s",

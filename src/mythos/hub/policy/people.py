@@ -230,7 +230,8 @@ class DecisionLog:
         seconds = now.micros / 1_000_000
         if not finished or self._pace.wait_time(seconds):
             return 0
-        if roots := [minute_root(records) for minute in finished if (records := self.read(minute))]:
+        roots = [minute_root(records) for records in map(self.read, finished) if records]
+        if roots:
             act = join_minutes(roots)
             hub, replica = split_replica(act.hub)  # a dossier looks for roots under the grant's name
             statement = replace(act, hub=hub, replica=replica).statement(

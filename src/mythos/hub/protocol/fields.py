@@ -210,7 +210,8 @@ def object_of(value: Any, param: str) -> Json:
 
 def options(document: Json, name: str, where: str = "") -> Json:
     """Read an object that may be absent."""
-    return {} if (value := document.get(name)) is None else object_of(value, where or name)
+    value = document.get(name)
+    return {} if value is None else object_of(value, where or name)
 
 
 def list_of(value: Any, param: str, most: int, least: int = 1) -> list[Any]:

@@ -253,7 +253,8 @@ class _Fitter:
         message: Message = {"role": turn.role, "content": self._content(parts)}
         if turn.name is not None:
             message["name"] = turn.name
-        if thoughts := [block.text for block in turn.blocks if isinstance(block, Reasoning) and block.text]:
+        thoughts = [block.text for block in turn.blocks if isinstance(block, Reasoning) and block.text]
+        if thoughts:
             if self.abilities.reasoning:
                 message["reasoning_content"] = "\n".join(thoughts)
             else:

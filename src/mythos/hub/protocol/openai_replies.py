@@ -405,12 +405,15 @@ def _text_logprobs(entries: list[Any] | None) -> Json | None:
     """Log probabilities in the shape of text completions."""
     if entries is None:
         return None
+    tokens = [entry["token"] for entry in entries]
+    logprobs = [entry["logprob"] for entry in entries]
+    alternatives = [
+        {other["token"]: other["logprob"] for other in entry.get("top_logprobs", ())} for entry in entries
+    ]
     return {
-        "tokens": [entry["token"] for entry in entries],
-        "token_logprobs": [entry["logprob"] for entry in entries],
-        "top_logprobs": [
-            {other["token"]: other["logprob"] for other in entry.get("top_logprobs", ())} for entry in entries
-        ],
+        "tokens": tokens,
+        "token_logprobs": logprobs,
+        "top_logprobs": alternatives,
         "text_offset": _offsets(entries),
     }
 

@@ -198,7 +198,8 @@ def _turn(value: Any, where: str, intake: ParseContext) -> Turn:
         return Turn(ROLES[role], [*parts], name)
     intake.rest(message, where, _ASSISTANT, _ASSISTANT_REFUSED)
     blocks: list[Block] = [*parts]
-    if intake.strict and (thought := message.get("reasoning_content") or message.get("reasoning")):
+    thought = message.get("reasoning_content") or message.get("reasoning")
+    if intake.strict and thought:
         blocks.insert(0, Reasoning(text(thought, f"{where}.reasoning_content")))
     if intake.strict and message.get("refusal"):
         blocks.append(text(message["refusal"], f"{where}.refusal"))

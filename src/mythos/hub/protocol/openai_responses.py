@@ -132,7 +132,8 @@ def _echoed(document: Json, body: Body) -> Json:
     given: Json = {**body, "max_output_tokens": body.get("max_tokens")}
     echoed = {name: given[name] for name in _DEFAULTS if name in given}
     echoed["parallel_tool_calls"] = document.get("parallel_tool_calls") is not False
-    if isinstance(choice := document.get("tool_choice") or "auto", str) or choice.get("name"):
+    choice: Any = document.get("tool_choice") or "auto"
+    if isinstance(choice, str) or choice.get("name"):
         echoed["tool_choice"] = choice
     if form := options(options(document, "text"), "format"):
         echoed["text"] = {"format": form}

@@ -78,13 +78,14 @@ class Tools:
 
     def native(self) -> Json:
         """Write the fields of an OpenAI request, for an engine that handles tools itself."""
-        return {
-            "tools": [
-                {"type": "function", "function": f} for f in self.functions if f["name"] in self.allowed
-            ],
+        allowed = [function for function in self.functions if function["name"] in self.allowed]
+        fields: Json = {
+            "tools": [{"type": "function", "function": function} for function in allowed],
             "tool_choice": "required" if self.required else "auto",
-            **({} if self.parallel is None else {"parallel_tool_calls": self.parallel}),
         }
+        if self.parallel is not None:
+            fields["parallel_tool_calls"] = self.parallel
+        return fields
 
     def grammar(self, answer: Json | None, left_out: set[str] | None = None) -> str:
         """Build the grammar that constrains the model's output, in llguidance's language.

@@ -29,8 +29,13 @@ async def publishing(receipts: Receipts, stop: asyncio.Event) -> AsyncGenerator[
 @contextlib.asynccontextmanager
 async def background(work: Coroutine[Any, Any, None], stop: asyncio.Event) -> AsyncGenerator[None]:
     """Run `work` during the block. If it fails, set `stop`, and raise its error when the block ends."""
+
+    def stop_on_failure(done: asyncio.Task[None]) -> None:
+        if not done.cancelled() and done.exception():
+            stop.set()
+
     task = asyncio.create_task(work)
-    task.add_done_callback(lambda done: None if done.cancelled() or not done.exception() else stop.set())
+    task.add_done_callback(stop_on_failure)
     try:
         yield
     finally:

@@ -115,10 +115,14 @@ def note_replica(store: Store, hub: Path, folder: Path) -> None:
 
 def replica_of(store: Store, hub: Path) -> Path | None:
     """Return the replica folder of the hub in `hub`; None if it has none or is a clone of its owner."""
-    folder, writer = (
-        Path(os.fsdecode(value)) if (value := store.fact(name)) else None for name in (_FOLDER, _WRITER)
-    )
+    folder = _stored_path(store, _FOLDER)
+    writer = _stored_path(store, _WRITER)
     return None if writer and writer != hub.resolve() and (writer / "hub.db").exists() else folder
+
+
+def _stored_path(store: Store, name: str) -> Path | None:
+    value = store.fact(name)
+    return Path(os.fsdecode(value)) if value else None
 
 
 def forget_replica(database: Path, *, unless_in: Path | None) -> None:

@@ -405,14 +405,12 @@ class Store:
         """Every key that was made, oldest first."""
         columns = "id, tenant, scope, requests, tokens, at_once, created, ends, revoked, countries"
         rows = self._db.execute(f"SELECT {columns} FROM keys ORDER BY created, id")  # noqa: S608
-        return [
-            KeyRow(
-                Caller(row[0], row[1], row[2], Quota(*row[3:6]), countries=row[9]),
-                Instant(row[6]),
-                *(None if micros is None else Instant(micros) for micros in row[7:9]),
-            )
-            for row in rows
-        ]
+        keys: list[KeyRow] = []
+        for row in rows:
+            caller = Caller(row[0], row[1], row[2], Quota(*row[3:6]), countries=row[9])
+            ends, revoked = (None if micros is None else Instant(micros) for micros in row[7:9])
+            keys.append(KeyRow(caller, Instant(row[6]), ends, revoked))
+        return keys
 
     def tenants(self) -> list[str]:
         """Name the tenants that have a valid key for the API. Not blocked by writers."""

@@ -226,7 +226,8 @@ def _check(measured: MeasuredValues, recipe: Recipe) -> int:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, FILE).write_text(measured.settings, encoding="utf-8")
         settings = read_values(Home(Path(folder)))
-    if unfit := [name for name in settings if name in _NOT_IN_PODS or TABLE[name].kind is Path]:
+    unfit = [name for name in settings if name in _NOT_IN_PODS or TABLE[name].kind is Path]
+    if unfit:
         raise InputError(f"measured.settings has {', '.join(unfit)}, which a pod does not take")
 
     listed = {service.kind for service in Addresses.parse(measured.policy).services}

@@ -64,10 +64,11 @@ def show_case(journal: Journal, port: int) -> None:
             for outcome in impacts(name, model, Instant.now())
         }
         columns.append(_served(live, port, expected))
-    rows = [
-        [person["en"], *("served" if column[person["id"]] else "refused" for column in columns)]
-        for person in DATA["people"]
-    ]
+
+    rows: list[list[str]] = []
+    for person in DATA["people"]:
+        outcomes = ["served" if column[person["id"]] else "refused" for column in columns]
+        rows.append([person["en"], *outcomes])
     detail(f"An order refuses it to {DATA['orders'][name]['en']}:")
     journal.progress.table(("", "before the order", "after it", "lifted"), rows)
 

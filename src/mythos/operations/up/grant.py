@@ -323,24 +323,25 @@ class GrantManager:
             obstacle = "a later grant was revoked"
         elif not _is_renewal(first[1].request, request):
             obstacle = "it was issued by hand, with terms that differ from those of `mythos up`"
-        is_due = (
-            until.since(now) <= SOON
-            or request.not_before.since(now) > SOON  # it was issued under a fast clock
-            or (isinstance(verdict, Refused) and verdict.code == "other_country")
-            or (request.override == TRIAL and self.facts.file is not None)
-        )
+
+        ends_soon = until.since(now) <= SOON
+        had_fast_clock = request.not_before.since(now) > SOON
+        has_moved = isinstance(verdict, Refused) and verdict.code == "other_country"
+        is_trial_over = request.override == TRIAL and self.facts.file is not None
+        is_due = ends_soon or had_fast_clock or has_moved or is_trial_over
+
         organisations = sorted({approval.organisation for approval in logged[1].approvals})
         return CurrentGrant(leaf, request, until, organisations, is_due, obstacle)
 
     def _logged(self, record: Record, since: int = 0, *, any_model: bool = False) -> list[Digest]:
         """List the grants to serve these weights at this hub, oldest first."""
-        return [
-            Digest(entry.leaf)
-            for entry, act in record.all(Grant)
-            if (act.request.hub.name, act.request.purpose) == ("host", "serve")
-            and (any_model or str(act.request.weights) == self.weights)
-            and entry.index >= since
-        ]
+        leaves: list[Digest] = []
+        for entry, act in record.all(Grant):
+            serves_here = (act.request.hub.name, act.request.purpose) == ("host", "serve")
+            is_for_model = any_model or str(act.request.weights) == self.weights
+            if serves_here and is_for_model and entry.index >= since:
+                leaves.append(Digest(entry.leaf))
+        return leaves
 
     def _approve(
         self,
@@ -380,14 +381,16 @@ class GrantManager:
         """Write a request on the terms of the grant `before` it, and send it to the approvers."""
         journal = self.journal
         egress = read_settings(self.journal.home).egress
+        override = self._override(law, None if asked else before)
+        recipe = self.recipe and grants.read_recipe(self.recipe)
         named: dict[str, Any] = {
             "weights": self.weights,
             "name": journal.notes["serving"]["name"],
             "sealed": sealed_folder(journal.home, self.weights),
             "hub": "host",
             "determination": journal.notes["determination"]["index"],
-            "override": self._override(law, None if asked else before),
-            "recipe": self.recipe and grants.read_recipe(self.recipe),
+            "override": override,
+            "recipe": recipe,
             "software_only": not (before and before.hardware),
             "replaces": str(replaces) if replaces else None,
         }

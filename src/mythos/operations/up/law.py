@@ -62,7 +62,8 @@ class LegalFacts:
     def hub_countries(self) -> list[str]:
         """List where the route allows a hub: where the weights go, or else where the answers come from."""
         route = self.case().route
-        return [leg.to for leg in route if leg.act != "api"] or [leg.from_ for leg in route]
+        destinations = [leg.to for leg in route if leg.act != "api"]
+        return destinations or [leg.from_ for leg in route]
 
     def on(self, day: date, home: Home) -> Determination:
         """Determine the law for a day, without logging the result."""

@@ -68,10 +68,11 @@ def fetch(journal: Journal, model: str) -> dict[str, Any]:
 
     with journal.progress.bytes_bar("hashing") as bar:
         manifest = identify(path, progress=bar)
+    digest = str(manifest.resources[0].digest if path.is_file() else manifest.root)
     return {
         "path": str(path),
         "bytes": int(manifest.size or 0),
-        "digest": str(manifest.resources[0].digest if path.is_file() else manifest.root),
+        "digest": digest,
         "weights": str(manifest.root),
         "name": path.stem if path.is_file() else manifest.name,
     }
