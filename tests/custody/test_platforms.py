@@ -4,6 +4,7 @@ import random
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import cache
+from types import SimpleNamespace
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -27,7 +28,7 @@ from mythos.operations.platforms import PlatformChange
 from mythos.units import Instant
 from mythos.wording.hardware import weaknesses
 
-from .makers import NOW, Amd, Guest, Nvidia, board, der, oid
+from .makers import NOW, Amd, Guest, Intel, Nvidia, board, der, oid
 from .test_hardware import Room, made
 from .world import KEYS, World
 
@@ -421,3 +422,44 @@ def test_an_approvers_own_list_counts_for_every_certificate_and_for_ever(tmp_pat
     assert verdict_with(load_der_x509_crl(current).public_bytes(Encoding.PEM)) == "revoked_certificate"
     assert verdict_with(issuer.revoke(revoked, until=NOW - timedelta(hours=1))) == "revoked_certificate"
     assert verdict_with(b"<html>Not found</html>") == "certificate"
+    assert verdict_with(current[:-10]) == "certificate"
+    assert verdict_with(issuer.revoke() + current) == "certificate"
+    assert verdict_with(issuer.pem.encode()) == "certificate"
+
+
+@pytest.mark.attack("host", "hides its revoked certificate in the collateral", "quote_signature")
+def test_a_quote_rests_on_no_other_chain_than_the_one_that_is_checked(tmp_path) -> None:
+    intel = Intel()
+    examiner = Examiner(tmp_path, Guest(intel).makers)
+    platform = listing(Guest(intel))
+    (tmp_path / "intel.crl").write_bytes(intel.above.revoke(intel.signer))
+
+    true_chain = intel.signer.pem + intel.above.pem + intel.root.pem
+    innocent = intel.above.issue("Another chip", ec.generate_private_key(ec.SECP256R1()))
+    intel.signer = SimpleNamespace(key=intel.signer.key, pem=innocent.pem)
+    evidence = read(Guest(intel).prove(SHOW, [examiner.nonce(AT)]))
+    sent = replace(evidence, collateral=intel.collateral(pck_certificate_chain=true_chain)).to_bytes()
+
+    verdict = code(lambda: examiner.examine(sent, SHOW, {"yes": platform}, AT, countries=["JP"]))
+    assert verdict == "quote_signature"
+
+
+@pytest.mark.parametrize(
+    "spelling",
+    [
+        lambda pem: pem.replace("CERTIFICATE", "X509 CERTIFICATE"),
+        lambda pem: pem.replace("-----\n", "-----\nComment: none\n\n", 1),
+        lambda pem: pem.replace("\n", "\r\n"),
+    ],
+    ids=["another label", "a header", "other line ends"],
+)
+def test_no_spelling_hides_a_revoked_signer_of_the_collateral(tmp_path, spelling) -> None:
+    intel = made("tdx")
+    examiner = Examiner(tmp_path, Guest(intel).makers)
+    platform = listing(Guest(intel))
+    (tmp_path / "intel.crl").write_bytes(intel.root.revoke(intel.publisher))
+
+    chain = spelling(intel.publisher.pem) + intel.root.pem
+    collateral = intel.collateral(tcb_info_issuer_chain=chain, qe_identity_issuer_chain=chain)
+    sent = replace(read(Guest(intel).prove(SHOW, [examiner.nonce(AT)])), collateral=collateral).to_bytes()
+    assert code(lambda: examiner.examine(sent, SHOW, {"yes": platform}, AT, countries=["JP"])) != "yes"

@@ -7,6 +7,7 @@ parts (padding, line ends) to be in canonical form.
 
 from __future__ import annotations
 
+import json
 import re
 import ssl
 import struct
@@ -68,6 +69,8 @@ _KNOWN_ATTRIBUTES: Final = _SEPT_VE_DISABLE | _PROCESSOR_FEATURES
 
 _CERTIFICATE: Final = re.compile(rb"-----BEGIN CERTIFICATE-----\n.+?\n-----END CERTIFICATE-----\n", re.DOTALL)
 
+_ISSUER_CHAINS: Final = ("tcb_info_issuer_chain", "qe_identity_issuer_chain")
+
 _CODES: Final = (
     ("Debug mode", "debug"),
     ("migration", "migration"),
@@ -115,8 +118,8 @@ def verify(quote: bytes, collateral: str, now: Instant, root: bytes | None = Non
     verified_chain = chain(certificates(quote), {root_digest}, now)
 
     try:
-        parsed_collateral = dcap_qvl.QuoteCollateralV3.from_json(collateral)
-    except ValueError as error:
+        parsed_collateral = dcap_qvl.QuoteCollateralV3.from_json(_unambiguous(collateral))
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise _refused("Intel's collateral cannot be read", "collateral", str(error)) from error
 
     # Both the root and the intermediate issue a list.
@@ -134,12 +137,26 @@ def verify(quote: bytes, collateral: str, now: Instant, root: bytes | None = Non
     return _to_quote(strict_json.loads(claims.to_json()))
 
 
+def _unambiguous(collateral: str) -> str:
+    """Rewrite collateral so that the library relies on the very certificates that `signers` returns.
+
+    The library would prefer a chip's chain in the collateral to the quote's, and reads PEM more leniently.
+    """
+    document = strict_json.loads(collateral)
+    document.pop("pck_certificate_chain", None)
+
+    for name in _ISSUER_CHAINS:
+        document[name] = "".join(map(ssl.DER_cert_to_PEM_cert, blocks(document[name].encode())))
+
+    return json.dumps(document)
+
+
 def signers(quote: bytes, collateral: str) -> list[bytes]:
     """Return what a verified quote rests on, in DER: its chain, and the certificates of the collateral."""
     document = strict_json.loads(collateral)
 
     relied_on = certificates(quote)
-    for name in ("tcb_info_issuer_chain", "qe_identity_issuer_chain"):
+    for name in _ISSUER_CHAINS:
         relied_on += blocks(document[name].encode())[:1]
 
     return relied_on
