@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 from tests.estate import FIRST, KEYS, LOG, POLICY, ROOT, WEIGHTS, WHEN, first_entry, grant_request, signed
 
+from mythos.custody import RenewalRequest, sign_message
 from mythos.errors import MalformedError, QuotaError
 from mythos.evidence import allowance
 from mythos.evidence.log import Log, Quota
@@ -96,6 +97,30 @@ def test_whoever_adds_a_signature_to_anothers_statement_pays_for_it(log):
 
     assert flood(log, cosigned) < 14
     log.append([refusal("the host goes on")])
+
+
+def test_the_recipient_of_signed_messages_cannot_spend_their_signers_allowance(log):
+    flood(
+        log,
+        lambda number: sign_message(RenewalRequest(WEIGHTS, WEIGHTS, number, WHEN), WEIGHTS, KEYS["host"]),
+    )
+    assert flood(log, refusal) > 10
+
+
+@pytest.mark.parametrize("repeats_the_new_one", [True, False])
+def test_whoever_passes_a_statement_on_cannot_spend_its_signers_allowance_on_repeats(
+    log, repeats_the_new_one
+):
+    earlier, passed_on = refusal("earlier"), refusal("passed on")
+    log.append([earlier])
+    log.append([passed_on, *[passed_on if repeats_the_new_one else earlier] * 12])
+    assert flood(log, refusal) > 10
+
+
+def test_long_reasons_do_not_multiply_the_allowance(log):
+    with pytest.raises(QuotaError):
+        log.append([revocation(Digest(leaf_hash(GRANT)), "x" * 40_000)])
+    log.append([revocation(Digest(leaf_hash(GRANT)), "x" * 500)])
 
 
 def test_a_spent_allowance_stops_only_its_signer_and_only_for_a_while(log, clock):

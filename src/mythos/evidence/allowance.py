@@ -2,7 +2,7 @@
 
 A log cannot drop an entry, and every release service holds the statements in memory. So the log takes no
 request that only repeats signatures, which anybody could send, and gives each signing key an allowance of
-bytes. Only a key's holder can spend its allowance.
+bytes. Only a key's holder can spend what its own statements need.
 
 What the log must remember for this are *marks*. They are rows in its table of idempotency keys, written in
 the same transaction as their entries.
@@ -21,7 +21,7 @@ from mythos.errors import EvidenceError, QuotaError
 from mythos.evidence.index import traffic_of
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.policy import Entry
-from mythos.evidence.predicates import Approval, Derivation, Grant, Revocation, TrainingCompute
+from mythos.evidence.predicates import PREDICATES, Approval, Derivation, Grant, Revocation, TrainingCompute
 from mythos.evidence.statement import Envelope
 from mythos.evidence.store import IdempotentBatch, Store
 from mythos.units import Digest
@@ -35,6 +35,12 @@ _TRAFFIC_KEY_BYTES: Final = 512
 
 _RESERVED: Final = frozenset({Revocation.NAME, TrainingCompute.NAME, Derivation.NAME})
 """Kinds with an allowance of their own, so that a key's other statements cannot crowd them out."""
+
+_PASSED_ON: Final = "passed on"
+"""The allowance for repeats, and for messages such as renewals, which whoever received them can send here."""
+
+_SHORT_REVOCATION_BYTES: Final = 2_048
+"""A signer can make any number of requests revocable, so only a short revocation of each is free."""
 
 _PAGE: Final = 4_096
 
@@ -110,7 +116,11 @@ class Allowance:
 
     def _costs(self, entries: Sequence[Entry], new_marks: Collection[str]) -> Counter[tuple[str, str]]:
         """Return the bytes that each signer owes, by the allowance that they come from."""
-        new_signers = [fresh_signers(entry, new_marks) for entry in entries]
+        unseen_marks = set(new_marks)
+        new_signers: list[list[str]] = []
+        for entry in entries:
+            new_signers.append(fresh_signers(entry, unseen_marks))
+            unseen_marks.difference_update(_marks(entry))
 
         # A sender that retries may repeat some entries beside new ones. It pays for those too.
         senders = {signer for signers in new_signers for signer in signers}
@@ -129,6 +139,10 @@ class Allowance:
                 cost = sum(max(len(key), _TRAFFIC_KEY_BYTES) for key in new_keys)
 
             kind = entry.act if entry.act in _RESERVED else ""
+            is_statement = entry.act in PREDICATES or traffic_keys is not None
+            if not signers or not is_statement:
+                kind = _PASSED_ON
+
             for signer in signers or senders:
                 costs[signer, kind] += cost
 
@@ -139,7 +153,8 @@ class Allowance:
         if entry.act == Revocation.NAME:
             target = entry.statement.predicate["grant"]
             is_known = self._store.keyed(_target_mark(target)) is not None
-            return is_known and _revocation_mark(entry) in new_marks
+            is_short = len(entry.data) <= _SHORT_REVOCATION_BYTES
+            return is_known and is_short and _revocation_mark(entry) in new_marks
 
         return _compute_of(entry) > self._largest_compute[entry.signers[0]]
 
