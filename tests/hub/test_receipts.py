@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from mythos._base.bucket import TokenBucket
 from mythos.errors import HubError, NetworkError
 from mythos.evidence.canonical_json import MAX_INTEGER, canonical
-from mythos.evidence.client import LogClient
+from mythos.evidence.client import MAX_BATCH, LogClient
 from mythos.evidence.note import decode64
 from mythos.evidence.predicates import Wiped
 from mythos.evidence.receipt import leaf_bytes
@@ -185,6 +185,22 @@ def test_a_busy_hub_gathers_answers_and_says_everything_else_at_once(tmp_path: P
             assert json.loads(file)["path"]["count"] == 28
             assert verify(file, world.policy, now=int(time.time()), answer=b"answer %d" % i).verified
         after.close()
+        store.close()
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.slow
+def test_more_queued_statements_than_one_request_takes_reach_the_log(tmp_path: Path, world: Any) -> None:
+    async def scenario() -> None:
+        store = Store(tmp_path / "hub.db")
+        receipts = Receipts(store, Vault(bytes(32)), world.host, world.log)
+        wipes = [Wiped(WEIGHTS, f"number {number}", Instant.now()) for number in range(MAX_BATCH + 1)]
+        await receipts.post([wiped.statement(Subject("m", WEIGHTS)) for wiped in wipes])
+
+        await receipts.publish_due()
+        assert store.posted() == []
+        receipts.close()
         store.close()
 
     asyncio.run(scenario())

@@ -38,6 +38,7 @@ from mythos._base import strict_json
 from mythos._base.bucket import TokenBucket
 from mythos._base.periodic import FailureLog
 from mythos.errors import EvidenceError, HubError, LogError, NetworkError, NotTrustedError, QuotaError
+from mythos.evidence.client import MAX_BATCH as MAX_ENTRIES
 from mythos.evidence.client import Appended, LogClient
 from mythos.evidence.merkle import leaf_hash, root
 from mythos.evidence.monitor import Monitor, act_of
@@ -383,9 +384,11 @@ class Receipts:
 
     async def _log_posted(self) -> None:
         posted = await self._store.run(self._store.posted)
-        if posted:
-            await asyncio.to_thread(self._append, [entry for _, entry in posted])
-            await self._store.run(self._store.unpost, posted[-1][0])
+
+        for start in range(0, len(posted), MAX_ENTRIES):
+            rows = posted[start : start + MAX_ENTRIES]
+            await asyncio.to_thread(self._append, [entry for _, entry in rows])
+            await self._store.run(self._store.unpost, rows[-1][0])
 
     async def _prove_logged(self) -> None:
         for pending in await self._store.run(self._store.unproven):
