@@ -6,6 +6,7 @@ with Relay(forward_to(port)) as relay:
 """
 
 import contextlib
+import copy
 import http.client
 import json
 import random
@@ -17,6 +18,8 @@ from dataclasses import dataclass
 FAULTS = ("late", "trickling", "cut off", "endless", "garbled", "repeated", "page", "refusal")
 STATUSES = (200, 200, 204, 301, 400, 403, 403, 404, 407, 429, 500, 502, 503)
 CODES = (
+    "revoked",
+    "revoked",
     "revoked",
     "second_host",
     "opens_spent",
@@ -91,10 +94,18 @@ class Relay(socketserver.ThreadingTCPServer):
         self.spoil((), 0, share=0)
 
     def next_fault(self, request):
-        if not request.route.startswith(self._route) or self.chance.random() >= self._share:
+        fault = self._draw(request.route, self.chance)
+        self.spoilt += fault is not None
+        return fault
+
+    def will_stall(self, path):
+        """Tell whether the next answer never ends, so that a client need not wait long for it."""
+        return self._draw(path, copy.copy(self.chance)) in {"late", "trickling"}
+
+    def _draw(self, path, chance):
+        if not path.startswith(self._route) or chance.random() >= self._share:
             return None
-        self.spoilt += 1
-        return self.chance.choice(self._faults)
+        return chance.choice(self._faults)
 
 
 class _Handler(socketserver.StreamRequestHandler):

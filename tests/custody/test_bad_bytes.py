@@ -25,6 +25,7 @@ import pytest
 
 from mythos._base import http
 from mythos._base.http import Peer
+from mythos._base.http_async import AsyncPeer
 from mythos.custody import EngineRelease, sign_message
 from mythos.custody.grant import check
 from mythos.custody.messages import Renewal
@@ -41,9 +42,6 @@ from mythos.operations import grants, trust, trust_changes
 from .defects import Edit, put_back
 from .parties import APPROVERS, HEAD_AGE, LEASE, START, Link, stage
 from .relay import FAULTS, Relay
-
-PATIENCE = 0.03
-"""Seconds that anybody waits for the faulty party. No property depends on its answer."""
 
 KINDS = {"spare": "advisory", "required": "binding", "veto": "binding", "one of two": "binding"}
 """The ministry's place in a deployment, and the kind of its revocation."""
@@ -149,7 +147,9 @@ class Sequence:
             return
 
         self.renewal += 1
-        replies = self.world.run(self.hub.request_renewals(self.part, self.renewal, self.estate.now))
+        replies = self.world.run(
+            self.hub.request_renewals(self.part, self.renewal, self.estate.now, self.lease.until)
+        )
         renewals = list(replies.answers.values())
         if self.others_lie:
             renewals += [self._false_renewal(name) for name in APPROVERS if name != "approver-b"]
@@ -264,8 +264,15 @@ class Sequence:
         addresses = dict.fromkeys(self.deployment.holders, "unix:/nonexistent")
         addresses[self.faulty] = self.world.relay.address
         part = replace(self.part, site=replace(self.part.site, approvers=addresses))
-        with contextlib.suppress(TimeoutError):
-            return await asyncio.wait_for(self.hub.stay_present(part), PATIENCE)
+        enough = self.world.hub_requests + 5
+
+        presence = asyncio.create_task(self.hub.stay_present(part))
+        while not presence.done() and self.world.hub_requests <= enough:
+            await asyncio.sleep(0.002)
+
+        presence.cancel()
+        with contextlib.suppress(asyncio.CancelledError):
+            return await presence
         return False
 
     def _false_renewal(self, name):
@@ -332,6 +339,11 @@ class World:
         self.on_request = lambda: None
         self.sequence = None
         self.is_faulty = False
+        self.hub_requests = 0
+
+    def patience(self, path):
+        """Return how long to wait for the relay. Bad bytes must arrive, however busy this process is."""
+        return 0.03 if self.relay.will_stall(path) else 3.0
 
     def is_behind_the_relay(self, name):
         return self.is_faulty and name == self.sequence.faulty
@@ -386,6 +398,7 @@ def world():
         world = World(made)
         real_post = approvers._post
         real_request = Peer.request
+        real_hub_request = AsyncPeer.request
 
         async def post(name, path, message):
             if world.is_behind_the_relay(name):
@@ -402,10 +415,16 @@ def world():
                 return Peer(world.relay.address, direct=True)
             return made.current.network.peer(name, **options)
 
-        def impatient_request(self, *arguments, **options):
+        def impatient_request(self, method, path, *body, **options):
             world.on_request()
             with contextlib.closing(self):
-                return real_request(self, *arguments, **options | {"timeout": PATIENCE})
+                return real_request(self, method, path, *body, **options | {"timeout": world.patience(path)})
+
+        async def impatient_hub_request(self, method, path, body, **options):
+            world.hub_requests += self.address == world.relay.address
+            return await real_hub_request(
+                self, method, path, body, **options | {"seconds": world.patience(path)}
+            )
 
         listener = logging.Handler()
         listener.emit = lambda record: world.said.append(record.getMessage())
@@ -420,7 +439,7 @@ def world():
         patch.setattr(Peer, "request", impatient_request)
         patch.setattr(http, "MAX_ANSWER", 1 << 20)
         patch.setattr(approvers, "_post", post)
-        patch.setattr(approvers, "_REPLY_SECONDS", PATIENCE)
+        patch.setattr(AsyncPeer, "request", impatient_hub_request)
         patch.setattr(approvers, "_KEEP_SECONDS", 0)
         patch.setattr(revocation, "_BACKOFF", (0.002,))
         with world.relay, contextlib.closing(world.loop):
@@ -453,6 +472,21 @@ DEFECTS = {
         {
             "mythos.operations.trust_history.stored_history": lambda _: trust.RootHistory(),
             "mythos.operations.trust._require_predecessor": lambda *_: None,
+        },
+    ),
+    "any answer with the status 200 is a share": (
+        "4",
+        {
+            "mythos.hub.backends.approver_answers.require_share": lambda *_: None,
+            "mythos.hub.backends.release_client.ReleasedPart.smaller_quorums": lambda _: [],
+        },
+    ),
+    "one refusal ends the engine": (
+        "4",
+        {
+            "mythos.hub.backends.release_client.announce_presence": Edit(
+                "if not suffice(approvers.keys() - refusing):", "if refusing:"
+            )
         },
     ),
 }

@@ -5,10 +5,12 @@ Every service stands behind a `Relay`, and in each sequence one of them spoils i
 
 import contextlib
 import json
+import os
 import random
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import httpx
 import pytest
@@ -27,6 +29,11 @@ PORTS = {"log": 7000, "witness": 7001, "approver-a": 7002, "approver-b": 7003, "
 MACHINES = {"approver-a": "officer", "approver-b": "ministry", "auditor": "auditor"}
 RELEASES = " ".join(f"--release {name}=http://relay:{PORTS[name]}" for name in MACHINES)
 FAULTY = ("auditor", "log", "approver-a", "log", "witness")
+
+
+def processor_seconds(pid):
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Deployment:
@@ -105,6 +112,7 @@ class Deployment:
         with subprocess.Popen([sys.executable, "-m", "mythos", *line], stdout=subprocess.PIPE) as process:
             wait_until(lambda: set(home.glob("revocations/*.dsse")) - before)
             seconds = time.monotonic() - started_at
+            print(f"stored after {seconds:.1f} s, with {processor_seconds(process.pid):.1f} s of CPU time")
             output, _ = process.communicate(timeout=120)
         return json.loads(output), seconds
 
@@ -134,12 +142,10 @@ class Deployment:
 
         self._ministry_is_told_what_it_signs(has_veto=place == "veto")
         result, seconds = self.revoke_as_ministry(grant, chance.sample(list(MACHINES), chance.randint(0, 3)))
-        print(f"{result['kind']}, stored after {seconds:.1f} s")
         assert result["kind"] == ("advisory" if place == "spare" else "binding")
 
         until = Instant.parse(result["readableUntil"])
         if result["kind"] == "binding":
-            assert seconds < 5
             assert until.since(Instant.now()) <= LEASE
         if until.since(Instant.now()) <= LEASE:
             wait_until(lambda: not self.estate.engines() or Instant.now() > until.plus(1))
@@ -149,6 +155,9 @@ class Deployment:
         self.estate.household.end("hub-serve")
         wait_until(lambda: self.type("developer", f"grant show {grant} {LOG}")["state"] == "revoked")
         wait_until(lambda: self._last_lease_is_over(grant))
+
+        # This comes last, so that a busy machine hides no other breach and spoils no later sequence.
+        assert seconds < 5 or result["kind"] == "advisory", "stored too late"
 
     def _last_lease_is_over(self, grant):
         """While it is not, this grant counts for the kind of the next sequence's revocation too."""

@@ -434,7 +434,7 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
         [*part.answers.values()], request=part.signed_request, manifest=room.built.manifest.to_bytes()
     )
     room.built.now = room.built.now.plus(600)
-    replies = asyncio.run(front.request_renewals(part, 1, room.built.now))
+    replies = asyncio.run(front.request_renewals(part, 1, room.built.now, lease.until))
     assert (len(replies.answers), len(replies.errors)) == ((2, 1) if away else (3, 0))
     for token in replies.answers.values():
         lease = lease.renewed(token, 600.0)

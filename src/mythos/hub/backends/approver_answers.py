@@ -117,3 +117,9 @@ def timely_quorum(
             return [name for name in lasting if lead[name] <= granted.lease_seconds / 8]
 
     return []
+
+
+def is_dated_ahead(answer: bytes, request: RenewalRequest, granted: Granted) -> bool:
+    """Tell whether a renewal would take more than an eighth of the lease by advancing the engine's time."""
+    renewal = Renewal.of(Envelope.parse(answer).statement())
+    return renewal.signed_at.since(request.requested_at) > granted.lease_seconds / 8

@@ -125,6 +125,12 @@ class ReleaseServices:
                 self.not_renewing = ()
                 return {name: answers[name] for name in ready if name in answers}
 
+            # One who said that it was ready has failed, so those who were too slow to say so get their turn.
+            reachable = [name for name in holders(granted) if name in addresses]
+            if len(ready) < len(reachable):
+                ready = reachable
+                continue
+
             willing = [name for name in ready if name not in replies.errors]
             error = self._shortfall(granted, willing, replies.errors)
             usable = [
@@ -215,8 +221,13 @@ async def ask_for_renewals(
     names: Collection[str],
     request: RenewalRequest,
     body: bytes,
+    seconds_left: float,
 ) -> Replies:
-    """Send a renewal request, signed as `body`. Return the renewals that the engine should get."""
+    """Send a renewal request, signed as `body`. Return the renewals that the engine should get.
+
+    Only the engine knows which keys may renew. If its lease is running low, the quickest answers have not
+    satisfied it, so the others get more time.
+    """
 
     async def ask(name: str, address: str) -> bytes:
         answer = await _post(address, "/v1/renew", body)
@@ -226,8 +237,17 @@ async def ask_for_renewals(
     def timely(answers: Mapping[str, bytes]) -> list[str]:
         return approver_answers.timely_quorum(granted, answers, functools.partial(suffice, granted))
 
-    replies = await _ask_all(addresses, names, ask, lambda answers: bool(timely(answers)), _grace(granted))
-    usable = timely(replies.answers) or replies.answers.keys()
+    def is_harmless(name: str, answer: bytes) -> bool:
+        is_needed = not suffice(granted, set(names) - {name})
+        return is_needed or not approver_answers.is_dated_ahead(answer, request, granted)
+
+    grace = _grace(granted)
+    if seconds_left < granted.lease_seconds / 3:
+        grace = max(grace, seconds_left / 4)
+
+    replies = await _ask_all(addresses, names, ask, lambda answers: bool(timely(answers)), grace)
+    harmless = [name for name, answer in replies.answers.items() if is_harmless(name, answer)]
+    usable = timely(replies.answers) or harmless
 
     untimely = HubError("its renewal states other times than those of the other approvers")
     errors = replies.errors | dict.fromkeys(replies.answers.keys() - usable, untimely)

@@ -143,8 +143,10 @@ class ReleaseClient:
 
         return ReleasedPart(site, granted, signed_request, answers)
 
-    async def request_renewals(self, part: ReleasedPart, number: int, now: Instant) -> Replies:
-        """Ask for the renewal with this number. Return those that were given, and why the others were not."""
+    async def request_renewals(
+        self, part: ReleasedPart, number: int, now: Instant, until: Instant
+    ) -> Replies:
+        """Ask to renew a lease that runs to `until`. Return the renewals, and why the others gave none."""
         site = part.site
         approvers = [name for name in holders(part.granted) if name in part.answers or name in site.approvers]
 
@@ -158,7 +160,9 @@ class ReleaseClient:
         request = RenewalRequest(site.grant, part.release_request, number, now, _evidence_digest(evidence))
         signed_request = sign_message(request, part.subject.digest, self._signer)
         body = with_evidence(signed_request, evidence)
-        return await ask_for_renewals(site.approvers, part.granted, approvers, request, body)
+        return await ask_for_renewals(
+            site.approvers, part.granted, approvers, request, body, until.since(now)
+        )
 
     async def stay_present(self, part: ReleasedPart) -> Ended:
         """Keep a request pending at each service that holds a share, until refusals end the engine."""

@@ -424,7 +424,8 @@ class Release:
 
         replies_by_part: list[Replies] = []
         for part in self._parts:
-            replies_by_part.append(await self._client.request_renewals(part, self._renewal_number, now))
+            replies = await self._client.request_renewals(part, self._renewal_number, now, serving.until)
+            replies_by_part.append(replies)
 
         errors = self._note_failed_renewals(replies_by_part)
         # If nobody renewed one of the parts, the engine has nothing to verify for it.
