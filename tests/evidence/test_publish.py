@@ -14,7 +14,7 @@ from mythos.errors import LogCorruptError, LogError, NetworkError
 from mythos.evidence import predicates as acts
 from mythos.evidence.log import Log
 from mythos.evidence.merkle import leaf_hash
-from mythos.evidence.note import Checkpoint, Note
+from mythos.evidence.note import Checkpoint, Note, cosign
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
 from mythos.evidence.publish import Publisher
@@ -313,3 +313,13 @@ def test_what_is_acknowledged_is_published_while_more_comes(tmp_path):
     wait_until(lambda: publisher.size("published") == log.size)
     publisher.close()
     log.close()
+
+
+def test_a_witness_cannot_make_a_checkpoint_older_by_sending_back_anothers_earlier_line(estate):
+    with estate.run() as (log, publisher):
+        log.append(LIFE)
+        wait_until(lambda: publisher.size("witnessed") == len(LIFE))
+        note = publisher.checkpoint("witnessed")
+
+        publisher.cosigned(note, [cosign(samples.WITNESSES[0], note.text, samples.NOW - 86_400)])
+        assert publisher.checkpoint("witnessed") == note

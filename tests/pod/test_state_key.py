@@ -45,6 +45,8 @@ def test_only_a_listed_pod_gets_state_secrets_and_two_organisations_are_needed(t
     assert pair_keys([rotated, second], request, key, record) == {}
     forged = Envelope(Envelope.parse(second).payload, ()).add_signature(KEYS["host"]).to_bytes()
     assert code(lambda: pair_keys([first, forged], request, key, record)) == "not_trusted"
+    for bad in (forged, b"<html>Access denied</html>", second[:-9]):
+        assert pair_keys([bad, first, second], request, key, record) == dict([pair])
     theirs = replace(request, key=str(HpkePrivateKey.generate().public))
     assert code(lambda: ask("approver-a", theirs, proven=request)) == "report_data"
     assert code(lambda: ask("approver-a", replace(request, hub="osaka"))) == "other_hardware"
