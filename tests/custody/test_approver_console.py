@@ -17,7 +17,9 @@ from mythos.approvals.app import Console
 from mythos.custody import request_digest
 from mythos.custody.messages import sign_message
 from mythos.errors import InputError, NotTrustedError
+from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey
+from mythos.evidence.predicates import Revocation
 from mythos.evidence.statement import Envelope
 from mythos.home.party import Party
 from mythos.operations import inbox, trust
@@ -131,6 +133,19 @@ def test_a_decline_reaches_the_owner_as_text(estate):
 
 
 @pytest.mark.slow
+def test_an_approval_is_withdrawn_though_the_log_hides_its_request(estate, monkeypatch):
+    ministry, page = Visitor(party(estate)), ask(estate)
+    ministry.press(page, "approve")()
+    withdraw = ministry.press(page, "revoke", reason="withdrawn")
+
+    monkeypatch.setattr(LogClient, "inbox", lambda _: [])
+    assert withdraw().status_code == 200
+    with party(estate) as reader:
+        revocations = reader.follower().update().all(Revocation)
+    assert page[8:] in [revocation.grant.hex for _, revocation in revocations]
+
+
+@pytest.mark.slow
 def test_an_approval_is_withdrawn(estate):
     ministry, page = Visitor(party(estate)), ask(estate)
     ministry.press(page, "approve")()
@@ -192,7 +207,7 @@ def test_behind_a_sign_in_the_ministrys_record_names_the_official_and_the_log_do
     with party(estate) as reader:
         payloads = [Envelope.parse(entry).payload for entry in reader.client().entries(0, 10_000)]
     assert not [payload for payload in payloads if "佐藤".encode() in payload]
-    ministry.press(page, "revoke", reason="this test is over")()
+    ministry.press(page, "revoke", reason="finished")()
 
 
 @pytest.mark.parametrize("names", [[], [b""], [b"a", b"b"], [b"a" * 257], ["a\u202e".encode()]])

@@ -309,3 +309,5 @@ def _check_quorum(grant, approvals, veto):
     real = [(approval.signers[0], approval.predicate.organisation) for approval in approvals]
     same = stated == real and grant.subject == request.weights
     require(same, "grant_differs", "the grant misstates its approvals or its subject")
+    holders = {(share.approver, share.organisation) for share in grant.predicate.shares}
+    require(holders <= set(real), "grant_differs", "a share is for somebody who did not approve")

@@ -31,9 +31,10 @@ from mythos.approvals.changes import changes
 from mythos.console.answers import FORMS, KINDS, posted
 from mythos.console.visitor import SIGNS, language_of
 from mythos.custody import Record, request_digest
+from mythos.custody.approval import request_bytes
 from mythos.custody.grant import Granted
 from mythos.errors import InputError, MythosError
-from mythos.evidence.predicates import Grant, GrantRequest, TrustRoot
+from mythos.evidence.predicates import GrantRequest, TrustRoot
 from mythos.evidence.trust import Trust
 from mythos.home import names
 from mythos.home.party import Party
@@ -207,6 +208,10 @@ class Console:
                 grant for grant in grants.listed_in(visit.record) if request_digest(grant.request) == digest
             )
             return next((f"grant/{grant.leaf.hex}" for grant in issued), "")
+
+        # The button that withdraws an approval must not need the log's inbox.
+        inbox.keep(visit.party, request_bytes(waiting.requests[digest]))
+
         reviewed, may = self._review(visit, digest, waiting), True
         try:
             grants.role_in(visit.party, reviewed)
@@ -266,9 +271,9 @@ class Console:
     def _revoke(self, visit: _RequestContext, digest: Digest) -> _Page:
         if not (reason := visit.form.get("reason", "").strip()):
             raise InputError("a revocation needs a reason")
-        target = str(digest)
-        if visit.record.act(digest, Grant) is None:
-            target = str(inbox.request_file(visit.party, target))  # withdraws a request that was approved
+
+        request_file = inbox.kept_file(visit.party, digest)
+        target = str(request_file if request_file.exists() else digest)
         return "revoked", {"revoked": revocation.revoke(visit.party, target, reason, releases=self.releases)}
 
     def _root(self, visit: _RequestContext, digest: Digest) -> _Page | str:

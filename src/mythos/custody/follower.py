@@ -68,6 +68,7 @@ class Follower:
 
         # The view, and how far the log has been read.
         self._record = Record.empty(policy)
+        self._stored_record: Record | None = None  # stands in for the view until the first refresh
         self._checkpoint: str | None = None
         self._acts_read = 0
         self._entries_scanned = 0
@@ -139,7 +140,7 @@ class Follower:
         # If the stored view fails a check, the log is asked next, and that raises the same error.
         with contextlib.suppress(EvidenceError):
             if reading := self.monitor.remembered():
-                self._record = self._record.follow(reading)
+                self._record = self._stored_record or self._record.follow(reading)
                 self._acts_read = len(reading.acts)
 
     def _advance_rereading_policy(self, checkpoint: str) -> None:
@@ -206,9 +207,10 @@ class Follower:
     def remembered(self) -> Record:
         """Return what this party read last, in this process or an earlier one, without asking the log."""
         if self._record.trust is None:  # This process has no view yet.
-            stored_reading = self.monitor.remembered()
-            if stored_reading:
-                return self._record.follow(stored_reading).recall(self._pending.all())
+            if self._stored_record is None and (reading := self.monitor.remembered()):
+                self._stored_record = self._record.follow(reading)
+            if self._stored_record is not None:
+                return self._stored_record.recall(self._pending.all())
 
         return self._with_pending()
 

@@ -102,6 +102,11 @@ def check(leaf: Digest, record: Record, now: Instant) -> Granted | Refused:
     if quorum.approvals != grant.approvals or granted_weights != grant.request.weights:
         return Refused("grant_differs", "the grant differs from what was approved", str(leaf))
 
+    # Protocol 7.2, step 39: each share is for an approver of this grant. Quorums are counted by the shares.
+    approvers = {(approved.approver, approved.organisation) for approved in grant.approvals}
+    if any((share.approver, share.organisation) not in approvers for share in grant.shares):
+        return Refused("grant_differs", "the grant gives a share to somebody who did not approve", str(leaf))
+
     return Granted(
         leaf=leaf,
         request=grant.request,

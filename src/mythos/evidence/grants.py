@@ -326,6 +326,11 @@ class GrantHistory:
         trust = trust_at(self._trusts, act.index)
         return trust.organisations.get(act.signers[0], "") if trust else ""
 
+    def _signing_organisations(self, act: GrantAct) -> set[str]:
+        """Return the organisations of all signers. Anybody with a key can put its own signature first."""
+        trust = trust_at(self._trusts, act.index)
+        return {trust.organisations.get(signer, "") for signer in act.signers} if trust else set()
+
     def may_end(self, signers: Collection[str], terms: RequestTerms, index: int) -> bool:
         """Tell whether these keys may revoke a request or its grant, at this index of the log.
 
@@ -429,6 +434,7 @@ class GrantHistory:
             endings.append(replacement)
         end_witnessed = at is not None and any(act.witnessed for act in endings)
 
+        revokers = {name for act in revocations for name in self._signing_organisations(act)}
         last_lease_end = self._last_lease_end(grant, endings, at if end_witnessed else None, told)
         return GrantStatus(
             grant=leaf,
@@ -439,7 +445,7 @@ class GrantHistory:
             end_witnessed=end_witnessed,
             last_lease_end=last_lease_end,
             closed=_is_closed(last_lease_end, at),
-            binding=any(self._needs(grant, self.organisation_of(act)) for act in revocations),
+            binding=any(self._needs(grant, name) for name in revokers),
         )
 
     def binding_end(self, leaf: Digest, organisation: str, told: Mapping[str, Instant]) -> Instant | None:
@@ -469,7 +475,7 @@ class GrantHistory:
     def withdrawal_by(self, organisation: str, terms: RequestTerms) -> GrantAct | None:
         """Return an organisation's withdrawal of a request, whether it came before the grant or after it."""
         for named_digest, revocation in self._revocations:
-            if named_digest == terms.digest and self.organisation_of(revocation) == organisation:
+            if named_digest == terms.digest and organisation in self._signing_organisations(revocation):
                 return revocation
         return None
 

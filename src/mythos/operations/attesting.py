@@ -10,14 +10,18 @@ from typing import Final
 from mythos._base.extras import install_command
 from mythos._base.files import write_atomic
 from mythos._base.http import Peer, where
+from mythos.custody.grant import platforms_of
 from mythos.custody.hardware import SHOW, Examined, ocsp, platforms, tdx
 from mythos.custody.hardware.evidence import read
 from mythos.custody.hardware.machine import COLLATERAL, LocalProver
+from mythos.custody.in_force import grants_in_force
 from mythos.errors import AttestationError, InputError, MachineError, MythosError, NetworkError
+from mythos.evidence.approved_platforms import image_of, pod_of
 from mythos.evidence.hardware_kinds import TDX
 from mythos.evidence.note import decode64
 from mythos.evidence.predicates import Platform
 from mythos.home.party import Party
+from mythos.home.stored_view import stored_record
 from mythos.operations.trust import in_force
 from mythos.units import Instant
 
@@ -104,20 +108,37 @@ def _refresh_statuses(machine: LocalProver, responder: str) -> None:
 
 
 def warn_of_refusal(party: Party, shown: Examined) -> None:
-    """Warn if the approvers will refuse this machine, by the platforms of the trust root in force."""
+    """Warn if the approvers will refuse this machine, by the trust root or under a grant in force."""
     known: Mapping[str, Platform] = {}
+    granted: list[Mapping[str, Platform]] = []
     if party.home.policy.exists():
         try:
             known = in_force(party)[0].platforms or {}
+            granted = _granted_platforms(party, shown)
         except MythosError as error:
             _LOG.warning("the evidence was not compared with the trust root's platforms: %s", error.message)
 
-    if refusal := foreseen_refusal(shown, known):
+    refusals = (foreseen_refusal(shown, allowed) for allowed in (known, *granted))
+    if refusal := next(filter(None, refusals), None):
         _LOG.warning(
             "approvers will refuse this evidence (%s), so a hub that sends it stops when its lease ends: %s",
             refusal.code,
             refusal,
         )
+
+
+def _granted_platforms(party: Party, shown: Examined) -> list[Mapping[str, Platform]]:
+    """Return the platforms of each grant for this machine, as far as all its approvers agreed to them."""
+    record = stored_record(party)
+    by_grant = [platforms_of(granted.leaf, record) for granted in grants_in_force(record, Instant.now())]
+
+    def is_for_this_guest(platform: Platform) -> bool:
+        registers = shown.quote.registers
+        return (
+            _covers(platform, shown) and image_of(pod_of(platform, registers), registers) in platform.images
+        )
+
+    return [allowed for allowed in by_grant if any(map(is_for_this_guest, allowed.values()))]
 
 
 def foreseen_refusal(shown: Examined, known: Mapping[str, Platform]) -> AttestationError | None:

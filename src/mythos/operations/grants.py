@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import logging
+import re
 import secrets
 import shlex
 import time
@@ -32,6 +33,7 @@ from mythos.errors import (
     GrantError,
     HubError,
     InputError,
+    LogError,
     MalformedError,
     MythosError,
     NetworkError,
@@ -49,7 +51,7 @@ from mythos.evidence.predicates import (
     Release,
     Seal,
 )
-from mythos.evidence.statement import Envelope, Subject
+from mythos.evidence.statement import Subject
 from mythos.home import names
 from mythos.home.law import law_of
 from mythos.home.layout import hub_folder
@@ -63,6 +65,10 @@ from mythos.units import Digest, Instant
 from mythos.wording.terms import Term, rows, say
 
 _LOG: Final = logging.getLogger(__name__)
+_LEASE_SECONDS_PER_REPLICA: Final = 6
+"""A replica logs up to 1 KB twice in a lease, and all replicas share 32 MiB a day (protocol 6.1)."""
+
+_CONFIRMATION: Final = re.compile(rb'(\{\s*"digest"\s*:\s*"sha256:[0-9a-f]{64}"\s*\}\s*)?')
 _MIN_VALIDITY: Final = 3600.0  # an existing request is reused only if it is valid for this many more seconds
 
 
@@ -229,7 +235,19 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
         _LOG.warning("%s", say("software-only").text("en"))
     if not wanted.override and (excused := missing_facts.left_out_of(wanted, record)):
         _LOG.warning("this renewal is excused facts that a new grant needs: %s", ", ".join(excused))
+    _warn_of_short_leases(wanted)
     return wanted
+
+
+def _warn_of_short_leases(wanted: GrantRequest) -> None:
+    """Warn if the hub would log more leases than its key's allowance at the log takes."""
+    shortest = _LEASE_SECONDS_PER_REPLICA * wanted.replicas
+    if wanted.lease_seconds < shortest:
+        _LOG.warning(
+            "warning: leases this short can use up the hub's allowance at the log, which then holds its "
+            "receipts up. For lasting service, ask for --lease %d or more.",
+            shortest,
+        )
 
 
 def _require_recipes_files(wanted: GrantRequest, terms: Terms, record: Record) -> None:
@@ -460,7 +478,8 @@ def approve(
     wanted, record, role = reviewed.request, reviewed.record, role_in(party, reviewed)
     key, client = party.key_in(record), party.client()
     # The log may hold more than its witnesses had cosigned, and a person takes a while to read.
-    latest = party.follower().update(at_least=client.status()["acknowledged"])
+    view = party.follower()
+    latest = view.update(at_least=client.status()["acknowledged"])
     if _grounds(party, wanted, latest) != _grounds(party, wanted, record):
         raise InputError(
             "a determination, a revocation or a figure of compute that bears on this request was logged "
@@ -485,8 +504,13 @@ def approve(
     idempotency_key = f"approval:{act.request}:{Digest.of(basis.encode()).hex[:16]}"
     # Protocol 1, step 2: the approver logs an approval of the request's digest.
     place = party.act(idempotency_key, act.statement(_subject(wanted)), key=key)
-    client.wait(place.index + 1)
-    logged = Approval.of(Envelope.parse(client.entries(place.index, place.index + 1)[0]).statement())
+
+    # This also stores the approval, so that it can be withdrawn without the log.
+    witnessed = view.update(at_least=place.index + 1).act(Digest(place.leaf_hash), Approval)
+    if witnessed is None:
+        raise LogError("the log acknowledged this approval, but no witnessed checkpoint has it")
+
+    _, logged = witnessed
     if (until and logged.not_after > until) or (max_lease and logged.max_lease_seconds > max_lease):
         raise InputError(
             "you already approved this request with wider limits, and that approval stands",
@@ -616,8 +640,8 @@ def post(address: str, path: str, message: bytes, timeout: float = 30.0) -> None
     with Peer(address, timeout=timeout, tls=PARTIES) as peer:
         reply = peer.request("POST", path, message)
 
-    # A proxy's own page may have the status 200 too. A release service answers with nothing, or with JSON.
-    if reply.status == 200 and (not reply.body or reply.body.lstrip().startswith(b"{")):
+    # A proxy's own page may have the status 200 too. A release service answers with nothing, or a digest.
+    if reply.status == 200 and _CONFIRMATION.fullmatch(reply.body):
         return
     try:
         problem = strict_json.loads(reply.body)

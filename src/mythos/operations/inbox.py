@@ -322,8 +322,13 @@ def root_file(party: Party, target: str) -> Path:
     return keep(party, waiting[digest].to_bytes())
 
 
+def kept_file(party: Party, digest: Digest) -> Path:
+    """Return where `keep` saves the message with this digest."""
+    return private_folder(party.home.party(party.name) / "received") / digest.hex
+
+
 def keep(party: Party, data: bytes) -> Path:
     """Save a received message in the party's folder, for operations that take a file. Return its path."""
-    path = private_folder(party.home.party(party.name) / "received") / Digest.of(data).hex
+    path = kept_file(party, Digest.of(data))
     write_atomic(path, data)
     return path

@@ -172,9 +172,18 @@ def _spread(
     own_services = _services_of(stored.organisation, stored.record)
 
     # A service of this home reads the home's revocations before every decision, running or not.
-    told = {name for name in holders | own_services if _runs_here(party, name)}
-    own_elsewhere = {name for name in own_services - told if _has_host(party, name, releases)}
-    asked = [*sorted(own_elsewhere), *sorted(releases.keys() - own_elsewhere)]
+    told = {name for name in holders | own_services if _runs_here(party, name, stored)}
+
+    # This home may be a copy of the one from which such a service runs.
+    for name in sorted(told - releases.keys()):
+        if _has_host(party, name, {}):
+            with contextlib.suppress(MythosError):
+                post(release_address(party, name, {}), "/v1/revoke", stored.data, _PATIENCE)
+
+    own_untold = {
+        name for name in own_services - told if _has_host(party, name, releases) or _has_keys(party, name)
+    }
+    asked = [*sorted(own_untold), *sorted(releases.keys() - own_untold)]
     told |= _notify_services(party, stored.data, asked, releases)
 
     try:
@@ -255,9 +264,10 @@ def _result(
 
         ended.append(status)
 
-        # A grant that was revoked earlier, and whose last lease is over, has no bearing on the kind.
-        was_revoked_earlier = leaf != stored.leaf and status.revocation.leaf.value != leaf_hash(stored.data)
-        is_over = was_revoked_earlier and (status.last_lease_end or now) <= now
+        # A grant that had ended earlier, and whose last lease is over, has no bearing on the kind.
+        ending = status.ending or status.revocation
+        had_ended = leaf != stored.leaf and ending.leaf.value != leaf_hash(stored.data)
+        is_over = had_ended and (status.last_lease_end or now) <= now
         if status.terms.not_after > Instant.now() and not is_over:
             binding_ends.append(after.history.binding_end(leaf, stored.organisation, stopped))
 
@@ -338,12 +348,23 @@ def _services_of(organisation: str, record: Record) -> set[str]:
     return {key.partition("+")[0] for key in record.approvers_of(organisation)}
 
 
-def _runs_here(party: Party, name: str) -> bool:
+def _runs_here(party: Party, name: str, stored: _Stored) -> bool:
+    """Tell whether this home has a service's keys, and every release that it logged under this grant."""
+    if not _has_keys(party, name):
+        return False
+
+    releases = ApproverFiles(party.home.path / name).releases_under(stored.leaf)
+    stored_here = {release.request for release in releases}
+    keyids = [key.id for key in stored.record.verify_keys if key.name == name]
+    return all(stored.record.opens(stored.leaf, keyid) <= stored_here for keyid in keyids)
+
+
+def _has_keys(party: Party, name: str) -> bool:
     return (party.home.path / name / "keys" / f"{name}.hpke").exists()
 
 
 def _holds_share(party: Party, name: str, grant: Digest) -> bool:
-    return _runs_here(party, name) and ApproverFiles(party.home.path / name).read_share(grant) is not None
+    return _has_keys(party, name) and ApproverFiles(party.home.path / name).read_share(grant) is not None
 
 
 def _has_host(party: Party, name: str, releases: Mapping[str, str]) -> bool:

@@ -9,6 +9,7 @@ from typing import Final
 from mythos.custody.approval import ORGANISATIONS
 from mythos.errors import NotTrustedError
 from mythos.evidence import verifier
+from mythos.evidence.note import VerifyKey
 from mythos.evidence.predicates import Approval, TrustRoot
 from mythos.evidence.recovery import refuse_sole_control
 from mythos.evidence.trust import ROOT_ROLE, RULES, RULES_ACT, Trust
@@ -82,11 +83,27 @@ def losses(before: TrustRoot, after: TrustRoot, signers: Collection[str]) -> lis
 
     lines: list[str] = []
     for name in sorted(own):
-        lost = [f"YOU LOSE: {name} {loss}" for loss in _losses(old, new, name)]
+        own_losses = [*_losses(old, new, name), *_keys_held_elsewhere(old, new, name, signers)]
+        lost = [f"YOU LOSE: {name} {loss}" for loss in own_losses]
         lines += lost or [f"{name} loses no power by this change."]
     for name in sorted(others):
         lines += [f"ANOTHER LOSES: {name} {loss}" for loss in _losses(old, new, name)]
     return [clean(line) for line in lines]
+
+
+def _keys_held_elsewhere(old: Trust, new: Trust, name: str, signers: Collection[str]) -> Iterator[str]:
+    """Yield the end of a sentence for each new key of the signer's organisation that does not sign here.
+
+    Whoever drafts a trust root can list a key of its own under any organisation's name.
+    """
+    for key in sorted(_keys_of(new, name) - _keys_of(old, name), key=str):
+        if key.id not in signers:
+            yield f"gives its powers to the key {key.id}. Sign only if that whole key is on your own card."
+
+
+def _keys_of(trust: Trust, name: str) -> set[VerifyKey]:
+    organisations = {**trust.organisations, **trust.witnessing}
+    return {key for key in (*trust.keys.values(), *trust.witnesses) if organisations.get(key.id) == name}
 
 
 def _losses(old: Trust, new: Trust, name: str) -> Iterator[str]:

@@ -74,7 +74,7 @@ def release_app(approver: Approver) -> Starlette:
             Route("/v1/ready", _message_endpoint(approver.readiness), methods=["POST"]),
             Route("/v1/release", _message_endpoint(approver.release), methods=["POST"]),
             Route("/v1/renew", _message_endpoint(approver.renew), methods=["POST"]),
-            Route("/v1/revoke", _message_endpoint(approver.revoke), methods=["POST"]),
+            Route("/v1/revoke", endpoints.revoke, methods=["POST"]),
             Route("/v1/state", _message_endpoint(endpoints.answer_state), methods=["POST"]),
             Route("/v1/present", endpoints.present, methods=["POST"]),
             Route("/v1/nonce", endpoints.nonce),
@@ -110,6 +110,12 @@ class _Endpoints:
         body = await read_body(request, MAX_ENTRY)
         digest = await run_in_threadpool(self._approver.deposit, body)
         return JSONResponse({"digest": str(digest)})
+
+    async def revoke(self, request: Request) -> Response:
+        """Store a revocation, outside the other routes' threads, which may all be waiting for the log."""
+        body = await read_body(request, _MAX_MESSAGE_BYTES)
+        reply = await asyncio.to_thread(self._approver.revoke, body)
+        return Response(reply, media_type=BUNDLE)
 
     def answer_state(self, data: bytes) -> bytes:
         """Answer a pod's request for this approver's part of the key to its state.
