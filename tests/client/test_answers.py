@@ -7,7 +7,7 @@ import re
 import pytest
 from tests.hub.reading import read_as
 
-from mythos.client.answers import read
+from mythos.client.response_parser import read
 from mythos.errors import MalformedError
 from mythos.hub.protocol.dialects import DIALECTS, ResponseHeader
 from mythos.hub.protocol.errors import Problem

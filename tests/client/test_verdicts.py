@@ -28,7 +28,7 @@ from mythos.cli import cli
 from mythos.client import VerifiedAnswer, verdicts, verify_answer
 from mythos.client.exchange import Exchange, NotKnownYet, Unproven
 from mythos.client.proofs import read_proof
-from mythos.client.responses import read_stream
+from mythos.client.response_bytes import read_stream
 from mythos.errors import EvidenceError, HubError
 from mythos.evidence.policy import Policy
 from mythos.evidence.statement import commit

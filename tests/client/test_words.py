@@ -20,7 +20,7 @@ from tests.waiting import wait_until
 from mythos.client import VerifiedAnswer
 from mythos.client.exchange import Exchange, NotKnownYet, Unproven
 from mythos.client.receipts import VerifiedReceipt
-from mythos.client.words import judge_words
+from mythos.client.word_comparison import judge_words
 from mythos.errors import EvidenceError
 
 ERRORS = {

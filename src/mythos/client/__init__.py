@@ -4,10 +4,11 @@
     proof = verify_answer(receipt, policy, request=sent, response=received, countries=["JP"])
 
 `verdicts` is the one checker. It uses `receipts` to verify a receipt, `weights` for what may answer,
-`responses` to compare a response with it, and `layout` to read the words. `mythos connect` has every
-`exchange` judged: `proxy` relays, `preflight` refuses a prompt before it is sent, `checker` fetches receipts,
-and `proofs` stores the evidence. `attested` makes the hub prove its TLS key first.
-`words`, `answers` and `facts` are the weaker comparison, for the receipts of hubs before 0.5.0.
+and the `response_*` modules to read a response and compare it with the receipt. `word_comparison` is the
+weaker check, for the receipts of hubs before 0.5.0.
+
+`mythos connect` has every `exchange` judged: `proxy` relays, `preflight` refuses a prompt before it is sent,
+`checker` fetches receipts, and `proofs` stores the evidence. `attested` makes the hub prove its TLS key.
 """
 
 from mythos.client.receipts import VerifiedAnswer

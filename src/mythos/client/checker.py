@@ -11,8 +11,9 @@ import contextlib
 import logging
 import time
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncGenerator, Callable, Mapping
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Final
 
 from mythos._base.files import write_atomic
@@ -34,10 +35,15 @@ PENALTY: Final = 1.0
 """Seconds of the pause after an answer that could not be checked. It doubles each time within an hour."""
 _LONGEST_WAIT: Final = 15.0
 _LONGEST_WAIT_AFTER_GIVING_UP: Final = 300.0
-_ASKED_FOR: Final = 7 * 86_400.0
+_ASKING_SECONDS: Final = 7 * 86_400.0
 """Seconds for which a receipt that was given up is still asked for: a hub's default retention."""
-_POLLS: Final = 8
-_KEYS: Final = 64
+_KEY_REFUSALS: Final = (
+    HTTPStatus.UNAUTHORIZED,
+    HTTPStatus.FORBIDDEN,
+    HTTPStatus.UNAVAILABLE_FOR_LEGAL_REASONS,
+)
+_MAX_POLLS: Final = 8
+_MAX_KEYS: Final = 64
 _JUDGED_BYTES: Final = 32 << 20
 """The size of the stored exchanges that are read and judged at once."""
 
@@ -47,7 +53,7 @@ class _DueReceipt:
     """A receipt that the hub has promised, and that has not been judged yet.
 
     Attributes:
-        since: when its answer ended, in POSIX seconds.
+        ended_at: when its answer ended, in POSIX seconds.
         unsaved: the exchange, until it is on the disk; `held` is its room in memory.
         denied: the callers whose keys the hub does not accept for it.
         tried: whether this run has had a key to ask for it.
@@ -57,7 +63,7 @@ class _DueReceipt:
 
     id: str
     caller: str
-    since: float
+    ended_at: float
     unsaved: Exchange | None = None
     held: HeldBytes | None = None
     reason: str = "the hub has not been asked yet"
@@ -77,8 +83,26 @@ class _PollGate:
     """Lets one request at a time ask a hub process while it says that receipts are not ready."""
 
     def __init__(self) -> None:
-        self.lock, self.slots = asyncio.Lock(), asyncio.Semaphore(_POLLS)
-        self.closed_until: float | None = 0.0
+        self._lock = asyncio.Lock()
+        self._slots = asyncio.Semaphore(_MAX_POLLS)
+        self._closed_until: float | None = 0.0
+
+    @contextlib.asynccontextmanager
+    async def turn(self) -> AsyncGenerator[None]:
+        """Run the block beside others if the gate is open, and otherwise alone, after the gate's pause."""
+        async with self._slots:
+            async with self._lock:
+                if self._closed_until is not None:
+                    await asyncio.sleep(self._closed_until - asyncio.get_running_loop().time())
+                    yield
+                    return
+            yield
+
+    def open(self) -> None:
+        self._closed_until = None
+
+    def close_for(self, seconds: float) -> None:
+        self._closed_until = asyncio.get_running_loop().time() + seconds
 
 
 class ReceiptChecker:
@@ -92,24 +116,39 @@ class ReceiptChecker:
         verified: Callable[[VerifiedAnswer], None],
         log: logging.Logger,
     ) -> None:
-        self._connection, self._requirements, self.proofs = connection, requirements, proofs
-        self._verified, self._log, self._policy = verified, log, requirements.policy
+        self.proofs = proofs
         self.failure: MythosError | None = None
         self.stopped = asyncio.Event()
-        self._keys: dict[str, Mapping[str, str]] = {}
+
+        self._connection = connection
+        self._requirements = requirements
+        self._policy = requirements.policy
+        self._on_verified = verified
+        self._log = log
+
+        self._keys: dict[str, Mapping[str, str]] = {}  # by caller, with the most recently used last
         self._due: dict[str, _DueReceipt] = {}
         self._overdue: dict[str, _DueReceipt] = {}
+        self._changed = asyncio.Event()
+
         self._tasks: set[asyncio.Task[None]] = set()
         self._gates: defaultdict[str, _PollGate] = defaultdict(_PollGate)
-        self._changed = asyncio.Event()
         self._judging = BodyMemory(_JUDGED_BYTES)
-        self._penalty = self._penalised_at = 0.0
-        self._unproven = 0  # answers whose transcript or pending file was erased before their check
+
+        self._penalty = 0.0
+        self._penalised_at = 0.0
+        self._erased_unchecked = 0
         self._newest_judged = 0.0  # when the newest answer ended whose receipt has come
-        for name, caller, since in proofs.left_over():
-            self._start(_DueReceipt(name, caller, since, given_up=proofs.is_given_up(name)))
+
+        self._resume_earlier_run()
+
+    def _resume_earlier_run(self) -> None:
+        for receipt_id, caller, ended_at in self.proofs.left_over():
+            given_up = self.proofs.is_given_up(receipt_id)
+            self._start(_DueReceipt(receipt_id, caller, ended_at, given_up=given_up))
+
         if self._due:
-            log.warning(
+            self._log.warning(
                 "NOT KNOWN YET: %d earlier answers are checked when an API key is used", len(self._due)
             )
 
@@ -117,14 +156,18 @@ class ReceiptChecker:
         """Remember an API key, in memory only. Any key of a tenant can fetch that tenant's receipts."""
         is_new = self._keys.pop(caller, None) is None
         self._keys[caller] = key
-        if len(self._keys) > _KEYS:
-            del self._keys[next(iter(self._keys))]
-        for due in self._due.values() if is_new else ():
-            due.wake.set()
 
-    def knows(self, name: str) -> bool:
+        if len(self._keys) > _MAX_KEYS:
+            longest_unused = next(iter(self._keys))
+            del self._keys[longest_unused]
+
+        if is_new:
+            for due in self._due.values():
+                due.wake.set()
+
+    def knows(self, receipt_id: str) -> bool:
         """Tell whether the hub has used this receipt id before."""
-        return name in self._due or self.proofs.has(name)
+        return receipt_id in self._due or self.proofs.has(receipt_id)
 
     def follow(self, exchange: Exchange, held: HeldBytes) -> None:
         """Store an exchange that has ended, and check it when its receipt comes."""
@@ -136,31 +179,39 @@ class ReceiptChecker:
         def overdue() -> list[_DueReceipt]:
             return [due for due in self._overdue.values() if due.pauses(caller)]
 
-        for due in overdue()[:_POLLS]:
+        for due in overdue()[:_MAX_POLLS]:
             due.wake.set()
-        if not await self._wait(lambda: not overdue(), HOLD):
+
+        if not await self._wait_until(lambda: not overdue(), HOLD):
             due = overdue()[0]
-            raise _paused(
+            raise _pause_error(
                 f"The receipt of {due.id} is overdue: {due.reason}. Relaying goes on when it comes, or "
                 f"within {self._requirements.patience:g} s, with that answer kept as NOT PROVEN.",
                 retry=5,
             )
-        if (left := self._penalised_at + self._penalty - time.time()) > HOLD:
-            raise _paused("The hub has repeatedly left answers that cannot be checked.", retry=int(left))
-        await asyncio.sleep(max(left, 0))
 
-    async def before_erasure(self, name: str) -> None:
+        penalty_left = self._penalised_at + self._penalty - time.time()
+        if penalty_left > HOLD:
+            reason = "The hub has repeatedly left answers that cannot be checked."
+            raise _pause_error(reason, retry=int(penalty_left))
+        await asyncio.sleep(max(penalty_left, 0))
+
+    async def before_erasure(self, receipt_id: str) -> None:
         """Return once a receipt has been judged, which is impossible after its transcript is erased."""
-        if name in self._due:
-            self._due[name].wake.set()
-        if not await self._wait(lambda: name not in self._due, HOLD):
+        if receipt_id in self._due:
+            self._due[receipt_id].wake.set()
+
+        if not await self._wait_until(lambda: receipt_id not in self._due, HOLD):
             message = "mythos connect has not checked this answer yet, and could not after its erasure."
             raise ApiError(Problem(409, message, "receipt_pending", retry=5))
 
-    def caught(self, error: MythosError, name: str) -> None:
+    def caught(self, error: MythosError, receipt_id: str) -> None:
         """Stop relaying permanently, because there is evidence that the hub lied."""
-        line = f"{name[:80]!r}: {error} [{error.code}]" if name else f"{error} [{error.code}]"
+        line = f"{error} [{error.code}]"
+        if receipt_id:
+            line = f"{receipt_id[:80]!r}: {line}"
         self._log.error("FAILED, nothing more is relayed: %s", line)
+
         if self.failure is None:
             self.failure = error
             self.stopped.set()
@@ -173,29 +224,32 @@ class ReceiptChecker:
         Raises:
             EvidenceError: the hub was caught lying, or a receipt has not come.
         """
-
-        def is_over() -> bool:
-            waiting = (due for due in self._due.values() if due.id not in self._overdue)
-            return not self._keys or all(due.given_up for due in waiting)
-
-        if not is_over():
+        if not self._expects_no_receipt():
             self._log.info("waiting for %d receipts", len(self._due))
-        await self._wait(is_over, None)
+        await self._wait_until(self._expects_no_receipt, None)
         missing = sum(due.tried and due.overdue_since is not None for due in self._due.values())
+
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+
         if self.failure is not None:
             raise self.failure
-        if missing or self._unproven:
+        if missing or self._erased_unchecked:
             raise EvidenceError(
                 "some answers are not proven",
-                found=f"{missing} receipts overdue, {self._unproven} erased before they were checked",
+                found=f"{missing} receipts overdue, {self._erased_unchecked} erased before they were checked",
                 advice="The next run asks for the overdue receipts again." if missing else "",
                 code="receipt_missing",
             )
 
-    async def _wait(self, condition: Callable[[], bool], seconds: float | None) -> bool:
+    def _expects_no_receipt(self) -> bool:
+        if not self._keys:  # none can be asked for
+            return True
+        return all(due.given_up or due.id in self._overdue for due in self._due.values())
+
+    async def _wait_until(self, condition: Callable[[], bool], seconds: float | None) -> bool:
+        """Wait at most `seconds` for a condition on the due receipts, and tell whether it holds."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 while not condition():
@@ -205,54 +259,72 @@ class ReceiptChecker:
 
     def _start(self, due: _DueReceipt) -> None:
         self._due[due.id] = due
+
         task = asyncio.create_task(self._check(due))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
     def _mark_overdue(self, due: _DueReceipt) -> None:
-        if due.id not in self._overdue and not due.given_up:
-            self._overdue[due.id] = due
-            due.overdue_since = time.time()
-            due.wake.set()
-            self._log.warning("NOT KNOWN YET, and relaying pauses: %s: %s", due.id, due.reason)
-            self._changed.set()
+        """Let a receipt pause the relay, unless it does so already or was given up."""
+        if due.id in self._overdue or due.given_up:
+            return
+
+        self._overdue[due.id] = due
+        due.overdue_since = time.time()
+        self._log.warning("NOT KNOWN YET, and relaying pauses: %s: %s", due.id, due.reason)
+
+        due.wake.set()
+        self._changed.set()
 
     async def _check(self, due: _DueReceipt) -> None:
-        left = min(due.since - time.time(), 0) + self._requirements.patience
-        deadline, pause = asyncio.get_running_loop().call_later(left, self._mark_overdue, due), FIRST_POLL
+        """Take one receipt to its verdict, and mark it overdue if that takes too long."""
+        age = max(time.time() - due.ended_at, 0)
+        loop = asyncio.get_running_loop()
+        deadline = loop.call_later(self._requirements.patience - age, self._mark_overdue, due)
         try:
-            while not await self._attempt(due):
-                if self._stays_away(due):
-                    await self._give_up(due)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(pause):  # `wait_for` can swallow a cancellation
-                        await due.wake.wait()
-                pause = min(2 * pause, self._longest_wait(due))
+            await self._attempt_until_settled(due)
         finally:
             deadline.cancel()
+
         del self._due[due.id]
         self._overdue.pop(due.id, None)
         self._changed.set()
 
+    async def _attempt_until_settled(self, due: _DueReceipt) -> None:
+        pause = FIRST_POLL
+        while not await self._attempt(due):
+            if self._should_give_up(due):
+                await self._give_up(due)
+
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(pause):  # `wait_for` can swallow a cancellation
+                    await due.wake.wait()
+            pause = min(2 * pause, self._longest_wait(due))
+
     def _longest_wait(self, due: _DueReceipt) -> float:
+        """Return the most seconds between two requests for a receipt."""
         if due.given_up:
             return _LONGEST_WAIT_AFTER_GIVING_UP
         if due.denied or not due.tried:
             return _LONGEST_WAIT
         return min(5.0, self._requirements.patience / 4)
 
-    def _stays_away(self, due: _DueReceipt) -> bool:
+    def _should_give_up(self, due: _DueReceipt) -> bool:
         """Tell whether to stop pausing for an overdue receipt.
 
         If later receipts have come, the hub works and has lost this one, as with a replica that was killed.
         Otherwise no answer can be checked now, and the pause lasts as long again as the wait did.
         """
-        if due.overdue_since is None or due.given_up or due.unsaved is not None or not due.tried:
+        if due.overdue_since is None or due.given_up:
             return False
+        if due.unsaved is not None or not due.tried:
+            return False
+
         is_paused_enough = time.time() - due.overdue_since >= self._requirements.patience
-        return is_paused_enough or self._newest_judged > due.since
+        return is_paused_enough or self._newest_judged > due.ended_at
 
     async def _give_up(self, due: _DueReceipt) -> None:
+        """Store an answer as not proven, and end the pause that its overdue receipt causes."""
         reason = f"its receipt has not come: {due.reason}"
         try:
             with await self._room_to_read(due):
@@ -274,128 +346,178 @@ class ReceiptChecker:
 
     def _penalise(self, due: _DueReceipt) -> None:
         """Pause for an unchecked answer. Those from before the last pause belong to the same incident."""
-        if due.since > self._penalised_at:
-            again = time.time() - self._penalised_at < 3600
-            self._penalty = min(2 * self._penalty if again else PENALTY, self._requirements.patience)
-            self._penalised_at = time.time()
+        if due.ended_at <= self._penalised_at:
+            return
+
+        now = time.time()
+        is_repeated = now - self._penalised_at < 3600
+        penalty = 2 * self._penalty if is_repeated else PENALTY
+
+        self._penalty = min(penalty, self._requirements.patience)
+        self._penalised_at = now
 
     async def _attempt(self, due: _DueReceipt) -> bool:
         """Try to reach a verdict, and tell whether nothing more is to be done."""
         due.wake.clear()
         try:
-            if due.unsaved is not None:
-                await asyncio.to_thread(self.proofs.add_pending, due.unsaved)
-                due.unsaved, due.tried = None, True
-                if due.held is not None:
-                    due.held.release()
-                await asyncio.sleep(FIRST_POLL)
-            if not self.proofs.unjudged_file(due.id).exists():
-                self._log.warning("NOT PROVEN: %s cannot be checked, since its file is gone", due.id)
-                self._unproven += not due.given_up
-                return True
-            if due.given_up and time.time() - due.since > _ASKED_FOR:
-                self.proofs.stop_asking(due.id)
-                return True
-            if (reply := await self._fetch(due)) is None:
-                return False
-            with await self._room_to_read(due):
-                await self._settle(due, *reply)
+            await self._save(due)
+            return await self._fetch_and_settle(due)
+
         except NotKnownYet as unknown:
             due.reason = str(unknown)
             if unknown.needs_answer and not due.needs_answer:
                 due.needs_answer = True
                 return await self._attempt(due)
             self._reread_policy()
-            self._mark_overdue(due)
-            return False
+
         except Exception as error:  # noqa: BLE001 (an answer that cannot be checked pauses the relay)
             cause = error.strerror if isinstance(error, OSError) else None
             due.reason = f"this machine could not check or store it ({cause or type(error).__name__})"
-            self._mark_overdue(due)
+
+        self._mark_overdue(due)
+        return False
+
+    async def _save(self, due: _DueReceipt) -> None:
+        """Move a new exchange from memory to the disk, and give the hub time to make its receipt."""
+        if due.unsaved is None:
+            return
+
+        await asyncio.to_thread(self.proofs.add_pending, due.unsaved)
+        due.unsaved = None
+        due.tried = True
+        if due.held is not None:
+            due.held.release()
+
+        await asyncio.sleep(FIRST_POLL)
+
+    async def _fetch_and_settle(self, due: _DueReceipt) -> bool:
+        """Judge a stored exchange if its receipt has come. Return False if it has to be asked for again."""
+        if not self.proofs.unjudged_file(due.id).exists():
+            self._log.warning("NOT PROVEN: %s cannot be checked, since its file is gone", due.id)
+            if not due.given_up:
+                self._erased_unchecked += 1
+            return True
+
+        if due.given_up and time.time() - due.ended_at > _ASKING_SECONDS:
+            self.proofs.stop_asking(due.id)
+            return True
+
+        reply = await self._fetch(due)
+        if reply is None:
             return False
+
+        status, body = reply
+        with await self._room_to_read(due):
+            exchange = await asyncio.to_thread(self.proofs.read_unjudged, due.id)
+            if status == HTTPStatus.GONE:
+                await self._settle_erased(due, exchange, body)
+            else:
+                await self._settle(due, exchange, body)
         return True
 
     async def _fetch(self, due: _DueReceipt) -> tuple[int, bytes] | None:
         """Return the hub's receipt (200) or erasure (410). Other keys are tried if the caller's own fails."""
-        # A key that was denied is tried again, last, because the denial may have come from a passing fault.
-        others = sorted(
-            (key for key in reversed(self._keys) if key != due.caller), key=due.denied.__contains__
-        )
-        for caller in (due.caller, *others):
-            if (key := self._keys.get(caller)) is None:
+        for caller in self._callers_to_try(due):
+            key = self._keys.get(caller)
+            if key is None:
                 continue
+
             due.tried = True
             try:
                 status, body = await self._poll(due, key)
             except (OSError, MythosError) as error:
                 due.reason = f"the hub cannot be reached ({str(error) or type(error).__name__})"
                 return None
-            if status == 200 or (status == 410 and b'"receipt_erased"' in body):
+
+            is_erased = status == HTTPStatus.GONE and b'"receipt_erased"' in body
+            if status == HTTPStatus.OK or is_erased:
                 return status, body
-            due.reason = "it is not witnessed yet" if status == 202 else f"the hub answers HTTP {status}"
-            if status not in {401, 403, 451} and (status != 404 or caller == due.caller):
-                if status == 202:
-                    due.denied.discard(caller)
+
+            if status == HTTPStatus.ACCEPTED:
+                due.reason = "it is not witnessed yet"
+                due.denied.discard(caller)
                 return None
+
+            due.reason = f"the hub answers HTTP {status}"
+            is_other_tenant = status == HTTPStatus.NOT_FOUND and caller != due.caller
+            if status not in _KEY_REFUSALS and not is_other_tenant:
+                return None
+
             due.denied.add(caller)
             self._changed.set()
+
         return None
+
+    def _callers_to_try(self, due: _DueReceipt) -> list[str]:
+        """List the answer's own caller, then the others. Denied ones come last: a denial may pass."""
+        others = [caller for caller in reversed(self._keys) if caller != due.caller]
+        others.sort(key=lambda caller: caller in due.denied)
+        return [due.caller, *others]
 
     async def _poll(self, due: _DueReceipt, key: Mapping[str, str]) -> tuple[int, bytes]:
         """Ask for a receipt. Many arrive in one batch, so one request polls while the others wait."""
-        gate, loop = self._gates[due.id.partition("-r")[2]], asyncio.get_running_loop()
+        path = f"/v1/receipts/{due.id}"
+        if due.needs_answer:
+            path += "?answer=true"
 
-        async def ask() -> tuple[int, bytes]:
-            path = f"/v1/receipts/{due.id}" + "?answer=true" * due.needs_answer
-            wait: float | None = FIRST_POLL
+        _, _, replica = due.id.partition("-r")
+        gate = self._gates[replica]
+        longest_pause = min(_LONGEST_WAIT, self._requirements.patience / 4)
+
+        async with gate.turn():
             try:
                 response, body = await self._connection.get(path, key)
-                wait = (retry_after(response) or FIRST_POLL) if response.status == 202 else None
-                return response.status, body
-            finally:
-                longest = min(_LONGEST_WAIT, self._requirements.patience / 4)
-                gate.closed_until = wait and loop.time() + min(wait, longest)
+            except BaseException:
+                gate.close_for(min(FIRST_POLL, longest_pause))
+                raise
 
-        async with gate.slots:
-            async with gate.lock:
-                if gate.closed_until is not None:
-                    await asyncio.sleep(gate.closed_until - loop.time())
-                    return await ask()
-            return await ask()
+            if response.status == HTTPStatus.ACCEPTED:
+                pause = retry_after(response) or FIRST_POLL
+                gate.close_for(min(pause, longest_pause))
+            else:
+                gate.open()
 
-    async def _settle(self, due: _DueReceipt, status: int, body: bytes) -> None:
-        exchange = await asyncio.to_thread(self.proofs.read_unjudged, due.id)
-        verdict: VerifiedAnswer | Unproven
-        if status == 410:
-            verdict = Unproven(
-                "the hub says that it was erased before its receipt was fetched", unchecked=True
-            )
-        else:
-            try:
-                verdict = await asyncio.to_thread(judge, exchange, body, self._policy)
-            except EvidenceError as lie:
-                self.caught(lie, due.id)
-                await asyncio.to_thread(self.proofs.settle, exchange, f"failed: {lie.code}", body)
-                return
-        words = "proven" if isinstance(verdict, VerifiedAnswer) else f"not proven: {verdict.reason}"
-        await asyncio.to_thread(self.proofs.settle, exchange, words, body)
-        if status == 200:
-            self._newest_judged = max(self._newest_judged, due.since)
-        if isinstance(verdict, VerifiedAnswer):
-            self._verified(verdict)
+        return response.status, body
+
+    async def _settle(self, due: _DueReceipt, exchange: Exchange, receipt: bytes) -> None:
+        """Judge an exchange by its receipt, and store and report the verdict."""
+        try:
+            verdict = await asyncio.to_thread(judge, exchange, receipt, self._policy)
+        except EvidenceError as lie:
+            self.caught(lie, due.id)
+            await asyncio.to_thread(self.proofs.settle, exchange, f"failed: {lie.code}", receipt)
             return
-        self._unproven += status == 410
+
+        if isinstance(verdict, Unproven):
+            await self._settle_unproven(due, exchange, verdict, receipt)
+        else:
+            await asyncio.to_thread(self.proofs.settle, exchange, "proven", receipt)
+            self._on_verified(verdict)
+
+        self._newest_judged = max(self._newest_judged, due.ended_at)
+
+    async def _settle_erased(self, due: _DueReceipt, exchange: Exchange, erasure: bytes) -> None:
+        verdict = Unproven("the hub says that it was erased before its receipt was fetched", unchecked=True)
+        await self._settle_unproven(due, exchange, verdict, erasure)
+        self._erased_unchecked += 1
+
+    async def _settle_unproven(
+        self, due: _DueReceipt, exchange: Exchange, verdict: Unproven, reply: bytes
+    ) -> None:
+        await asyncio.to_thread(self.proofs.settle, exchange, f"not proven: {verdict.reason}", reply)
+
         if verdict.unchecked and not due.given_up:
             self._penalise(due)
         self._log.warning("NOT PROVEN: %s: %s", due.id, verdict.reason)
 
     def _reread_policy(self) -> None:
         """Read the policy again, since the tenant replaces it when the log or a witness has a new key."""
-        if (file := self._requirements.policy_file) is not None:
+        file = self._requirements.policy_file
+        if file is not None:
             with contextlib.suppress(OSError, MythosError):
                 self._policy = Policy.parse(file.read_bytes())
 
 
-def _paused(reason: str, *, retry: int) -> ApiError:
+def _pause_error(reason: str, *, retry: int) -> ApiError:
     message = f"mythos connect has paused, and did not send the request. {reason}"
     return ApiError(Problem(503, message, "receipt_missing", kind="service_unavailable", retry=retry))

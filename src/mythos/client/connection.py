@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
 import ssl
 import zlib
 from collections.abc import AsyncGenerator, Mapping
@@ -63,15 +64,18 @@ class HubConnection:
         The request is sent again if a load balancer has given it to a replica that is stopping or starting.
         It is sent once more if the balancer reports a broken connection, as when a replica has just stopped.
         """
-        may_repeat = True
-        for pause in (*_RETRY_PAUSES, None):
+        was_broken = False
+        for pause in _RETRY_PAUSES:
             async with self._request_once(method, path, body, headers) as response:
-                is_broken = response.status == 502 and "json" not in response.headers.get("content-type", "")
-                if pause is None or not (_missed_a_replica(response) or (is_broken and may_repeat)):
+                if _is_broken_at_balancer(response) and not was_broken:
+                    was_broken = True
+                elif not _missed_a_replica(response):
                     yield response
                     return
-            may_repeat = may_repeat and not is_broken
             await asyncio.sleep(pause)
+
+        async with self._request_once(method, path, body, headers) as response:
+            yield response
 
     @contextlib.asynccontextmanager
     async def _request_once(
@@ -89,12 +93,18 @@ class HubConnection:
     async def get(self, path: str, headers: Mapping[str, str]) -> tuple[Response, bytes]:
         """Return a response and its whole body. Raises `OSError` if that does not arrive in time."""
         async with asyncio.timeout(_GET_SECONDS), self.request("GET", path, b"", headers) as response:
-            return response, b"".join([piece async for piece in body_of(response)])
+            pieces = [piece async for piece in body_of(response)]
+            return response, b"".join(pieces)
 
     async def close(self) -> None:
         """Close the idle connections."""
         await self._peer.close()
         await asyncio.sleep(0)  # a socket closes in the loop's next turn
+
+
+def _is_broken_at_balancer(response: Response) -> bool:
+    """Tell whether a 502 comes from a load balancer. A hub's own errors are JSON."""
+    return response.status == 502 and "json" not in response.headers.get("content-type", "")
 
 
 def _missed_a_replica(response: Response) -> bool:
@@ -131,4 +141,4 @@ async def body_of(response: Response) -> AsyncGenerator[bytes]:
 def retry_after(response: Response) -> int | None:
     """Return the seconds of a `Retry-After` header."""
     text = response.headers.get("retry-after", "")
-    return int(text) if text.isascii() and text.isdigit() and len(text) < 8 else None
+    return int(text) if re.fullmatch("[0-9]{1,7}", text) else None

@@ -29,8 +29,10 @@ class Terms:
     @property
     def headers(self) -> dict[str, str]:
         """The headers with which an honest hub refuses the request if it has changed in the meantime."""
-        country = {"x-mythos-country": ",".join(self.countries)} if self.countries else {}
-        return {"x-mythos-weights": ",".join(self.weights), **country}
+        headers = {"x-mythos-weights": ",".join(self.weights)}
+        if self.countries:
+            headers["x-mythos-country"] = ",".join(self.countries)
+        return headers
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +66,7 @@ class Preflight:
             ApiError: the hub refuses the key or serves nothing now, or it states other weights or another
                 country than are demanded.
         """
-        models = await self._models(caller, key)
+        models = await self._fetch_models(caller, key)
         listed = [model for model in models if model.embeds == embeddings]
         if not listed and embeddings:
             raise _not_sent("The hub names no weights for embeddings.", "embeddings_not_available", 501)
@@ -84,14 +86,14 @@ class Preflight:
 
     def _check_countries(self, models: list[_Model]) -> tuple[str, ...]:
         """Return the countries to demand, unless the hub states another one for any of its models."""
-        places = [model.country for model in models if not model.embeds] or [None]
+        stated_countries = [model.country for model in models if not model.embeds] or [None]
         if not self._countries:
-            is_country = isinstance(places[0], str) and re.fullmatch("[A-Z]{2}", places[0])
-            return (str(places[0]),) if is_country else ()
+            first_country = str(stated_countries[0])
+            return (first_country,) if re.fullmatch("[A-Z]{2}", first_country) else ()
 
-        for place in places:
-            if place not in self._countries:
-                stated = f"states that it is in {place!s:.20}" if place else "states no country"
+        for country in stated_countries:
+            if country not in self._countries:
+                stated = f"states that it is in {country!s:.20}" if country else "states no country"
                 message = f"The hub {stated}, and {' or '.join(self._countries)} is demanded."
                 raise _not_sent(message, "other_country")
         return self._countries
@@ -105,15 +107,18 @@ class Preflight:
                 "Bind each to its model with --weights NAME=DIGEST."
             )
 
-    async def _models(self, caller: str, key: Mapping[str, str]) -> list[_Model]:
+    async def _fetch_models(self, caller: str, key: Mapping[str, str]) -> list[_Model]:
         """Return the hub's models, from a fetch that began after this call did."""
         fetches = self._fetches.setdefault(caller, _ModelFetches())
-        needed, fetches.waiting = fetches.begun + 1, fetches.waiting + 1
+        needed = fetches.begun + 1
+
+        fetches.waiting += 1
         try:
             async with fetches.lock:
                 if fetches.done < needed:
                     fetches.begun += 1
-                    fetches.models = _stated(*await self._connection.get("/v1/models", key))
+                    response, body = await self._connection.get("/v1/models", key)
+                    fetches.models = _parse_models(response, body)
                     fetches.done = fetches.begun
                 return fetches.models
         finally:
@@ -127,7 +132,9 @@ class _ModelFetches:
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
-        self.begun = self.done = self.waiting = 0
+        self.begun = 0
+        self.done = 0
+        self.waiting = 0
         self.models: list[_Model] = []
 
 
@@ -165,21 +172,23 @@ def _check_weights(allowed: AllowedWeights, name: str, listed: list[_Model]) -> 
     return weights
 
 
-def _stated(response: Response, body: bytes) -> list[_Model]:
+def _parse_models(response: Response, body: bytes) -> list[_Model]:
     """Return each model that names its weights, or pass on the hub's refusal."""
     match response.status, json_object(body):
         case 200, {"data": list()} as listed:
-            return [model for model in map(_model_of, listed["data"]) if model is not None]
+            return [model for model in map(_parse_model, listed["data"]) if model is not None]
+
         case status, {"error": {"message": str(message), "code": str(code)}} as refusal if status >= 400:
             error = cast("Json", refusal["error"])
             more = tuple((name, value) for name, value in error.items() if name not in {"message", "code"})
             kind = str(error.get("type", "server_error"))
             raise ApiError(Problem(status, message, code, kind, more=more, retry=retry_after(response)))
+
         case status, _:
             raise ConnectionError(f"it answers HTTP {status} without a list of its models")
 
 
-def _model_of(entry: Any) -> _Model | None:
+def _parse_model(entry: Any) -> _Model | None:
     try:
         about = entry["mythos"]
         weights = str(Digest.parse(about["weights"]))

@@ -21,7 +21,7 @@ import threading
 from collections.abc import Callable, Generator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_atomic
@@ -40,6 +40,14 @@ _SHARED_FROM: Final = 2048
 """The size in bytes from which a part of a receipt is stored once, in a shared file."""
 
 
+class UnjudgedExchange(NamedTuple):
+    """A stored exchange that awaits its receipt."""
+
+    id: str
+    caller: str
+    stored_at: float
+
+
 class ProofStore:
     """One folder of proofs. It holds questions and answers in plain text, so it is private."""
 
@@ -51,16 +59,17 @@ class ProofStore:
         self._overdue = private_folder(self.folder / "overdue")
         self._sharing = threading.Lock()
 
-    def has(self, name: str) -> bool:
+    def has(self, receipt_id: str) -> bool:
         """Tell whether an exchange is stored under this id, by this release or by 0.3.0."""
-        return any(
-            path.exists()
-            for path in (self.folder / f"{name}.json", self.folder / name, self.pending_file(name))
-        )
+        paths = (self._proof_file(receipt_id), self.pending_file(receipt_id), self.folder / receipt_id)
+        return any(path.exists() for path in paths)
 
-    def pending_file(self, name: str) -> Path:
+    def _proof_file(self, receipt_id: str) -> Path:
+        return self.folder / f"{receipt_id}.json"
+
+    def pending_file(self, receipt_id: str) -> Path:
         """Return the file of an exchange whose receipt is due."""
-        return self._pending / name
+        return self._pending / receipt_id
 
     @contextlib.contextmanager
     def recording(self, exchange: Exchange) -> Generator[Callable[[bytes], None]]:
@@ -75,13 +84,16 @@ class ProofStore:
 
         def append(data: bytes) -> None:
             nonlocal is_whole
+            if descriptor is None or not is_whole:
+                return
+
             try:
-                is_whole = is_whole and descriptor is not None and os.write(descriptor, data) == len(data)
+                is_whole = os.write(descriptor, data) == len(data)
             except OSError:
                 is_whole = False
 
         try:
-            append(_encoded(_document(exchange)) + b"\n")
+            append(_encode(_document_of(exchange)) + b"\n")
             yield append
         finally:
             if descriptor is not None:
@@ -89,89 +101,111 @@ class ProofStore:
 
     def add_pending(self, exchange: Exchange) -> None:
         """Store an exchange until its receipt has been judged."""
-        _write(self.pending_file(exchange.id), _document(exchange))
+        _write(self.pending_file(exchange.id), _document_of(exchange))
         (self._running / exchange.id).unlink(missing_ok=True)
 
-    def unjudged_file(self, name: str) -> Path:
+    def unjudged_file(self, receipt_id: str) -> Path:
         """Return the file of an exchange that `add_pending` or `give_up` stored."""
-        return self.folder / f"{name}.json" if self.is_given_up(name) else self.pending_file(name)
+        if self.is_given_up(receipt_id):
+            return self._proof_file(receipt_id)
+        return self.pending_file(receipt_id)
 
-    def read_unjudged(self, name: str) -> Exchange:
+    def read_unjudged(self, receipt_id: str) -> Exchange:
         """Return an exchange that `add_pending` or `give_up` stored."""
-        return _exchange(self.unjudged_file(name))[0]
+        file = self.unjudged_file(receipt_id)
+        return _exchange_of(_read(file), file)
 
-    def give_up(self, name: str, verdict: str) -> None:
+    def give_up(self, receipt_id: str, verdict: str) -> None:
         """Store a pending exchange with a verdict that its receipt will replace, should it still come."""
-        _write(self.folder / f"{name}.json", _document(self.read_unjudged(name)) | {"verdict": verdict})
-        write_atomic(self._overdue / name, b"", mode=0o600)
-        self.pending_file(name).unlink(missing_ok=True)
+        document = _document_of(self.read_unjudged(receipt_id))
+        document["verdict"] = verdict
+        _write(self._proof_file(receipt_id), document)
 
-    def is_given_up(self, name: str) -> bool:
+        write_atomic(self._overdue / receipt_id, b"", mode=0o600)
+        self.pending_file(receipt_id).unlink(missing_ok=True)
+
+    def is_given_up(self, receipt_id: str) -> bool:
         """Tell whether an exchange is stored as not proven, while its receipt is still asked for."""
-        return (self._overdue / name).exists()
+        return (self._overdue / receipt_id).exists()
 
-    def stop_asking(self, name: str) -> None:
+    def stop_asking(self, receipt_id: str) -> None:
         """Note that no later run should ask for an exchange's receipt."""
-        self.pending_file(name).unlink(missing_ok=True)
-        (self._overdue / name).unlink(missing_ok=True)
+        self.pending_file(receipt_id).unlink(missing_ok=True)
+        (self._overdue / receipt_id).unlink(missing_ok=True)
 
-    def left_over(self) -> list[tuple[str, str, float]]:
-        """Return id, caller and time of each exchange that an earlier run left unjudged, oldest first."""
+    def left_over(self) -> list[UnjudgedExchange]:
+        """Return the exchanges that an earlier run left unjudged, oldest first."""
         self._migrate()
         for file in self._running.iterdir():
             self._recover(file)
 
-        exchanges: list[tuple[str, str, float]] = []
-        for name in {file.name for folder in (self._pending, self._overdue) for file in folder.iterdir()}:
-            if not RECEIPT_ID.fullmatch(name):
-                continue
-            if (file := self.unjudged_file(name)).exists():
-                exchanges.append((name, self.read_unjudged(name).caller, file.stat().st_mtime))
+        files = [*self._pending.iterdir(), *self._overdue.iterdir()]
+        receipt_ids = {file.name for file in files if RECEIPT_ID.fullmatch(file.name)}
+
+        exchanges: list[UnjudgedExchange] = []
+        for receipt_id in receipt_ids:
+            file = self.unjudged_file(receipt_id)
+            if file.exists():
+                caller = self.read_unjudged(receipt_id).caller
+                exchanges.append(UnjudgedExchange(receipt_id, caller, file.stat().st_mtime))
             else:  # the tenant has pruned it
-                self.stop_asking(name)
-        return sorted(exchanges, key=lambda exchange: exchange[2])
+                self.stop_asking(receipt_id)
+
+        return sorted(exchanges, key=lambda exchange: exchange.stored_at)
 
     def _recover(self, file: Path) -> None:
         """Make a pending exchange of one that was running when the proxy died."""
         written = file.read_bytes().partition(b"\0")[0]  # a power cut can leave zeros
         head, line_end, response = written.partition(b"\n")
+
         if line_end and not self.has(file.name):
-            exchange, _ = _parse_exchange(head, file)
+            exchange = _exchange_of(strict_json.loads(head, where=str(file)), file)
             self.add_pending(replace(exchange, response=response))
         file.unlink(missing_ok=True)
 
     def settle(self, exchange: Exchange, verdict: str, reply: bytes) -> None:
         """Store an exchange with its verdict and what the hub gave for it: a receipt, or an erasure."""
-        given = json_object(reply)
-        if given.get("kind") == "receipt":
-            evidence = {"receipt": _map_parts(given, self._share)}
+        document = _document_of(exchange)
+        document["verdict"] = verdict
+
+        evidence = json_object(reply)
+        if evidence.get("kind") == "receipt":
+            document["receipt"] = _map_common_parts(evidence, self._share)
         else:
-            evidence = {"reply": given}
-        _write(self.folder / f"{exchange.id}.json", _document(exchange) | {"verdict": verdict} | evidence)
+            document["reply"] = evidence
+
+        _write(self._proof_file(exchange.id), document)
         self.stop_asking(exchange.id)
 
     def _share(self, part: Any) -> Any:
+        """Store a large part of a receipt once, and return the reference that takes its place."""
         if not isinstance(part, str) or len(part) < _SHARED_FROM:
             return part
+
         data = json.dumps(part).encode()
         digest = Digest.of(data)
         file = private_folder(self.folder / "shared") / f"{digest.hex}.json"
+
         with self._sharing:  # two threads would write the same temporary file
             try:
                 os.utime(file)
             except FileNotFoundError:
                 write_atomic(file, data, mode=0o600)
+
         return {"shared": str(digest)}
 
     def _migrate(self) -> None:
         """Convert the pending exchanges of release 0.3.0, which kept a folder for each."""
         for file in self.folder.glob("*/pending"):
-            old = strict_json.loads(file.read_bytes(), where=str(file))
-            request, response = (file.with_name(name).read_bytes() for name in ("request", "response"))
-            ended = "broken" if old["broken"] else "complete"
-            self.add_pending(
-                Exchange(id=old["id"], caller=old["caller"], ended=ended, request=request, response=response)
+            document = _read(file)
+            exchange = Exchange(
+                id=document["id"],
+                caller=document["caller"],
+                ended="broken" if document["broken"] else "complete",
+                request=file.with_name("request").read_bytes(),
+                response=file.with_name("response").read_bytes(),
             )
+            self.add_pending(exchange)
             file.unlink()
 
 
@@ -181,27 +215,32 @@ def read_proof(path: Path) -> tuple[Exchange, bytes]:
     Raises:
         FormatError: the file is damaged or has no receipt, or a shared part is missing.
     """
+    document = _read(path)
+    exchange = _exchange_of(document, path)
 
-    def resolve(part: Any) -> Any:
-        match part:
-            case {"shared": str(digest)}:
-                file = path.parent / "shared" / f"{Digest.parse(digest).hex}.json"
-                if not file.is_file():
-                    advice = "Keep the folder `shared` beside the proofs when you copy them."
-                    raise FormatError(f"{path} refers to {file}, which is missing", advice=advice)
-                return strict_json.loads(file.read_bytes(), where=str(file))
-            case _:
-                return part
-
-    exchange, document = _exchange(path)
     if not isinstance(document.get("receipt"), dict):
-        raise FormatError(
-            f"{path} has no receipt", found=str(document.get("verdict", "it is still due"))[:200]
-        )
-    return exchange, json.dumps(_map_parts(document["receipt"], resolve)).encode()
+        verdict = str(document.get("verdict", "it is still due"))
+        raise FormatError(f"{path} has no receipt", found=verdict[:200])
+
+    receipt = _map_common_parts(document["receipt"], lambda part: _resolve_shared(part, path))
+    return exchange, json.dumps(receipt).encode()
 
 
-def _map_parts(receipt: Json, change: Callable[[Any], Any]) -> Json:
+def _resolve_shared(part: Any, proof: Path) -> Any:
+    """Replace a proof's reference to a shared file with that file's content."""
+    match part:
+        case {"shared": str(digest)}:
+            file = proof.parent / "shared" / f"{Digest.parse(digest).hex}.json"
+        case _:
+            return part
+
+    if not file.is_file():
+        advice = "Keep the folder `shared` beside the proofs when you copy them."
+        raise FormatError(f"{proof} refers to {file}, which is missing", advice=advice)
+    return _read(file)
+
+
+def _map_common_parts(receipt: Json, change: Callable[[Any], Any]) -> Json:
     """Apply `change` to the parts that receipts have in common: the checkpoint and each trust root."""
     try:
         trust = [root | {"entry": change(root["entry"])} for root in receipt["trust"]]
@@ -210,17 +249,15 @@ def _map_parts(receipt: Json, change: Callable[[Any], Any]) -> Json:
         return receipt
 
 
-def _document(exchange: Exchange) -> Json:
-    bodies = {"request": exchange.request, "response": exchange.response}
-    texts = {name: body.decode(errors="surrogateescape") for name, body in bodies.items()}
-    # `mythos verify` knows the file by its first member.
+def _document_of(exchange: Exchange) -> Json:
     return {
-        "kind": "exchange",
+        "kind": "exchange",  # `mythos verify` knows the file by its first member
         "formatVersion": _FORMAT,
         "id": exchange.id,
         "caller": exchange.caller,
         "ended": exchange.ended,
-        **texts,
+        "request": exchange.request.decode(errors="surrogateescape"),
+        "response": exchange.response.decode(errors="surrogateescape"),
         "weights": exchange.weights,
         "countries": exchange.countries,
         "sent": exchange.sent,
@@ -228,24 +265,24 @@ def _document(exchange: Exchange) -> Json:
 
 
 def _write(path: Path, document: Json) -> None:
-    write_atomic(path, _encoded(document), mode=0o600)
+    write_atomic(path, _encode(document), mode=0o600)
 
 
-def _encoded(document: Json) -> bytes:
+def _encode(document: Json) -> bytes:
     # A byte that is not UTF-8 is a lone surrogate here, and `backslashreplace` writes that as JSON's escape.
     text = json.dumps(document, ensure_ascii=False, separators=(",", ":"))
     return text.encode(errors="backslashreplace")
 
 
-def _exchange(path: Path) -> tuple[Exchange, Json]:
-    return _parse_exchange(path.read_bytes(), path)
+def _read(path: Path) -> Any:
+    return strict_json.loads(path.read_bytes(), where=str(path))
 
 
-def _parse_exchange(data: bytes, path: Path) -> tuple[Exchange, Json]:
-    document = strict_json.loads(data, where=str(path))
+def _exchange_of(document: Json, path: Path) -> Exchange:
     try:
         if document["formatVersion"] != _FORMAT:
             raise FormatError(f"{path} has an unknown format", advice=UPGRADE_ADVICE)
+
         return Exchange(
             id=document["id"],
             caller=document["caller"],
@@ -255,6 +292,6 @@ def _parse_exchange(data: bytes, path: Path) -> tuple[Exchange, Json]:
             weights=tuple(map(str, document["weights"])),
             countries=tuple(map(str, document["countries"])),
             sent=None if document.get("sent") is None else int(document["sent"]),
-        ), document
+        )
     except (KeyError, TypeError, AttributeError, ValueError) as error:
         raise FormatError(f"{path} is damaged", found=type(error).__name__) from error

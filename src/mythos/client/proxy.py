@@ -32,15 +32,22 @@ from mythos.hub.protocol.dialects import DIALECTS, Dialect, dialect_at
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.units import Digest
 
-_SENT: Final = ("authorization", "x-api-key", "content-type", "anthropic-", "x-mythos-", "traceparent")
-_RETURNED: Final = ("content-type", "retry-after", "www-authenticate", "x-should-retry", "x-mythos-")
-_UNPROVEN: Final = {
+_SENT_HEADERS: Final = (
+    "authorization",
+    "x-api-key",
+    "content-type",
+    "anthropic-",
+    "x-mythos-",
+    "traceparent",
+)
+_RETURNED_HEADERS: Final = ("content-type", "retry-after", "www-authenticate", "x-should-retry", "x-mythos-")
+_ROUTES_WITHOUT_RECEIPT: Final = {
     "GET": ("/v1/models", "/v1/receipts/", "/v1/ask", "/healthz", "/readyz"),
     "POST": ("/v1/messages/count_tokens",),
     "DELETE": ("/v1/receipts/",),
 }
 """Routes that give no answer of a model, and so have no receipt."""
-_ANSWERING: Final = {dialect.path: dialect for dialect in DIALECTS.values()}
+_DIALECT_OF_PATH: Final = {dialect.path: dialect for dialect in DIALECTS.values()}
 
 BODY_BYTES: Final = 96 << 20
 """The requests and responses that are held at once, above which a further request waits. This is three of
@@ -67,96 +74,134 @@ class Proxy:
     def __init__(
         self, connection: HubConnection, preflight: Preflight, checker: ReceiptChecker, log: logging.Logger
     ) -> None:
-        self._connection, self._preflight, self._checker, self._log = connection, preflight, checker, log
+        self._connection = connection
+        self._preflight = preflight
+        self._checker = checker
+        self._log = log
         self._running: set[str] = set()
         self._memory = BodyMemory(BODY_BYTES)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Relay one request, until it ends, its client leaves or the hub is caught lying."""
-        request, path, started = Request(scope, receive), scope["path"], False
+        has_started = False
 
-        async def sending(message: Mapping[str, object]) -> None:
-            nonlocal started
-            started = True
+        async def send_and_note(message: Mapping[str, object]) -> None:
+            nonlocal has_started
+            has_started = True
             await send(dict(message))
 
         try:
-            with HeldBytes(self._memory) as held:
-                await self._handle(request, held, sending)
+            await self._handle(Request(scope, receive), send_and_note)
         except ApiError as refusal:
             problem = refusal.problem
         except (OSError, MythosError) as error:
-            cause = error if isinstance(error, MythosError) else unanswered(self._connection.address, error)
-            message = f"mythos connect cannot use the hub: {cause} [{cause.code}]"
-            self._log.warning("%s", message)
-            problem = Problem(502, message, "hub_unreachable", kind="server_error")
+            problem = self._report_unreachable(error)
         else:
             return
+
         if problem.code in {"other_country", "other_model"}:
             self._log.warning("REFUSED: %r [%s]", problem.message[:400], problem.code)
-        # A response that has begun is left unfinished, which its client sees as a broken connection.
-        if not started:
-            body = json.dumps(dialect_at(path).error(problem))
-            headers = {"retry-after": str(problem.retry)} if problem.retry else {}
-            headers |= {"x-should-retry": "false"} if self._checker.failure else {}
-            await Reply(body, problem.status, headers, "application/json")(scope, receive, send)
 
-    async def _handle(self, request: Request, held: HeldBytes, send: Send) -> None:
-        path, checker = request.scope["path"], self._checker
-        dialect = _ANSWERING.get(path) if request.method == "POST" else None
-        if dialect is None and not path.startswith(_UNPROVEN.get(request.method, ())):
-            raise ApiError(Problem(404, _why_not_relayed(path), "not_found"))
-        if checker.failure is None:
+        # A response that has begun is left unfinished, which its client sees as a broken connection.
+        if not has_started:
+            reply = self._error_reply(problem, scope["path"])
+            await reply(scope, receive, send)
+
+    def _report_unreachable(self, error: OSError | MythosError) -> Problem:
+        cause = error if isinstance(error, MythosError) else unanswered(self._connection.address, error)
+        message = f"mythos connect cannot use the hub: {cause} [{cause.code}]"
+
+        self._log.warning("%s", message)
+        return Problem(502, message, "hub_unreachable", kind="server_error")
+
+    def _error_reply(self, problem: Problem, path: str) -> Reply:
+        """Write a problem as an error of the API at `path`."""
+        headers: dict[str, str] = {}
+        if problem.retry:
+            headers["retry-after"] = str(problem.retry)
+        if self._checker.failure:
+            headers["x-should-retry"] = "false"
+
+        body = json.dumps(dialect_at(path).error(problem))
+        return Reply(body, problem.status, headers, "application/json")
+
+    async def _handle(self, request: Request, send: Send) -> None:
+        dialect = _dialect_of(request)
+        self._refuse_if_stopped()
+
+        with HeldBytes(self._memory) as held:
             body = await _read_body(request, held)
             relay = asyncio.create_task(self._relay(request, dialect, body, held, send))
-            waits = [asyncio.ensure_future(request.receive()), asyncio.ensure_future(checker.stopped.wait())]
-            try:
-                await asyncio.wait([relay, *waits], return_when=asyncio.FIRST_COMPLETED)
-            finally:
-                for task in (relay, *waits):
-                    task.cancel()
-                await asyncio.wait([relay])
-            if not relay.cancelled():
-                relay.result()
-        if checker.failure is not None:
-            message = f"mythos connect has stopped relaying: {checker.failure} [{checker.failure.code}]"
+            await self._wait_or_cancel(relay, request)
+
+        self._refuse_if_stopped()
+
+    def _refuse_if_stopped(self) -> None:
+        failure = self._checker.failure
+        if failure is not None:
+            message = f"mythos connect has stopped relaying: {failure} [{failure.code}]"
             raise ApiError(Problem(502, message, "verification_failed", kind="server_error"))
+
+    async def _wait_or_cancel(self, relay: asyncio.Task[None], request: Request) -> None:
+        """Wait for a relay to end. Cancel it if its client leaves or the hub is caught lying."""
+        client_left = asyncio.ensure_future(request.receive())
+        hub_caught = asyncio.ensure_future(self._checker.stopped.wait())
+        tasks = (relay, client_left, hub_caught)
+
+        try:
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait([relay])
+
+        if not relay.cancelled():
+            relay.result()
 
     async def _relay(
         self, request: Request, dialect: Dialect | None, body: bytes, held: HeldBytes, send: Send
     ) -> None:
-        headers = {name: value for name, value in request.headers.items() if name.startswith(_SENT)}
-        key = {name: headers[name] for name in ("authorization", "x-api-key") if name in headers}
-        caller = str(Digest.of(next(iter(key.values()), "").rpartition(" ")[2].encode()))
+        """Send a request to the hub, and pass the response on. With a `dialect`, that is a model's answer."""
+        headers = {name: value for name, value in request.headers.items() if name.startswith(_SENT_HEADERS)}
+        caller, key = _caller_and_key(headers)
         if key:
             self._checker.note_key(caller, key)
+
         terms = Terms((), ())
         model, is_stream = _model_and_stream(body)
         if request.method == "POST":  # it carries a prompt
             await self._checker.admit(caller)
-            terms = await self._preflight.check(
-                caller, key, model, embeddings=dialect is DIALECTS["embeddings"]
-            )
+            embeddings = dialect is DIALECTS["embeddings"]
+            terms = await self._preflight.check(caller, key, model, embeddings=embeddings)
             headers = terms.headers | headers  # the client's own headers win; the receipt is still checked
         elif request.method == "DELETE":
-            await self._checker.before_erasure(request.scope["path"].rpartition("/")[2])
-        query = request.scope["query_string"]
-        target = (request.scope["raw_path"] + b"?" * bool(query) + query).decode("latin-1")
+            _, _, erased_id = request.scope["path"].rpartition("/")
+            await self._checker.before_erasure(erased_id)
+
         sent = int(time.time())
-        async with self._connection.request(request.method, target, body, headers) as response:
+        async with self._connection.request(request.method, _target_of(request), body, headers) as response:
             # A redirect would take the client, and its question, past this proxy.
             if 300 <= response.status < 400:
                 raise ConnectionError("it answers with a redirect")
             if dialect is None or response.status >= 400:
                 await _pass_on(response, send)
                 return
-            if (name := self._receipt_id(response, dialect)) is None:
+
+            receipt_id = self._receipt_id(response, dialect)
+            if receipt_id is None:
                 return
-            _fix_head(response, is_stream=dialect.writer is not None and is_stream)
+
             exchange = Exchange(
-                id=name, caller=caller, ended="broken", request=body, response=b"",
-                weights=terms.weights, countries=terms.countries, sent=sent,
-            )  # fmt: skip
+                id=receipt_id,
+                caller=caller,
+                ended="broken",  # what the record says if this process dies
+                request=body,
+                response=b"",
+                weights=terms.weights,
+                countries=terms.countries,
+                sent=sent,
+            )
+            _reset_status_and_type(response, is_stream=dialect.writer is not None and is_stream)
             await self._pass_answer_on(exchange, response, held, send)
 
     async def _pass_answer_on(
@@ -165,6 +210,7 @@ class Proxy:
         """Relay an answer and record each piece first. However it ends, have its receipt checked."""
         received: list[bytes] = []
         ended = "cancelled"
+
         self._running.add(exchange.id)
         try:
             with self._checker.proofs.recording(exchange) as append:
@@ -172,6 +218,7 @@ class Proxy:
                 def keep(data: bytes) -> None:
                     if self._memory.total > _MOST_BYTES:
                         raise ConnectionError("its responses are too large to be held at once")
+
                     held.add(len(data))
                     received.append(data)
                     append(data)
@@ -188,17 +235,51 @@ class Proxy:
 
     def _receipt_id(self, response: Response, dialect: Dialect) -> str | None:
         """Return the receipt that a response promises. None means that the hub was caught lying."""
-        name = response.headers.get("x-mythos-receipt", "")
-        if not name and "html" in response.headers.get("content-type", ""):
+        receipt_id = response.headers.get("x-mythos-receipt", "")
+        if not receipt_id and "html" in response.headers.get("content-type", ""):
             raise ConnectionError("a web page answers in its place")  # such as a network's login page
-        if not name.startswith(dialect.prefix) or not RECEIPT_ID.fullmatch(name):
+
+        if not receipt_id.startswith(dialect.prefix) or not RECEIPT_ID.fullmatch(receipt_id):
             lie = "the hub answered without naming a receipt"
-        elif name in self._running or self._checker.knows(name):
+        elif receipt_id in self._running or self._checker.knows(receipt_id):
             lie = "the hub named an earlier answer's receipt"
         else:
-            return name
-        self._checker.caught(EvidenceError(lie, code="receipt_missing"), name)
+            return receipt_id
+
+        self._checker.caught(EvidenceError(lie, code="receipt_missing"), receipt_id)
         return None
+
+
+def _dialect_of(request: Request) -> Dialect | None:
+    """Return the API in which a model answers a request, or None on a route without a receipt.
+
+    Raises:
+        ApiError: the route is not relayed.
+    """
+    path = request.scope["path"]
+    if request.method == "POST" and path in _DIALECT_OF_PATH:
+        return _DIALECT_OF_PATH[path]
+
+    if not path.startswith(_ROUTES_WITHOUT_RECEIPT.get(request.method, ())):
+        raise ApiError(Problem(404, _why_not_relayed(path), "not_found"))
+    return None
+
+
+def _caller_and_key(headers: Mapping[str, str]) -> tuple[str, dict[str, str]]:
+    """Return the digest of a request's API key, and the headers that carry that key."""
+    key = {name: headers[name] for name in ("authorization", "x-api-key") if name in headers}
+
+    credentials = next(iter(key.values()), "")
+    _scheme, _, secret = credentials.rpartition(" ")
+    return str(Digest.of(secret.encode())), key
+
+
+def _target_of(request: Request) -> str:
+    """Return a request's path and query, spelt as its client sent them."""
+    target = request.scope["raw_path"]
+    if query := request.scope["query_string"]:
+        target += b"?" + query
+    return target.decode("latin-1")
 
 
 async def _read_body(request: Request, held: HeldBytes) -> bytes:
@@ -239,13 +320,15 @@ def _why_not_relayed(path: str) -> str:
             "mythos connect does not relay MCP, because a receipt covers a tool's answer and not the message "
             "around it. Give your MCP client the hub's own address, or use POST /v1/ask through this proxy."
         )
+
+    paths = ", ".join(_DIALECT_OF_PATH)
     return (
-        f"mythos connect relays only models, receipts, token counts and POST to {', '.join(_ANSWERING)}. "
+        f"mythos connect relays only models, receipts, token counts and POST to {paths}. "
         "The base URL ends in /v1 for OpenAI's clients, and has no /v1 for Anthropic's."
     )
 
 
-def _fix_head(response: Response, *, is_stream: bool) -> None:
+def _reset_status_and_type(response: Response, *, is_stream: bool) -> None:
     """Give an answer the status and type that a hub gives it. They decide how a client reads the body."""
     response.headers["content-type"] = "text/event-stream; charset=utf-8" if is_stream else "application/json"
     response.status = 200
@@ -253,9 +336,12 @@ def _fix_head(response: Response, *, is_stream: bool) -> None:
 
 async def _pass_on(response: Response, send: Send, keep: Callable[[bytes], None] | None = None) -> None:
     """Send each piece as it comes, after giving it to `keep`."""
-    returned = ((name, value) for name, value in response.headers.items() if name.startswith(_RETURNED))
+    returned = (
+        (name, value) for name, value in response.headers.items() if name.startswith(_RETURNED_HEADERS)
+    )
     headers = [(name.encode("latin-1"), value.encode("latin-1")) for name, value in returned]
     await send({"type": "http.response.start", "status": response.status, "headers": headers})
+
     async for data in body_of(response):
         if keep is not None:
             keep(data)

@@ -8,16 +8,16 @@ from dataclasses import dataclass, field, replace
 from typing import Final, cast
 
 from mythos._base import strict_json
-from mythos.client import answers
-from mythos.client.answers import ParsedResponse
-from mythos.client.facts import ENDINGS, compare_facts
-from mythos.client.layout import read_as_sent
-from mythos.client.responses import Stream, read_stream
+from mythos.client import response_parser
+from mythos.client.response_bytes import Stream, read_stream
+from mythos.client.response_facts import ENDINGS, compare_facts
+from mythos.client.response_layout import read_as_sent
+from mythos.client.response_parser import ParsedResponse
 from mythos.client.weights import AllowedWeights
 from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import decode64
-from mythos.evidence.policy import Policy
+from mythos.evidence.policy import Entry, Policy
 from mythos.evidence.predicates.hub import Erasure
 from mythos.evidence.receipt import RESPONSE
 from mythos.evidence.statement import Envelope, Subject, commit
@@ -39,7 +39,7 @@ GATEWAY_ADVICE: Final = (
 ABANDONED: Final = frozenset({"client_left", "client_slow"})
 """The endings after which a hub sends no further event, because its peer has gone or does not read."""
 
-_NEEDED: Final = ("answer", "engine", "hub", "lease", "clocks")
+_NEEDED_OPENINGS: Final = ("answer", "engine", "hub", "lease", "clocks")
 """The parts that a receipt must reveal for the comparison of a response. A receipt verifies without them, so
 a relay could otherwise remove the one that contradicts it."""
 
@@ -95,18 +95,19 @@ class VerifiedReceipt:
         data = canonical_receipt(data)
         self._report = verify(data, policy, now=int(time.time()), request=request)
         _raise_problem(self._report)
-        self._document = json_object(data)
-        self.request = read_request(request or b"")
-        self.id: str = self._document["id"]
-        [batch] = [entry for entry in self._report.entries if entry.act == "receipt-batch"]
-        self._subject, *others = batch.statement.subjects
-        if others:
+
+        self._subject, *other_models = _batch_entry(self._report).statement.subjects
+        if other_models:
             raise EvidenceError("the receipt's batch names several models", code="other_model")
-        self._response: Json | None = self.fact("hub").get(RESPONSE)
+
+        self._document = json_object(data)
+        self._response_terms: Json | None = self.fact("hub").get(RESPONSE)
+        self.id: str = self._document["id"]
+        self.request = read_request(request or b"")
 
     def require_openings(self) -> None:
         """Raise `MalformedError` unless the receipt reveals all that the comparison of a response needs."""
-        for label in _NEEDED:
+        for label in _NEEDED_OPENINGS:
             opening = self._document["openings"].get(label)
             if opening is None or (label != "answer" and opening["data"] is None):
                 raise MalformedError(f"the receipt does not open its {label} fact")
@@ -131,13 +132,11 @@ class VerifiedReceipt:
         if api not in {"chat", "text"}:
             return 1
 
-        each = self.request.get("n")
-        count = int(each) if isinstance(each, int | float) else 1
-
-        prompts = self.request.get("prompt")
-        if api == "text" and isinstance(prompts, list):  # a list of numbers is the tokens of one prompt
-            count *= sum(not isinstance(prompt, int) for prompt in cast("list[object]", prompts)) or 1
-        return count
+        asked = self.request.get("n")
+        per_prompt = int(asked) if isinstance(asked, int | float) else 1
+        if api == "chat":
+            return per_prompt
+        return per_prompt * _count_prompts(self.request.get("prompt"))
 
     @property
     def opened_answer(self) -> bytes | None:
@@ -148,12 +147,12 @@ class VerifiedReceipt:
     @property
     def covers_response(self) -> bool:
         """Whether the hub commits to responses as it sends them. This is signed, so no relay can hide it."""
-        return self._response is not None
+        return self._response_terms is not None
 
     @property
     def keeps_response(self) -> bool:
         """Whether the hub has promised to open the committed response."""
-        return self._response is not None and bool(self._response.get("kept"))
+        return self._response_terms is not None and bool(self._response_terms.get("kept"))
 
     @property
     def opened_response(self) -> bytes | None:
@@ -185,7 +184,9 @@ class VerifiedReceipt:
     def is_response(self, response: bytes) -> bool:
         """Tell whether this is the response that the hub sent. No bytes stand for an error status."""
         covered = self.covered_bytes(response)
-        return bool(covered) and RESPONSE in self._document["openings"] and self._opens(RESPONSE, covered)
+        if not covered or RESPONSE not in self._document["openings"]:
+            return False
+        return self._matches_commitment(RESPONSE, covered)
 
     def proof_of_sent(self, response: bytes) -> VerifiedAnswer:
         """Prove the response that the hub sent, if it says the same as the rest of the receipt.
@@ -207,7 +208,8 @@ class VerifiedReceipt:
             return replace(proof, ending="error") if is_finished else proof
 
         is_whole = parsed.finished >= self.choices_asked or not self.is_streamed
-        if not (is_finished if is_whole else self.ending in ABANDONED):
+        possible_endings = ENDINGS if is_whole else ABANDONED
+        if self.ending not in possible_endings:
             raise EvidenceError("the response does not end as its receipt says", code="other_answer")
         return proof
 
@@ -241,24 +243,29 @@ class VerifiedReceipt:
 
     def parse(self, response: bytes) -> ParsedResponse:
         """Read a response in the API that this receipt belongs to."""
-        return answers.read(dialect_of(self.id), response, streamed=self.is_streamed)
+        return response_parser.read(dialect_of(self.id), response, streamed=self.is_streamed)
 
     def commits_to(self, answer: bytes) -> bool:
         """Tell whether these are the bytes of the committed answer."""
-        return self._opens("answer", answer)
+        return self._matches_commitment("answer", answer)
 
-    def _opens(self, label: str, data: bytes) -> bool:
+    def _matches_commitment(self, label: str, data: bytes) -> bool:
         salt = decode64(self._document["openings"][label]["salt"])
-        return str(Digest(commit(salt, label, data))) == self._document["leaf"]["commitments"][label]
+        commitment = Digest(commit(salt, label, data))
+        return str(commitment) == self._document["leaf"]["commitments"][label]
 
     def compare(self, response: ParsedResponse) -> None:
         """Raise `other_answer` or `other_model` if response and receipt state a fact differently."""
         if response.ids - {self.id}:
             raise EvidenceError("the response names another receipt", expected=self.id, code="other_answer")
+
+        names = {self._subject.name, str(self._subject.digest)}
         asked = str(self.request.get("model"))
-        names = {self._subject.name, str(self._subject.digest), *([asked] if asked.startswith(ASK) else [])}
-        if other := response.models - names:
-            raise self._other_model(map(str, other))
+        if asked.startswith(ASK):  # a question about data names the data in the place of a model
+            names.add(asked)
+        if other_names := response.models - names:
+            raise self._other_model(map(str, other_names))
+
         if response.finished < self.choices_asked:  # the receipt says only how the last choice ended
             response = replace(response, ending=None)
         compare_facts(response, self._subject.digest, self.fact("engine"), self.fact("clocks"))
@@ -304,7 +311,8 @@ def other_response() -> EvidenceError:
 
 def opened_fact(receipt: Json, label: str) -> Json:
     """Return a section of a verified receipt, or an empty one if the receipt does not reveal it."""
-    return json_object(decode64(receipt["openings"].get(label, {}).get("data") or ""))
+    opening = receipt["openings"].get(label, {})
+    return json_object(decode64(opening.get("data") or ""))
 
 
 def verify_erasure(statement: bytes, report: Report, receipt: Json) -> Erasure:
@@ -317,30 +325,48 @@ def verify_erasure(statement: bytes, report: Report, receipt: Json) -> Erasure:
     """
     document = json_object(statement)
     error = document.get("error")
-    envelope = Envelope.parse(
-        canonical(cast("Json", error).get("erasure") if isinstance(error, dict) else document)
-    )
-    [batch] = [entry for entry in report.entries if entry.act == "receipt-batch"]
-    keys = report.trust.keys if report.trust else {}
-    if not envelope.verify(keys[signer] for signer in batch.signers if signer in keys):
+    erasure = cast("Json", error).get("erasure") if isinstance(error, dict) else document
+    envelope = Envelope.parse(canonical(erasure))
+
+    trusted_keys = report.trust.keys if report.trust else {}
+    hub_keys = [trusted_keys[signer] for signer in _batch_entry(report).signers if signer in trusted_keys]
+    if not envelope.verify(hub_keys):
         raise EvidenceError(
             "the erasure is not signed by the key that signed the receipt", code="bad_signature"
         )
+
     signed = envelope.statement()
-    if tuple(signed.subjects) != (Subject(receipt["id"], Digest.of(canonical(receipt["leaf"]))),):
+    subject = Subject(receipt["id"], Digest.of(canonical(receipt["leaf"])))
+    if tuple(signed.subjects) != (subject,):
         raise EvidenceError("the erasure is of another receipt", code="other_answer")
     return Erasure.of(signed)
+
+
+def _batch_entry(report: Report) -> Entry:
+    """Return the log entry of the batch that holds a verified receipt."""
+    [batch] = [entry for entry in report.entries if entry.act == "receipt-batch"]
+    return batch
+
+
+def _count_prompts(prompt: object) -> int:
+    """Count the prompts of a text completion. A list of numbers is the tokens of one prompt."""
+    if not isinstance(prompt, list):
+        return 1
+
+    prompts = [item for item in cast("list[object]", prompt) if not isinstance(item, int)]
+    return len(prompts) or 1
 
 
 def hub_country(report: Report, receipt: Json) -> str | None:
     """Return where a verified receipt's answer was made, by the trust root in force when it was logged."""
     if opened_fact(receipt, "hub").get("relayed"):
         return None
+
     keys: Json = {}
     for entry in report.entries:
         if entry.act == "receipt-batch":
-            stated = {keys.get(signer, {}).get("country") for signer in entry.signers}
-            return stated.pop() if len(stated) == 1 else None
+            countries = {keys.get(signer, {}).get("country") for signer in entry.signers}
+            return countries.pop() if len(countries) == 1 else None
         if entry.trusted:  # a trust root that is only announced is not yet trusted
             keys = entry.statement.predicate["keys"]
     return None
@@ -361,12 +387,19 @@ def read_request(request: bytes) -> Json:
 
 
 def _raise_problem(report: Report) -> None:
-    if report.kind != "receipt" and report.problems[:1] and report.problems[0].where != "file":
-        raise MalformedError("this is not a receipt")
-    for problem in report.told:
-        if problem.where == "request":
-            raise EvidenceError("the receipt is for another request", code="other_request")
-        raise EvidenceError(f"the receipt does not verify: {problem.message}", code=problem.code)
+    """Raise the first problem that the verifier has found, if there is one."""
+    if report.problems and report.kind != "receipt":
+        is_readable = report.problems[0].where != "file"
+        if is_readable:
+            raise MalformedError("this is not a receipt")
+
+    if not report.told:
+        return
+
+    problem = report.told[0]
+    if problem.where == "request":
+        raise EvidenceError("the receipt is for another request", code="other_request")
+    raise EvidenceError(f"the receipt does not verify: {problem.message}", code=problem.code)
 
 
 def dialect_of(receipt: str) -> Dialect:

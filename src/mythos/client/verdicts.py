@@ -17,7 +17,6 @@ from dataclasses import replace
 from typing import Any, Final, cast
 
 from mythos.client.exchange import ENDED_EARLY, NotKnownYet, Observation, Unproven
-from mythos.client.facts import ENDINGS
 from mythos.client.receipts import (
     ABANDONED,
     GATEWAY_ADVICE,
@@ -26,13 +25,16 @@ from mythos.client.receipts import (
     other_answer,
     other_response,
 )
-from mythos.client.responses import Difference, compare_bodies, compare_streams
-from mythos.client.words import judge_words
+from mythos.client.response_bytes import Difference, compare_bodies, compare_streams
+from mythos.client.response_facts import ENDINGS, posix_seconds
+from mythos.client.word_comparison import judge_words
 from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.policy import Policy
-from mythos.units import Digest, Instant
+from mythos.units import Digest
 
-_FORGED: Final = frozenset({"other_request", "other_model", "bad_signature", "not_included", "inconsistent"})
+_FORGERY_CODES: Final = frozenset(
+    {"other_request", "other_model", "bad_signature", "not_included", "inconsistent"}
+)
 """Failures of a receipt that no honest hub causes. The others can come from an outdated policy or clock."""
 
 _CLOCK_SKEW: Final = 600
@@ -80,14 +82,14 @@ def verify_answer(
     observed = Observation(
         request=request,
         response=response,
-        weights=_texts(weights),
-        countries=_texts(countries),
+        weights=_as_strings(weights),
+        countries=_as_strings(countries),
         sent=None if sent is None else int(sent),
     )
     return prove(observed, receipt, policy)
 
 
-def _texts(values: Collection[Any]) -> tuple[str, ...]:
+def _as_strings(values: Collection[Any]) -> tuple[str, ...]:
     """Return an argument's values. A single one may stand alone, and a mapping gives `KEY=VALUE`."""
     if isinstance(values, str | Digest):
         return (str(values),)
@@ -123,7 +125,7 @@ def judge(observed: Observation, receipt: bytes, policy: Policy) -> VerifiedAnsw
         if observed.response is not None:
             verified.require_openings()
     except EvidenceError as error:
-        if error.code in _FORGED:
+        if error.code in _FORGERY_CODES:
             raise
         raise NotKnownYet(f"{error} [{error.code}]") from error
 
@@ -192,19 +194,27 @@ def _cut_on_its_way(observed: Observation, verified: VerifiedReceipt) -> Unprove
 
 
 def _why_replayed(observed: Observation, verified: VerifiedReceipt) -> str | None:
+    """Give a reason if the receipt is older than the request. Without both times, nothing is known."""
     began = verified.fact("clocks").get("began")
-    if observed.sent and began and Instant.parse(began).micros // 10**6 < observed.sent - _CLOCK_SKEW:
+    if not observed.sent or not began:
+        return None
+
+    if posix_seconds(began) < observed.sent - _CLOCK_SKEW:
         return f"its receipt dates from {began}, before the request: it is replayed, or a clock is wrong"
     return None
 
 
 def _not_compared(observed: Observation, verified: VerifiedReceipt, proof: VerifiedAnswer) -> tuple[str, ...]:
+    """Name what the checker had no input for."""
+    has_words = observed.response is not None or observed.words is not None
+    has_times = observed.sent and verified.fact("clocks").get("began")
+
     is_compared = {
         "request": observed.request is not None,
         "response": proof.exact,
-        "words": observed.response is not None or observed.words is not None,
+        "words": has_words,
         "ending": proof.ending is not None,
-        "time": observed.sent and verified.fact("clocks").get("began"),
+        "time": has_times,
         "weights": observed.weights,
         "country": observed.countries,
     }

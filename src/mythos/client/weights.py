@@ -53,4 +53,6 @@ class AllowedWeights:
         """Return the digests that may answer a request for this model, which may be named by its digest."""
         if name in self.digests:
             return (name,)
-        return tuple(digest for bound_name, digest in self.bound if bound_name == name) or self.bare
+
+        bound_digests = tuple(digest for bound_name, digest in self.bound if bound_name == name)
+        return bound_digests or self.bare

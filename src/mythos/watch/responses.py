@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from mythos.client.facts import ENDINGS
-from mythos.client.layout import read_as_sent
 from mythos.client.receipts import dialect_of, json_object, read_request
-from mythos.client.words import is_beginning_of
+from mythos.client.response_facts import ENDINGS
+from mythos.client.response_layout import read_as_sent
+from mythos.client.word_comparison import is_beginning_of
 from mythos.errors import MalformedError
 from mythos.watch.answers import Verdict, is_before_0_6
 from mythos.watch.hub_client import Transcript

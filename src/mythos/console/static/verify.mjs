@@ -852,7 +852,7 @@ async function judgeDifference(seen, received, verified) {
   return showsLie(error) || error?.needsAnswer ? error : rewritten();
 }
 
-// --- The weaker comparison, by words and counts (mythos.client.words, facts)
+// --- The weaker comparison, by words and counts (mythos.client.word_comparison, response_facts)
 
 async function judgeWords(seen, verified) {
   if (!verified.isStreamed && seen.isCut && isEmpty(objectOf(seen.response))) {
@@ -961,7 +961,7 @@ function tokenCounts(engine) {
   return { prompt, completion, cached, reasoning, total };
 }
 
-// --- The committed bytes of a stream, and how two responses differ (mythos.client.responses)
+// --- The committed bytes of a stream, and how two responses differ (mythos.client.response_bytes)
 
 const COMMENT = /^:[ -Z\\-z|-~]*$/;
 const PINGS = ['event: ping\ndata: {"type":"ping"}\n\n', 'event: ping\ndata: {"type": "ping"}\n\n'];
@@ -1027,7 +1027,7 @@ function compareValues(received, sent) {
   return shared.reduce((worst, name) => Math.max(worst, compareValues(received[name], sent[name])), least);
 }
 
-// --- The layout of a response as hubs write it (mythos.client.layout)
+// --- The layout of a response as hubs write it (mythos.client.response_layout)
 
 const EVENT = /^(?:event: [a-z_.]+\n)?data: ([^\r\n\x85\u2028\u2029]+)$/;
 const OPAQUE = ["error", "extra_content", "format", "input", "logprobs", "mythos", "tool_choice"];
@@ -1128,7 +1128,7 @@ function checkItems(events) {
   }
 }
 
-// --- The words and facts of a response in each API (mythos.client.answers)
+// --- The words and facts of a response in each API (mythos.client.response_parser)
 
 const MAX_INPUT_DEPTH = 64;
 const CHAT_WORDS = { content: "text", reasoning_content: "reasoning", refusal: "refusal" };

@@ -1,6 +1,6 @@
 """Reads a response as a hub sent it, and refuses one in which clients could find different words.
 
-`answers` finds the words where the API puts them. A dishonest hub could spell its JSON so that a client finds
+The parser finds the words where the API puts them. A lying hub could spell its JSON so that a client finds
 others. So a response counts only if it is laid out as hubs write it: plain JSON and plain events, text only
 in the places that the API has for it, and one block after the other. A member that holds no text may be
 added anywhere. `console/static/verify.mjs` applies the same rules.
@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, cast
 
 from mythos._base import strict_json
-from mythos.client import answers
-from mythos.client.answers import ParsedResponse
+from mythos.client import response_parser
+from mythos.client.response_parser import ParsedResponse
 from mythos.errors import MalformedError
 from mythos.hub.protocol.dialects import Dialect
 from mythos.hub.protocol.fields import Json
@@ -26,7 +26,7 @@ _NAME: Final = re.compile(r"[a-z0-9_]+")
 """A member's name. Some parsers ignore case, and would take `Content` for `content`."""
 
 _OPAQUE: Final = frozenset({"error", "extra_content", "format", "input", "logprobs", "mythos", "tool_choice"})
-"""Members whose objects and lists have no fixed shape. `answers` compares those that hold words."""
+"""Members whose objects and lists have no fixed shape. The parser compares those that hold words."""
 
 # A place is the path to a text: each member's name, and the `type` of each object in angle brackets.
 _CALL: Final = (
@@ -61,7 +61,7 @@ _RESPONSE_EVENT: Final = (
     f"<response[a-z_.]+>/(response{_RESPONSE}|item({_ITEM})|part({_CONTENT}|<summary_text>/text)"
     "|item_id|delta|text|refusal|arguments|input|name)|<error>/(code|message|param)"
 )
-_PLACES: Final = {
+_TEXT_PLACES: Final = {
     "chat": re.compile(_COMPLETION),
     "text": re.compile(_COMPLETION),
     "messages": re.compile(f"{_MESSAGE}|{_MESSAGE_EVENT}"),
@@ -89,7 +89,7 @@ def read_as_sent(dialect: Dialect, body: bytes, *, streamed: bool) -> ParsedResp
             # The error's own text could quote the answer.
             raise MalformedError("clients could read different words in the response") from error
 
-    return answers.read(dialect, body, streamed=streamed)
+    return response_parser.read(dialect, body, streamed=streamed)
 
 
 def _check_layout(api: str, body: str, *, streamed: bool) -> None:
@@ -97,11 +97,13 @@ def _check_layout(api: str, body: str, *, streamed: bool) -> None:
     documents = [strict_json.loads(text, finite=True) for text in texts]
 
     for document in documents:
-        _require(all(map(_PLACES[api].fullmatch, _places_of_text(document, ""))))
-        _require(not (document.get("error") and "choices" in document))
+        for place in _places_of_text(document, ""):
+            _require(_TEXT_PLACES[api].fullmatch(place) is not None)
+        if document.get("error"):
+            _require("choices" not in document)
 
     if streamed:
-        _ORDERS[api](documents)
+        _ORDER_CHECKS[api](documents)
 
 
 def _data_of_events(stream: str) -> Iterator[str]:
@@ -139,6 +141,7 @@ def _places_of_text(value: Any, place: str) -> Iterator[str]:
 
 
 def _check_member(name: str, value: Any) -> None:
+    """Refuse a name, role or index that clients would treat in different ways."""
     _require(_NAME.fullmatch(name) is not None)
 
     if name == "role":
@@ -151,12 +154,13 @@ def _check_member(name: str, value: Any) -> None:
 
 def _check_calls(chunks: Sequence[Json]) -> None:
     """Require each piece of a tool call to open the next call, or to continue the last one."""
-    opened: Counter[int] = Counter()
+    calls_by_choice: Counter[int] = Counter()
     for chunk in chunks:
         for choice in chunk.get("choices", ()):
             for call in choice.get("delta", {}).get("tool_calls") or ():
-                opened[choice["index"]] += "type" in call
-                _require(0 <= call["index"] == opened[choice["index"]] - 1)
+                if "type" in call:  # only the first piece has one
+                    calls_by_choice[choice["index"]] += 1
+                _require_last(call["index"], calls_by_choice[choice["index"]])
 
 
 def _check_blocks(events: Sequence[Json]) -> None:
@@ -176,11 +180,16 @@ def _check_blocks(events: Sequence[Json]) -> None:
 
 def _check_items(events: Sequence[Json]) -> None:
     """Require each event to belong to the item that was added last."""
-    added = 0
+    item_count = 0
     for event in events:
-        added += event["type"] == "response.output_item.added"
+        if event["type"] == "response.output_item.added":
+            item_count += 1
         if "output_index" in event:
-            _require(0 <= event["output_index"] == added - 1)
+            _require_last(event["output_index"], item_count)
+
+
+def _require_last(index: int, count: int) -> None:
+    _require(count > 0 and index == count - 1)
 
 
 def _require(condition: bool) -> None:
@@ -188,7 +197,7 @@ def _require(condition: bool) -> None:
         raise ValueError("not the layout of a hub's response")
 
 
-_ORDERS: Final[dict[str, Callable[[Sequence[Json]], None]]] = {
+_ORDER_CHECKS: Final[dict[str, Callable[[Sequence[Json]], None]]] = {
     "chat": _check_calls,
     "text": _check_calls,
     "messages": _check_blocks,

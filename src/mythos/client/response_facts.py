@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from mythos.client.answers import ParsedResponse
+from mythos.client.response_parser import ParsedResponse
 from mythos.errors import EvidenceError
 from mythos.evidence.canonical_json import canonical
 from mythos.hub.protocol.dialects import fingerprint
@@ -22,28 +22,56 @@ ENDINGS: Final = {
 
 def compare_facts(response: ParsedResponse, weights: Digest, engine: Json, clocks: Json) -> None:
     """Raise `other_answer` for the first fact that the response states differently from its receipt."""
-    counted = _token_counts(engine)
+    counts = _token_counts(engine)
     for usage in response.usages:
-        for name in usage.keys() & counted.keys():
-            _require_same(f"number of {name} tokens", usage[name], counted[name])
+        for name in usage.keys() & counts.keys():
+            _require_same(f"number of {name} tokens", usage[name], counts[name])
+
     if response.ending is not None:
-        ending = ENDINGS.get(engine.get("finish", ""), engine.get("finish"))
-        called = ending == "stop" and bool(response.choices[-1].calls)
-        _require_same("reason for ending", response.ending, "tool_calls" if called else ending)
+        _require_same("reason for ending", response.ending, _expected_ending(response, engine))
+
     for stated in response.fingerprints:
         _require_same("system fingerprint", stated, fingerprint(weights, engine.get("build", "")))
-    for document in response.documents if "document" in engine else ():
-        _require_same("document", str(Digest.of(canonical(document))), engine["document"])
-    seconds = [Instant.parse(clocks[name]).micros // 10**6 for name in ("began", "ended") if clocks.get(name)]
-    for created in response.times if len(seconds) == 2 else ():
-        if type(created) is not int or not min(seconds) <= created <= max(seconds):
-            _require_same("time", created, seconds[0])
+
+    if "document" in engine:
+        for document in response.documents:
+            _require_same("document", str(Digest.of(canonical(document))), engine["document"])
+
+    _compare_times(response, clocks)
+
+
+def posix_seconds(time: str) -> int:
+    """Convert a time in a receipt to whole seconds, in which responses state theirs."""
+    return Instant.parse(time).micros // 10**6
+
+
+def _expected_ending(response: ParsedResponse, engine: Json) -> str | None:
+    """Return the engine's reason for ending as this response has to state it."""
+    finish: Any = engine.get("finish")
+    if finish == "stop" and response.choices[-1].calls:
+        return "tool_calls"
+    return ENDINGS.get(finish, finish)
+
+
+def _compare_times(response: ParsedResponse, clocks: Json) -> None:
+    """Require that a response was created while the hub worked on it, if the receipt says when that was."""
+    if not clocks.get("began") or not clocks.get("ended"):
+        return
+
+    began = posix_seconds(clocks["began"])
+    ended = posix_seconds(clocks["ended"])
+    earliest, latest = sorted([began, ended])  # the hub's clock may have been set back
+
+    for created in response.times:
+        if type(created) is not int or not earliest <= created <= latest:
+            _require_same("time", created, began)
 
 
 def _token_counts(engine: Json) -> dict[str, int]:
     """Return the counts that a receipt states. Older releases state fewer."""
     names = ("prompt", "completion", "cached", "reasoning")
     counts = {name: engine[f"{name}Tokens"] for name in names if f"{name}Tokens" in engine}
+
     if "fitted" in engine:  # since 0.3.0, which leaves out a count of zero
         counts.setdefault("reasoning", 0)
     if "prompt" in counts and "completion" in counts:

@@ -1,6 +1,6 @@
 """Compares a response with the one that its receipt commits to, without knowing any API.
 
-`docs/reference/evidence-formats.md` specifies the committed bytes, and `console/static/receipt.js` is a
+`docs/reference/evidence-formats.md` specifies the committed bytes, and `console/static/verify.mjs` is a
 second implementation.
 """
 
@@ -69,17 +69,17 @@ def read_stream(body: bytes, keep_alives: Collection[bytes] = ()) -> Stream:
 
 def compare_bodies(received: bytes, sent: bytes) -> Difference:
     """Tell how two documents differ whose bytes are not the same."""
-    return _compare(_parsed(received), _parsed(sent))
+    return _compare(_parse_json(received), _parse_json(sent))
 
 
 def compare_streams(
     received: Stream, sent: Stream, keep_alives: Collection[bytes] = (), *, is_whole: bool = False
 ) -> Difference:
     """Tell how a stream, which may have been cut, differs from the beginning of the one that was sent."""
-    pings = _documents(Stream(list(keep_alives), b""))
-    documents = _documents(received)
-    arrived = [document for document in documents if not any(_extends(document, ping) for ping in pings)]
-    written = _documents(sent)
+    pings = _documents_of(Stream(list(keep_alives), b""))
+    documents = _documents_of(received)
+    arrived = [document for document in documents if not _is_keep_alive(document, pings)]
+    written = _documents_of(sent)
 
     # Gateways merge, split, add and drop events. Only the words can then show a change.
     if is_whole and len(arrived) != len(written):
@@ -92,24 +92,27 @@ def compare_streams(
     return difference if is_all_compared else max(difference, Difference.MEMBERS)
 
 
-def _extends(document: Any, ping: Any) -> bool:
-    """Tell whether an event's data is a keep-alive's, perhaps with members that a gateway has added."""
-    if not isinstance(document, dict) or not isinstance(ping, dict):
+def _is_keep_alive(document: Any, pings: list[Any]) -> bool:
+    """Tell whether an event's data is one of `pings`, perhaps with members that a gateway has added."""
+    if not isinstance(document, dict):
         return False
-    return cast("dict[str, Any]", ping).items() <= cast("dict[str, Any]", document).items()
+
+    members = cast("dict[str, Any]", document).items()
+    return any(ping.items() <= members for ping in pings)
 
 
-def _documents(stream: Stream) -> list[Any]:
+def _documents_of(stream: Stream) -> list[Any]:
     """Parse the data of each event. Gateways add and drop end marks, which are not JSON."""
-    documents = (_parsed(_data_of(event)) for event in stream.events)
+    documents = (_parse_json(_data_of(event)) for event in stream.events)
     return [document for document in documents if document is not _NOT_JSON]
 
 
 def _data_of(event: bytes) -> bytes:
-    return b"\n".join(line.removeprefix(b"data:") for line in event.split(b"\n") if line.startswith(b"data:"))
+    data_lines = [line for line in event.split(b"\n") if line.startswith(b"data:")]
+    return b"\n".join(line.removeprefix(b"data:") for line in data_lines)
 
 
-def _parsed(data: bytes) -> Any:
+def _parse_json(data: bytes) -> Any:
     try:
         return strict_json.loads(data)
     except ValueError:
@@ -128,8 +131,10 @@ def _compare(received: Any, sent: Any) -> Difference:
 
 
 def _compare_objects(received: dict[str, Any], sent: dict[str, Any]) -> Difference:
-    least = Difference.FORMAT if received.keys() == sent.keys() else Difference.MEMBERS
-    return max([least, *(_compare(received[name], sent[name]) for name in received.keys() & sent.keys())])
+    worst = Difference.FORMAT if received.keys() == sent.keys() else Difference.MEMBERS
+    for name in received.keys() & sent.keys():
+        worst = max(worst, _compare(received[name], sent[name]))
+    return worst
 
 
 def _compare_lists(received: list[Any], sent: list[Any]) -> Difference:
