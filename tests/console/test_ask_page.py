@@ -20,7 +20,7 @@ from tests.console.browser import CHROMIUM, Browser
 from tests.estate import POLICY_TEXT
 
 from mythos.console import console, pages
-from mythos.console.answers import HEADERS
+from mythos.console.responses import HEADERS
 from mythos.errors import InputError
 from mythos.evidence.verify import verify
 from mythos.hub.asking.examples import examples

@@ -10,7 +10,7 @@ from llguidance import LLMatcher, LLTokenizer
 
 from mythos.hub.protocol.errors import ApiError
 from mythos.hub.protocol.fields import ParseContext
-from mythos.hub.protocol.offers import ToolCollector
+from mythos.hub.protocol.tool_definitions import ToolCollector
 from mythos.hub.protocol.tools import CallReader, render_call
 
 WEATHER = {

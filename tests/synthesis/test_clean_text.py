@@ -10,7 +10,7 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 import duckdb
 
 from mythos.errors import DataError
-from mythos.synthesis.tables import clean_text, staging
+from mythos.synthesis.tables import regular_csv, staging
 from mythos.synthesis.terms import Column, Table
 
 TABLE = Table("t", "t.csv", "csv", (Column("amount"), Column("town"), Column("note")))
@@ -22,12 +22,12 @@ ODD = [
 
 
 def staged(folder, monkeypatch, min_rows):
-    monkeypatch.setattr(clean_text, "MIN_ROWS", min_rows)
-    clean_text.clean_rows.cache_clear()
+    monkeypatch.setattr(regular_csv, "MIN_ROWS", min_rows)
+    regular_csv.clean_rows.cache_clear()
     with duckdb.connect() as database:
         found = staging.stage(database, "raw", folder, TABLE)
         rows = database.execute("SELECT * FROM raw ORDER BY rid").fetchall()
-    clean_text.clean_rows.cache_clear()
+    regular_csv.clean_rows.cache_clear()
     return rows, found.totals, found.unread, found.caption[1:], list(map(str, found.ragged.values()))
 
 

@@ -16,7 +16,7 @@ import openpyxl
 from tests.synthesis.asked import answer
 
 from mythos.errors import DataError
-from mythos.synthesis.output.opened import opened
+from mythos.synthesis.output.cited_sources import opened
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.infer_catalog import draft, dump, load_catalog

@@ -16,8 +16,8 @@ from tests.synthesis.group.records import Company
 from tests.synthesis.group.schema import TODAY
 
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.output import opened as module
-from mythos.synthesis.output.opened import opened
+from mythos.synthesis.output import cited_sources as module
+from mythos.synthesis.output.cited_sources import opened
 from mythos.synthesis.tables.catalog import read_catalog
 from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.text.documents import extract

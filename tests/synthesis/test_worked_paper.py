@@ -21,7 +21,7 @@ from mythos.synthesis.reports.markdown import markdown
 from mythos.synthesis.reports.prose import MARKER, Definition, Span, has_prose, read_prose
 from mythos.synthesis.reports.questions import questions
 from mythos.synthesis.reports.report import report
-from mythos.synthesis.reports.unbound import marked
+from mythos.synthesis.reports.unsourced_numbers import marked
 from mythos.synthesis.tables.account import named
 from mythos.synthesis.tables.infer_catalog import load_catalog
 from mythos.synthesis.tables.view import view_for

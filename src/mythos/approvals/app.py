@@ -28,7 +28,7 @@ from starlette.routing import Route
 
 from mythos.approvals import officials, terms
 from mythos.approvals.changes import changes
-from mythos.console.answers import FORMS, KINDS, posted
+from mythos.console.responses import FORMS, KINDS, posted
 from mythos.console.visitor import SIGNS, language_of
 from mythos.custody import Record, request_digest
 from mythos.custody.approval import request_bytes

@@ -16,7 +16,7 @@ HTML.
 
     settings = Settings(..., console=console(policy))
 
-`page` has the shared layout and translations, `answers` the security headers, and `routes` and
+`page` has the shared layout and translations, `responses` the security headers, and `routes` and
 `directive_routes` the handlers. Each page has its own module. A "rehearsal" is the local demo, in which one
 person holds every key. This package is layered above `services` and below `cli`, so pages can import every
 other package and only commands depend on them.

@@ -13,10 +13,10 @@ from starlette.routing import Route
 
 from mythos.access.directive import Directive
 from mythos.console import directive_pages as pages
-from mythos.console.answers import HEADERS, page, read_form, see_other, sign_in_for
 from mythos.console.orders import Orders, Snapshot, compose, sessions
 from mythos.console.page import DIRECTIVES as HERE
 from mythos.console.page import render
+from mythos.console.responses import HEADERS, page, read_form, see_other, sign_in_for
 from mythos.console.visitor import Visitor
 from mythos.errors import AccessError, FormatError, InputError, NetworkError
 from mythos.hub import Parts, Serving

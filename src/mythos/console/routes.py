@@ -12,7 +12,14 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from mythos.console.answers import (
+from mythos.console.directive_pages import DirectiveOutage
+from mythos.console.directive_routes import DirectiveRoutes
+from mythos.console.live import Live
+from mythos.console.orders import Orders
+from mythos.console.page import render
+from mythos.console.premises import what_is_kept, who_reads_weights
+from mythos.console.record import Record
+from mythos.console.responses import (
     DOSSIER,
     HEADERS,
     KINDS,
@@ -23,13 +30,6 @@ from mythos.console.answers import (
     see_other,
     sign_in_for,
 )
-from mythos.console.directive_pages import DirectiveOutage
-from mythos.console.directive_routes import DirectiveRoutes
-from mythos.console.live import Live
-from mythos.console.orders import Orders
-from mythos.console.page import render
-from mythos.console.premises import what_is_kept, who_reads_weights
-from mythos.console.record import Record
 from mythos.console.served_page import Report, served_page
 from mythos.console.visitor import Visitor, language_of
 from mythos.errors import MythosError, NetworkError

@@ -7,7 +7,7 @@ reports what stopped, when, and what kept working:
     report = drill("witness-down")
     report.kept                     # True if every guarantee held
 
-`deployment` is the test deployment, `holder` an engine process that serves no model, and `report` the result.
+`deployment` is the test deployment, `idle_engine` an engine that serves no model, and `report` the result.
 Each failure has its own file. The report states what is simulated: a day is shortened to seconds or injected
 as a clock, the weights are random bytes, and all parties share one machine.
 """

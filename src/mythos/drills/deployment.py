@@ -1,7 +1,7 @@
 """A temporary deployment for drills: two witnesses, a log, two release services, sealed random weights.
 
 Services run as separate processes, started with the commands that an operator would use. The parties act
-in this process. Engines are `holder` processes, which serve no model, driven by the hub's engine client.
+in this process. The hub's engine client drives `idle_engine` processes, which serve no model.
 """
 
 from __future__ import annotations
@@ -209,7 +209,7 @@ class DrillDeployment:
 
     def launch(self, shift: float = 0.0) -> Engine:
         """Start an engine process whose wall clock is wrong by `shift` seconds."""
-        command = (sys.executable, "-I", "-m", "mythos.drills.holder", str(shift))
+        command = (sys.executable, "-I", "-m", "mythos.drills.idle_engine", str(shift))
         return self.loop.run(Engine.launch(command=command))
 
     def ask(self, approver: str, path: str, message: bytes, *, seconds: float = 60.0) -> Reply:

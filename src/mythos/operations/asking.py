@@ -155,10 +155,10 @@ def draft_catalog(folder: Path, hub: str | None, model: str | None, *, cells_to_
     Raises:
         InputError: the model would see cells, and `cells_to_model` does not allow that.
     """
-    from mythos.synthesis.agents import proposing
+    from mythos.synthesis.agents import layout_review
     from mythos.synthesis.tables.proposals import with_layouts
 
-    complete = _model(hub, model, proposing.MAX_TOKENS)
+    complete = _model(hub, model, layout_review.MAX_TOKENS)
     drafted = with_layouts(draft(folder, today=_today()))
     if complete is None:
         return drafted
@@ -172,7 +172,7 @@ def draft_catalog(folder: Path, hub: str | None, model: str | None, *, cells_to_
     anybody = Person("anybody", limits=dict.fromkeys((n for d in existing.documents for n in d.limits), ()))
     allowed = view_for(replace(existing, people=(anybody,)), anybody.id)
     has_rights = (folder / _RECORDS).exists()
-    return proposing.with_model_layouts(
+    return layout_review.with_model_layouts(
         drafted, allowed, lambda _document, _purpose: not has_rights, complete
     )
 

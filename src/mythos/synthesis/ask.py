@@ -22,11 +22,11 @@ from mythos.synthesis.output.answers import Answer, refusal, rendered
 from mythos.synthesis.output.caveats import all_doubts, with_caveats
 from mythos.synthesis.output.steps import PlanResult, is_empty, run, written
 from mythos.synthesis.output.writing import short
-from mythos.synthesis.readers.checked import Runner, for_person
 from mythos.synthesis.readers.endpoint import Complete
 from mythos.synthesis.readers.form import is_only, sql_of
 from mythos.synthesis.readers.model import ModelReader, Refused
 from mythos.synthesis.readers.prompt import Reply
+from mythos.synthesis.readers.reply_runner import Runner, for_person
 from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
 from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.computed import compute, parsed

@@ -17,8 +17,8 @@ from mythos.errors import FormatError, WeightsError
 from mythos.weights.formats import format_of, read_header
 from mythos.weights.header import Header
 from mythos.weights.manifest import model_files
+from mythos.weights.placeholders import refuse_page, refuse_pointer, refuse_unfinished
 from mythos.weights.safetensors import HEADER_LIMIT, INDEX, SINGLE, read_json
-from mythos.weights.stand_in import refuse_page, refuse_pointer, refuse_unfinished
 
 _INDEX_END: Final = ".index.json"
 _PART: Final = re.compile(r"(.+)-([0-9]{5})-of-([0-9]{5})(\.[A-Za-z]+)\Z", re.ASCII)

@@ -17,7 +17,7 @@ from typing import BinaryIO, Final
 from mythos.errors import FormatError, WeightsError
 from mythos.units import Bytes
 from mythos.weights.header import Header, Tensor
-from mythos.weights.stand_in import refuse_page
+from mythos.weights.placeholders import refuse_page
 
 HEADER_LIMIT: Final = 256 << 20
 COUNT_LIMIT: Final = 1 << 20

@@ -17,7 +17,7 @@ from mythos._base import strict_json
 from mythos.errors import FormatError, WeightsError
 from mythos.units import Bytes
 from mythos.weights.header import Header, Tensor
-from mythos.weights.stand_in import refuse_page
+from mythos.weights.placeholders import refuse_page
 
 SINGLE: Final = "model.safetensors"
 """The name of a model's weights, if they are one file."""

@@ -27,7 +27,7 @@ from mythos.synthesis.agents.sheets import Declarations
 from mythos.synthesis.agents.tools import Tools, open_to_models
 from mythos.synthesis.ask import Asker
 from mythos.synthesis.output.answers import refusal
-from mythos.synthesis.output.opened import opened
+from mythos.synthesis.output.cited_sources import opened
 from mythos.synthesis.readers.endpoint import Complete
 from mythos.synthesis.readers.prompt import MAX_TOKENS
 from mythos.synthesis.tables.catalog import NAME, read_catalog

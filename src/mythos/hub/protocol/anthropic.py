@@ -36,7 +36,6 @@ from mythos.hub.protocol.fields import (
     switch,
     text,
 )
-from mythos.hub.protocol.offers import ToolCollector
 from mythos.hub.protocol.openai_replies import Call, Choice, Event, Passage, Usage, split_id
 from mythos.hub.protocol.openai_requests import call_id
 from mythos.hub.protocol.sampling import (
@@ -48,6 +47,7 @@ from mythos.hub.protocol.sampling import (
     stop_sequences,
     thinking,
 )
+from mythos.hub.protocol.tool_definitions import ToolCollector
 from mythos.hub.protocol.tools import Tools, parse_arguments
 
 _KINDS: Final = {

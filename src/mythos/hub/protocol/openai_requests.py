@@ -35,7 +35,6 @@ from mythos.hub.protocol.fields import (
     text,
 )
 from mythos.hub.protocol.fitting import fit
-from mythos.hub.protocol.offers import ToolCollector, custom_arguments, flat_name
 from mythos.hub.protocol.sampling import (
     REFUSED,
     SAMPLING,
@@ -50,6 +49,7 @@ from mythos.hub.protocol.sampling import (
     thinking,
     verbosity,
 )
+from mythos.hub.protocol.tool_definitions import ToolCollector, custom_arguments, flat_name
 from mythos.hub.protocol.tools import Tools
 
 __all__ = ["Api", "Asked", "Json", "Problem", "Request", "prepared", "prompts", "read_json", "read_request"]

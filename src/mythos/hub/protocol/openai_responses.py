@@ -31,7 +31,6 @@ from mythos.hub.protocol.fields import (
     options,
     text,
 )
-from mythos.hub.protocol.offers import ToolCollector, custom_arguments, flat_name
 from mythos.hub.protocol.openai_replies import Call, Choice, Event, Passage, Usage, split_id
 from mythos.hub.protocol.openai_requests import call_id, content_of
 from mythos.hub.protocol.sampling import (
@@ -44,6 +43,7 @@ from mythos.hub.protocol.sampling import (
     thinking,
     verbosity,
 )
+from mythos.hub.protocol.tool_definitions import ToolCollector, custom_arguments, flat_name
 
 _STATEFUL: Final = ("previous_response_id", "conversation", "background", "prompt")
 _STATELESS: Final = (

@@ -17,7 +17,7 @@ import msgspec
 
 from mythos.errors import HubError, NetworkError
 from mythos.hub.replicas.peers import Handler, ReplicaPeers
-from mythos.hub.storage.moves import Holding, Leaf, Leaves
+from mythos.hub.storage.receipt_transfer import Holding, Leaf, Leaves
 from mythos.hub.storage.receipts import Vault
 from mythos.hub.storage.store import Store
 

@@ -51,7 +51,7 @@ _MOVED: Final = f"""
     INSERT OR REPLACE INTO {{to}}.receipts SELECT * FROM {{of}}.receipts
     WHERE id IN (SELECT id FROM {_NEW_MOVES})"""  # noqa: S608 (ours)
 _MOVES: Final = f"INSERT INTO {{to}}.moves SELECT * FROM {_NEW_MOVES}"  # noqa: S608 (ours)
-"""Receipts that moved between the replicas of a hub (see `moves`)."""
+"""Receipts that moved between the replicas of a hub (see `receipt_transfer`)."""
 
 _BACK: Final = {
     "keys made later": "INSERT OR IGNORE INTO main.keys SELECT * FROM copy.keys",

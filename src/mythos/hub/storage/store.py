@@ -30,8 +30,8 @@ from mythos.errors import HubError
 from mythos.evidence.note import Note
 from mythos.hub.storage import segments
 from mythos.hub.storage.medium import Files, medium_of
-from mythos.hub.storage.moves import Moves
 from mythos.hub.storage.quotas import NO_QUOTA, Quota
+from mythos.hub.storage.receipt_transfer import Moves
 from mythos.hub.storage.retention import RetentionTerms, empty_journal, erase_due
 from mythos.units import Instant
 
@@ -136,7 +136,7 @@ class KeyRow:
 class ReceiptRow:
     """A journal line. `leaf` is None until the answer ended, `batch` and `place` until it was batched.
 
-    With `elsewhere`, another replica has the transcript (see `moves`).
+    With `elsewhere`, another replica has the transcript (see `receipt_transfer`).
     """
 
     id: str

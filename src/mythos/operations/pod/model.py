@@ -14,7 +14,7 @@ from mythos.custody.sealed import LIMIT, MANIFEST, SealManifest
 from mythos.custody.sources import HttpSource, Source
 from mythos.errors import GrantError, MachineError, NetworkError, SealError
 from mythos.evidence.predicates import Grant
-from mythos.operations.pod import kept_model
+from mythos.operations.pod import model_cache
 from mythos.units import Digest, Instant
 
 _DOWNLOADS: Final = 16  # segments of the sealed model that are requested at a time
@@ -99,7 +99,7 @@ class SealedCopy:
     def _copy_from_partition(self, wanted: Digest) -> bool:
         """Tell whether the partition had all of the folder. The server then supplies whatever is missing."""
         try:
-            kept = self._partition and kept_model.find(self._partition, wanted)
+            kept = self._partition and model_cache.find(self._partition, wanted)
             if kept:
                 self._copy(kept, wanted)
         except (SealError, OSError):
@@ -113,7 +113,7 @@ class SealedCopy:
             return
 
         try:
-            kept_model.keep(self._folder, self._partition)
+            model_cache.keep(self._folder, self._partition)
         except (MachineError, OSError) as error:
             self.warning = f"The sealed model is not kept, so the next start downloads it again: {error}"
 

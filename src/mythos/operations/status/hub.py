@@ -22,8 +22,8 @@ from mythos.home.hubs import last_crash, last_switch, version_in_use
 from mythos.home.settings import HomeSettings
 from mythos.hub.backends.renewal import renewal_of
 from mythos.operations.serve import obedience
-from mythos.operations.status.asking import ask
 from mythos.operations.status.duties import RENEWAL_PROBLEM, warn_of_end
+from mythos.operations.status.probes import ask
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
 from mythos.units import Instant

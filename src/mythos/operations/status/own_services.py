@@ -12,7 +12,7 @@ from mythos.evidence.addresses import Service
 from mythos.home.peers import interface_for
 from mythos.home.processes import is_locked
 from mythos.home.self_check import CHECKS, LOCK, PROBLEM, RETRY_SECONDS
-from mythos.operations.status.asking import ask, cause_of
+from mythos.operations.status.probes import ask, cause_of
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 

@@ -16,7 +16,7 @@ from mythos.home.layout import Home
 from mythos.home.processes import is_locked
 from mythos.home.services import SERVICES, ServiceStart, lock_of
 from mythos.operations.status import duties, identity, own_services
-from mythos.operations.status.asking import ask, ask_all, cause_of, refuses_this_client
+from mythos.operations.status.probes import ask, ask_all, cause_of, refuses_this_client
 from mythos.operations.status.report import ANSWER_SECONDS, Status
 from mythos.operations.status.survey import Survey
 from mythos.units import Instant

@@ -18,11 +18,11 @@ from typing import Final
 from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
 from mythos.errors import DataError
-from mythos.synthesis.tables.belonging import Belonging
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.grids import sheet_names
 from mythos.synthesis.tables.infer_catalog import format_of, table_lines
 from mythos.synthesis.tables.proposals import sheet_name
+from mythos.synthesis.tables.row_ownership import Belonging
 from mythos.synthesis.tables.sources import bounded_bytes
 from mythos.synthesis.tables.staging import files_of
 from mythos.synthesis.terms import Document, Format, Table, UnreadPart, View

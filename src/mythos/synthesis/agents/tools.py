@@ -20,10 +20,10 @@ from mythos.synthesis.ask import MAX_QUESTION
 from mythos.synthesis.gate import parse
 from mythos.synthesis.layout.addresses import row_ranges
 from mythos.synthesis.output.caveats import remarks, tables_read, with_caveats
-from mythos.synthesis.output.opened import place_of
+from mythos.synthesis.output.cited_sources import place_of
 from mythos.synthesis.output.steps import written
-from mythos.synthesis.readers.checked import Runner, cells_seen, for_person
 from mythos.synthesis.readers.prompt import calendar, described, glossary, read_reply
+from mythos.synthesis.readers.reply_runner import Runner, cells_seen, for_person
 from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.tables.account import named

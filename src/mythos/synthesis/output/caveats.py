@@ -15,7 +15,7 @@ from sqlglot import exp
 from mythos.synthesis.gate import parse
 from mythos.synthesis.output.answers import rendered
 from mythos.synthesis.output.limits import limit_of
-from mythos.synthesis.sql.reach import columns_used, label_filters, reaches_rows
+from mythos.synthesis.sql.cells_used import columns_used, label_filters, reaches_rows
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.sql.trees import COMPARISONS, excludes, folds, looks_up, resolve, text_filters
 from mythos.synthesis.sql.unread import describe, touched

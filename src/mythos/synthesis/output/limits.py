@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from mythos.synthesis.output.answers import rendered
-from mythos.synthesis.tables.belonging import Belonging, is_wholly_hidden
+from mythos.synthesis.tables.row_ownership import Belonging, is_wholly_hidden
 from mythos.synthesis.terms import Column, Language, Table, View, Words
 
 _LIMITED = Words("閲覧できる行のみ。{}", "limited to the rows of {}")

@@ -17,9 +17,9 @@ from typing import Final
 
 from mythos.errors import DataError, NetworkError
 from mythos.synthesis.output.steps import PlanResult, fill, run
-from mythos.synthesis.readers.checked import Runner, cells_seen, for_person
 from mythos.synthesis.readers.endpoint import Complete
 from mythos.synthesis.readers.prompt import Reply, messages, read_reply, schema
+from mythos.synthesis.readers.reply_runner import Runner, cells_seen, for_person
 from mythos.synthesis.sql.checks import Checks
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.terms import Language, Passage, Reason, View

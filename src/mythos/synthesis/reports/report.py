@@ -17,13 +17,13 @@ from mythos.synthesis.ask import Asker
 from mythos.synthesis.gate import parse
 from mythos.synthesis.output.caveats import tables_read
 from mythos.synthesis.output.charts import chart, chart_of_wide_table
+from mythos.synthesis.output.cited_sources import place_of
 from mythos.synthesis.output.layout import visible
-from mythos.synthesis.output.opened import place_of
 from mythos.synthesis.output.steps import names_read
 from mythos.synthesis.reports.notes import Note, NoteLabels, notes_of
 from mythos.synthesis.reports.prose import Definition, Entry, Prose, Shown, Span, names_used
 from mythos.synthesis.reports.questions import Heading
-from mythos.synthesis.reports.unbound import marked, years_of
+from mythos.synthesis.reports.unsourced_numbers import marked, years_of
 from mythos.synthesis.reports.words import word
 from mythos.synthesis.reports.workings import Workbench, Working
 from mythos.synthesis.sql.constants import check_constants

@@ -26,7 +26,6 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
 from mythos.errors import DataError
 from mythos.synthesis.layout.addresses import write_rows
-from mythos.synthesis.tables.belonging import Belonging, is_wholly_hidden
 from mythos.synthesis.tables.capture_parts import Notes, copy_file, copy_tables, earlier_captures
 from mythos.synthesis.tables.columns import adds_up
 from mythos.synthesis.tables.conventions import PLAIN, needs_checking, settled
@@ -41,6 +40,7 @@ from mythos.synthesis.tables.hidden_rows import (
     unknown_owner,
 )
 from mythos.synthesis.tables.postgresql import Snapshot, fetch
+from mythos.synthesis.tables.row_ownership import Belonging, is_wholly_hidden
 from mythos.synthesis.tables.sources import RawColumns, failure
 from mythos.synthesis.tables.staging import SPAN, StagedTable, files_of, stage
 from mythos.synthesis.tables.view import rows_of

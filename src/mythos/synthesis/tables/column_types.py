@@ -15,8 +15,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from mythos.errors import DataError
+from mythos.synthesis.tables.abbreviations import spelled_out
 from mythos.synthesis.tables.conventions import PLAIN, UNITS_OF_SIGNS, decimal_mark, settled
-from mythos.synthesis.tables.header import spelled_out
 from mythos.synthesis.terms import Column, ColumnType, Table, quote
 from mythos.synthesis.values import (
     BOUND,

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final
 
 from mythos.errors import DataError
-from mythos.synthesis.tables.belonging import Belonging, Reference
+from mythos.synthesis.tables.row_ownership import Belonging, Reference
 from mythos.synthesis.terms import Column, Table, quote
 
 if TYPE_CHECKING:

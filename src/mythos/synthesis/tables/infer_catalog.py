@@ -28,6 +28,7 @@ from mythos.errors import DataError
 from mythos.synthesis.layout.addresses import row_ranges
 from mythos.synthesis.layout.outlines import PART_OF
 from mythos.synthesis.layout.sheets import HEAD
+from mythos.synthesis.tables.abbreviations import spelled_out
 from mythos.synthesis.tables.account import UntypedTable, skipped_parts, survey, written
 from mythos.synthesis.tables.capture import MEMORY
 from mythos.synthesis.tables.catalog import MAX_TABLES, NAME, parse_catalog, read_catalog
@@ -36,7 +37,6 @@ from mythos.synthesis.tables.columns import adds_up, may_be_amount
 from mythos.synthesis.tables.digests import Digests, used
 from mythos.synthesis.tables.doubts import doubted, sentence
 from mythos.synthesis.tables.draft_cache import SUFFIX, DraftCache
-from mythos.synthesis.tables.header import spelled_out
 from mythos.synthesis.tables.keys import with_keys
 from mythos.synthesis.tables.periods import of_name
 from mythos.synthesis.tables.sources import bounded_bytes, clean_relation, delimiter_of, encoding_of, failure

@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from mythos.errors import DataError
-from mythos.synthesis.tables.belonging import Belonging
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.postgresql import Database, Snapshot, can_list_values, fetch
+from mythos.synthesis.tables.row_ownership import Belonging
 from mythos.synthesis.tables.sources import RawColumns
 from mythos.synthesis.terms import Column, Table, View
 from mythos.synthesis.values import NULLS, fold

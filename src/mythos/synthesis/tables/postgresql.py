@@ -15,7 +15,7 @@ from zoneinfo import available_timezones
 from mythos._base.extras import install_command
 from mythos.errors import DataError
 from mythos.synthesis.layout.sheets import cell_text
-from mythos.synthesis.tables.belonging import Belonging, Reference
+from mythos.synthesis.tables.row_ownership import Belonging, Reference
 from mythos.synthesis.tables.sources import MAX_TEXT_BYTES, RawColumns
 from mythos.synthesis.terms import ROW_ID, Catalog, Column, ColumnType, Entry, ForeignKey, Table, View, Words
 from mythos.synthesis.values import fold

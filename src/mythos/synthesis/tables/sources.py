@@ -29,7 +29,7 @@ from mythos.synthesis.layout.pages import Reading, read_html, read_markdown
 from mythos.synthesis.layout.pdf import read_pdf
 from mythos.synthesis.layout.sheets import LINK, Line, Sheet, cell_text, letters, lines_of
 from mythos.synthesis.layout.word import read_word
-from mythos.synthesis.tables.clean_text import clean_rows, last_rows, relation
+from mythos.synthesis.tables.regular_csv import clean_rows, last_rows, relation
 from mythos.synthesis.tables.workbook import workbook
 from mythos.synthesis.terms import Format, Location, Table
 from mythos.synthesis.values import UNIT, fold

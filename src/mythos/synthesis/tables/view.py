@@ -2,7 +2,7 @@
 
 Columns and documents that need roles the person lacks are not in the view. Rows are filtered when they are
 captured: by the person's tenant, by the values allowed in each limit column, and by the rows that they belong
-to (`belonging`). `closed` holds the names that the person may know to exist but may not read. Only these lead
+to (`row_ownership`). `closed` holds names that the person may know to exist but may not read. Only these lead
 to "not permitted"; anything else that is hidden gets the same answer as something that does not exist.
 """
 
@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Literal
 
 from mythos.errors import InputError
-from mythos.synthesis.tables.belonging import Belonging
+from mythos.synthesis.tables.row_ownership import Belonging
 from mythos.synthesis.terms import Catalog, Column, Document, Person, Table, View
 
 

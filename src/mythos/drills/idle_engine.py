@@ -1,6 +1,6 @@
 """An engine process without a model to serve: it opens sealed weights, holds its lease, and ends with it.
 
-    python -m mythos.drills.holder SHIFT FD
+    python -m mythos.drills.idle_engine SHIFT FD
 
 It uses the real engine's confinement, custodian and kernel timer, but no inference library, so random bytes
 can serve as weights. `SHIFT` seconds are added to this process's wall clock.
