@@ -560,7 +560,7 @@ def stage():
         patch.setattr(Home, "address", lambda _, service: service)
         patch.setattr(dossiers, "release_services", lambda _: {})
         patch.setattr("mythos.home.party.LogClient", lambda address, **_: Link(made.current.network, address))
-        for module in ("operations.grants", "dossier.take"):
+        for module in ("operations.grants", "dossier.collect"):
             patch.setattr(f"mythos.{module}.Peer", lambda *a, **k: made.current.network.peer(*a, **k))
         patch.setattr(
             "shamir_mnemonic.cipher.BASE_ITERATION_COUNT", 4

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos.dossier.values import ITEMS, dig, show, total
+from mythos.dossier.values import ITEMS, show, total, value_at
 
 
 @pytest.mark.parametrize(
@@ -62,10 +62,10 @@ def test_a_sum_with_an_unknown_part_is_unknown() -> None:
 
 def test_dig_looks_into_parts_and_lists() -> None:
     value = {"request": {"hub": {"name": "h"}}, "approvals": [{"organisation": "A"}, {"organisation": "B"}]}
-    assert dig(value, "request.hub.name") == "h"
-    assert dig(value, "approvals.organisation") == ["A", "B"]
+    assert value_at(value, "request.hub.name") == "h"
+    assert value_at(value, "approvals.organisation") == ["A", "B"]
     with pytest.raises(KeyError):
-        dig(value, "request.nothing")
+        value_at(value, "request.nothing")
 
 
 def test_every_served_country_is_shown() -> None:

@@ -188,7 +188,7 @@ def _standing(report: Report, path: Path) -> list[str]:
     if report.kind == "receipt":
         return []
 
-    from mythos.dossier.standing import standing_lines
+    from mythos.dossier.verify_notices import standing_lines
 
     concerns, audits = standing_lines(report, path)
     return [*concerns, *_ended_grants(report), *audits]

@@ -11,7 +11,7 @@ from mythos.console.visitor import Visitor
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.markup import TEMPLATES
 from mythos.dossier.passport import Passport, when
-from mythos.dossier.routes import draw
+from mythos.dossier.route_map import draw
 from mythos.dossier.verdicts import Verdict, for_readers
 from mythos.hub import Serving
 from mythos.hub.protocol.errors import Problem

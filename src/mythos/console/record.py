@@ -8,8 +8,8 @@ from collections.abc import Collection
 from typing import Any, Final
 
 from mythos.dossier.build import Dossier, build
+from mythos.dossier.collect import collect_with_warning
 from mythos.dossier.page import render
-from mythos.dossier.take import take_with_warning
 from mythos.errors import MythosError
 from mythos.evidence.client import LogClient
 from mythos.evidence.monitor import Monitor
@@ -95,7 +95,7 @@ class Record:
 
     def _read(self, weights: Digest) -> Dossier:
         with self._log:
-            capture, _ = take_with_warning(
+            capture, _ = collect_with_warning(
                 self._log, self._monitor, self._policy, [*self._approvers], weights, wait=_WITNESS_TIMEOUT
             )
         self._read_at = time.monotonic()

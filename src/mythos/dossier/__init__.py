@@ -11,11 +11,12 @@ entries and a witnessed checkpoint, and readers can regenerate `dossier.html` fr
     render(dossier, audience="authority")      # the page
 
 The modules, from the bottom up: `acts` turns verified entries into acts and keeps untrusted ones with the
-reason; `reach` tracks each grant until its weights are provably gone; `passport` combines them; `forms` fills
-in what laws require, from the acts alone; `verdicts` answers a reader's main questions; `page`, `routes` and
-`terminal` render the result; `standards` exports it as OMS, CycloneDX and Croissant.
+reason; `relevance` selects those about one model; `reach` tracks each grant until its weights are provably
+gone; `passport` combines them; `forms` fills in what laws require, from the acts alone; `concerns`, `summary`
+and `verdicts` answer a reader's main questions; `page`, `route_map` and `terminal` render the result;
+`standards` exports it as OMS, CycloneDX and Croissant.
 
-Law, sentences and titles are data: `forms/*.yaml`, `words.yaml`, `acts.yaml`, each in English and Japanese.
+Law, titles and sentences are data in English and Japanese: `forms/*.yaml`, `acts.yaml`, `texts/dossier.yaml`.
 """
 
 from mythos.dossier.build import Capture, Dossier, build, find

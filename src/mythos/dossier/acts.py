@@ -6,7 +6,7 @@ that the trust root did not authorise at the time is kept, with the reason in `d
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib.resources import files
 from typing import Any, Final, cast
@@ -36,8 +36,8 @@ KINDS: Final = load("acts.yaml")
 class Act:
     """One entry of the log; `leaf` is its leaf hash, the name by which later acts refer to it.
 
-    `distrust` is empty for a trusted act, otherwise a code that `words.yaml` explains. `organisations` are
-    those of the verified signers and, for a grant, of its approvers.
+    `distrust` is empty for a trusted act, otherwise a key of the texts `dossier.distrust`. `organisations`
+    are those of the verified signers and, for a grant, of its approvers.
     """
 
     index: int
@@ -54,50 +54,66 @@ class Act:
         return any(subject.digest in digests for subject in self.subjects)
 
 
+def of_kind(acts: Iterable[Act], kind: str) -> list[Act]:
+    """Select the acts of one kind, in their order."""
+    return [act for act in acts if act.kind == kind]
+
+
+def unversioned_kind(act: Act) -> str:
+    """Return an act's kind without the `/vN` that it carries if this release cannot read that version."""
+    return act.kind.partition("/")[0]
+
+
 def read(entries: Sequence[bytes], report: Report, places: Sequence[int] | None = None) -> tuple[Act, ...]:
     """Convert entries to acts using the verifier's report. `places` gives their indices in a partial log."""
     verified = {entry.index: entry for entry in report.entries}
-    problems = {problem.where: problem.code for problem in report.problems}
-    holders: dict[str, str] = {}
-    approvals: dict[str, tuple[str, ...]] = {}
+    problem_codes = {problem.where: problem.code for problem in report.problems}
+
     acts: list[Act] = []
+    organisation_of_key: dict[str, str] = {}
+    approvals: dict[str, Act] = {}
     repeats = Repeats()
+
     for index, data in zip(places or range(len(entries)), entries, strict=False):
-        if (entry := verified.get(index)) is None:
-            code = problems.get(f"entry {index}", "malformed")
-            acts.append(Act(index, Digest(leaf_hash(data)), "?", (), {}, (), (), code))
+        entry = verified.get(index)
+        if entry is None:
+            acts.append(_unreadable_act(index, data, problem_codes.get(f"entry {index}", "malformed")))
             continue
+
         if entry in repeats:
             continue  # a statement is shown once, at its first index
         repeats.judge(entry)
 
         if entry.trusted and entry.act == "trust-root":
-            keys = cast("dict[str, dict[str, str]]", entry.statement.predicate["keys"])
-            holders |= {keyid: key["organisation"] for keyid, key in keys.items()}
-        act = _act(entry, holders, approvals)
+            for key_id, key in entry.statement.predicate["keys"].items():
+                organisation_of_key[key_id] = key["organisation"]
+
+        act = _act_of_entry(entry, organisation_of_key, approvals)
         acts.append(act)
         if act.kind == "approval" and not act.distrust:
-            approvals[str(act.leaf)] = act.organisations
+            approvals[str(act.leaf)] = act
+
     return tuple(acts)
 
 
-def _act(entry: Entry, holders: dict[str, str], approvals: dict[str, tuple[str, ...]]) -> Act:
+def _unreadable_act(index: int, data: bytes, reason: str) -> Act:
+    leaf = Digest(leaf_hash(data))
+    return Act(
+        index, leaf, kind="?", subjects=(), predicate={}, signers=(), organisations=(), distrust=reason
+    )
+
+
+def _act_of_entry(entry: Entry, organisation_of_key: Mapping[str, str], approvals: Mapping[str, Act]) -> Act:
+    """Convert a verified entry. `approvals` has the earlier trusted approvals, by their leaf hashes."""
     statement = entry.statement
-    organisations = [holders[name] for name in entry.signers if name in holders]
-    kind = statement.act or ""
-    if kind in PREDICATES:
-        distrust = "" if entry.trusted else "not_trusted"
-        try:
-            PREDICATES[kind].of(statement)
-        except EvidenceError:
-            distrust = "malformed"
-        if kind == "grant" and not distrust:
-            organisations += [
-                o for a in statement.predicate["approvals"] for o in approvals.get(a["leaf"], ())
-            ]
-    else:
-        kind = statement.predicate_type.removeprefix(PREDICATE_BASE)
-        distrust = "unknown_version" if kind.split("/")[0] in PREDICATES else "unknown_act"
+    kind, distrust = _kind_and_distrust(entry)
+
+    organisations = [organisation_of_key[key] for key in entry.signers if key in organisation_of_key]
+    if kind == "grant" and not distrust:
+        for cited in statement.predicate["approvals"]:
+            if cited["leaf"] in approvals:
+                organisations += approvals[cited["leaf"]].organisations
+
     return Act(
         index=entry.index,
         leaf=Digest(entry.leaf),
@@ -108,3 +124,21 @@ def _act(entry: Entry, holders: dict[str, str], approvals: dict[str, tuple[str, 
         organisations=tuple(dict.fromkeys(organisations)),
         distrust=distrust,
     )
+
+
+def _kind_and_distrust(entry: Entry) -> tuple[str, str]:
+    """Return the kind of an entry's statement, and why it is not trusted. The reason is empty if it is."""
+    statement = entry.statement
+    kind = statement.act or ""
+
+    if kind not in PREDICATES:
+        versioned_kind = statement.predicate_type.removeprefix(PREDICATE_BASE)
+        is_known_kind = versioned_kind.partition("/")[0] in PREDICATES
+        return versioned_kind, "unknown_version" if is_known_kind else "unknown_act"
+
+    try:
+        PREDICATES[kind].of(statement)
+    except EvidenceError:
+        return kind, "malformed"
+
+    return kind, "" if entry.trusted else "not_trusted"

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import contextlib
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Self
+from typing import Any, Final, Self
 
-from mythos.dossier.acts import read
+from mythos.dossier.acts import of_kind, read
 from mythos.dossier.passport import Passport, WitnessQuorum, fold
 from mythos.errors import EvidenceError, InputError, LogError, MalformedError
 from mythos.evidence.canonical_json import (
@@ -32,10 +32,15 @@ from mythos.evidence.grants import WitnessedTime
 from mythos.evidence.index import is_counted
 from mythos.evidence.note import Checkpoint, Note, decode64, encode64
 from mythos.evidence.policy import Policy
-from mythos.evidence.statement import Envelope
+from mythos.evidence.statement import Envelope, Statement
 from mythos.evidence.verify import MAX_FILE, verify
-from mythos.evidence.verify_report import Problem
+from mythos.evidence.verify_report import Problem, Report
 from mythos.units import Digest, Instant
+
+_FIELDS: Final = ("checkpoint", "documents", "entries", "formatVersion", "kind", "openings", "weights")
+_SELECTION_FIELDS: Final = ("index", "places", "proof")
+_WHOLE_LOG_FORMAT: Final = 1
+_SELECTION_FORMAT: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,7 @@ class Capture:
 
     `weights` is the subject that a dossier.json claims, or `None` for a log. `openings` of commitments are
     passed through unchanged; the verifier checks them, and the page does not use them. `chosen` is `None` for
-    a whole log; `mythos.dossier.take` captures the entries of a single model.
+    a whole log; `mythos.dossier.collect` captures the entries of a single model.
     """
 
     entries: Sequence[bytes]
@@ -74,6 +79,7 @@ class Capture:
             checkpoint = log.wait(log.status()["acknowledged"], "witnessed", wait)
         except LogError:
             checkpoint = log.checkpoint("published")
+
         size = Checkpoint.parse(Note.parse(checkpoint).text).size
         return cls(log.entries(0, size), checkpoint, documents)
 
@@ -84,40 +90,49 @@ class Capture:
         Raises:
             MalformedError: the data is not a dossier in canonical form.
         """
-        names = ("checkpoint", "documents", "entries", "formatVersion", "kind", "openings", "weights")
         document = mapping(parse_canonical(data, MAX_FILE), what="the dossier")
-        kind = document.get("kind")
-        version = document.get("formatVersion")
-        if kind != "dossier" or version not in (1, 2):
-            newer = kind == "dossier" and isinstance(version, int)
-            raise MalformedError(
-                "a newer mythos is needed to read this dossier" if newer else "not a dossier",
-                expected="format 2 at most",
-                found=f"{kind!r} {version!r}"[:60],
-            )
-        part = ("index", "places", "proof") if version == 2 else ()
-        fields(document, *names, *part, what="the dossier")
+        _check_format(document)
+
+        is_selection = document["formatVersion"] == _SELECTION_FORMAT
+        field_names = _FIELDS + _SELECTION_FIELDS if is_selection else _FIELDS
+        fields(document, *field_names, what="the dossier")
+
         entries = items(document["entries"], what="entries")
         documents = mapping(document["documents"], what="documents")
         return cls(
-            [decode64(text(entry, what="entry"), what="entry") for entry in entries],
-            text(document["checkpoint"], what="checkpoint"),
-            [decode64(text(value, what="a document"), what="a document") for value in documents.values()],
-            Digest.parse(text(document["weights"], what="weights")),
-            items(document["openings"], what="openings"),
-            _parse_chosen(document) if part else None,
+            entries=_decode_all(entries, what="entry"),
+            checkpoint=text(document["checkpoint"], what="checkpoint"),
+            documents=_decode_all(documents.values(), what="a document"),
+            weights=Digest.parse(text(document["weights"], what="weights")),
+            openings=items(document["openings"], what="openings"),
+            chosen=_parse_selection(document) if is_selection else None,
         )
 
 
-def _parse_chosen(document: Json) -> EntrySelection:
-    places = [integer(place, what="a place") for place in items(document["places"], what="places")]
-    proof = [
-        decode64(text(node, what="a hash"), what="a hash") for node in items(document["proof"], what="proof")
-    ]
-    index = document["index"]
-    return EntrySelection(
-        tuple(places), tuple(proof), None if index is None else mapping(index, what="the index")
+def _check_format(document: Json) -> None:
+    """Refuse a document that is no dossier, or whose format this release does not know."""
+    kind = document.get("kind")
+    version = document.get("formatVersion")
+    if kind == "dossier" and version in (_WHOLE_LOG_FORMAT, _SELECTION_FORMAT):
+        return
+
+    is_newer = kind == "dossier" and isinstance(version, int)
+    raise MalformedError(
+        "a newer mythos is needed to read this dossier" if is_newer else "not a dossier",
+        expected=f"format {_SELECTION_FORMAT} at most",
+        found=f"{kind!r} {version!r}"[:60],
     )
+
+
+def _decode_all(values: Iterable[Any], *, what: str) -> list[bytes]:
+    return [decode64(text(value, what=what), what=what) for value in values]
+
+
+def _parse_selection(document: Json) -> EntrySelection:
+    places = [integer(place, what="a place") for place in items(document["places"], what="places")]
+    proof = _decode_all(items(document["proof"], what="proof"), what="a hash")
+    index = None if document["index"] is None else mapping(document["index"], what="the index")
+    return EntrySelection(tuple(places), tuple(proof), index)
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,32 +160,41 @@ def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Do
         MalformedError: the checkpoint cannot be parsed.
     """
     note = Note.parse(capture.checkpoint)
-    chosen = capture.chosen
     evidence = _serialise(capture, weights, {})
     report = verify(evidence, policy, now=now.micros // 1_000_000)
-    failed = {problem.where for problem in report.problems} & {"checkpoint", "index"}
-    passport = fold(
-        read(capture.entries, report, chosen.places if chosen else None),
-        weights,
-        witnessed(policy, note, report.cosigned) if report.witnesses and not failed else None,
-        size=report.size,
-        traffic=_traffic(capture, weights) if not failed else {},
-        judges=report.judges if not failed else (),
-    )
+
+    passport = _passport_of(capture, weights, report, policy)
     if not any(act.about({weights}) and not is_counted(act.kind) for act in passport.trusted):
         raise InputError(
             "no trusted act in this log is about these weights",
             found=str(weights),
             advice="Name them by --model, or see `mythos model identify` for a folder's digest.",
         )
-    documents = {str(Digest.of(document)): document for document in capture.documents}
-    cited = {digest: documents[digest] for digest in _cited_documents(passport) if digest in documents}
-    if cited:
-        evidence = _serialise(capture, weights, cited)
-        passport = replace(
-            passport, compute=passport.compute.with_documents(passport.of("determination"), cited)
-        )
-    return Dossier(passport, Checkpoint.parse(note.text).origin, evidence, cited, tuple(report.told))
+
+    documents = _cited_documents(passport, capture.documents)
+    if documents:
+        evidence = _serialise(capture, weights, documents)
+        compute = passport.compute.with_documents(passport.of("determination"), documents)
+        passport = replace(passport, compute=compute)
+
+    origin = Checkpoint.parse(note.text).origin
+    return Dossier(passport, origin, evidence, documents, tuple(report.told))
+
+
+def _passport_of(capture: Capture, weights: Digest, report: Report, policy: Policy) -> Passport:
+    """Sum up the entries. If the checkpoint or the index fails, claim nothing about time or completeness."""
+    places = capture.chosen.places if capture.chosen else None
+    acts = read(capture.entries, report, places)
+
+    if any(problem.where in {"checkpoint", "index"} for problem in report.problems):
+        return fold(acts, weights, witnessed=None, size=report.size, traffic={})
+
+    quorum = None
+    if report.witnesses:
+        quorum = witnessed(policy, Note.parse(capture.checkpoint), report.cosigned)
+
+    traffic = _count_frequent_entries(capture, weights)
+    return fold(acts, weights, quorum, size=report.size, traffic=traffic, judges=report.judges)
 
 
 def find(entries: Sequence[bytes], name: str) -> Digest:
@@ -181,21 +205,17 @@ def find(entries: Sequence[bytes], name: str) -> Digest:
     Raises:
         InputError: no model, or several, go by this name.
     """
-    matches = set[Digest]()
-    sealed = set[Digest]()
+    identified: set[Digest] = set()
+    sealed: set[Digest] = set()
     for data in entries:
         with contextlib.suppress(EvidenceError):
             statement = Envelope.parse(data).statement()
-            body = statement.predicate
-            names = (body.get("name"), f"{body.get('name')} {body.get('version')}")
-            if statement.act == "model-identity" and name in names:
-                matches |= {subject.digest for subject in statement.subjects}
+            if statement.act == "model-identity":
+                identified.update(_identified_as(name, statement))
             elif statement.act == "seal":
-                spelled = (
-                    (s.digest, (s.name, f"{s.name} {body.get('release')}")) for s in statement.subjects
-                )
-                sealed |= {digest for digest, spellings in spelled if name in spellings}
-    matches = matches or sealed
+                sealed.update(_sealed_as(name, statement))
+
+    matches = identified or sealed
     if len(matches) != 1:
         raise InputError(
             f"{len(matches)} models in this log have the name {name!r}",
@@ -205,51 +225,76 @@ def find(entries: Sequence[bytes], name: str) -> Digest:
     return matches.pop()
 
 
+def _identified_as(name: str, identity: Statement) -> Iterator[Digest]:
+    """Yield the weights to which a model's identity gives this name, with or without its version."""
+    model = identity.predicate.get("name")
+    version = identity.predicate.get("version")
+    if name in (model, f"{model} {version}"):
+        yield from (subject.digest for subject in identity.subjects)
+
+
+def _sealed_as(name: str, seal: Statement) -> Iterator[Digest]:
+    """Yield the weights that a seal calls by this name, with or without the number of its release."""
+    release = seal.predicate.get("release")
+    for subject in seal.subjects:
+        if name in (subject.name, f"{subject.name} {release}"):
+            yield subject.digest
+
+
 def witnessed(policy: Policy, note: Note, cosigned: WitnessedTime | None = None) -> WitnessQuorum | None:
     """Return the policy's witnesses on an already verified checkpoint, and the time that they attest."""
     names = {key.id: key.name for key in policy.witnesses.values()}
-    seen = {names[line.id]: line.time for line in note.signatures if line.id in names}
-    if not seen:
+    time_by_witness = {names[line.id]: line.time for line in note.signatures if line.id in names}
+    if not time_by_witness:
         return None
-    if cosigned is None:
-        return WitnessQuorum(Instant(0).plus(min(seen.values())), tuple(seen))
-    return WitnessQuorum(cosigned.earliest, tuple(seen), latest=cosigned.latest)
+
+    witnesses = tuple(time_by_witness)
+    if cosigned is not None:
+        return WitnessQuorum(cosigned.earliest, witnesses, latest=cosigned.latest)
+
+    earliest = Instant(0).plus(min(time_by_witness.values()))
+    return WitnessQuorum(earliest, witnesses)
 
 
-def _traffic(capture: Capture, weights: Digest) -> dict[str, int]:
+def _count_frequent_entries(capture: Capture, weights: Digest) -> dict[str, int]:
     """Count the log's entries of each frequent kind, of which the dossier includes only the newest."""
+    if capture.chosen is None or capture.chosen.index is None:
+        return {}
+
+    index = IndexProof.parse(capture.chosen.index["part"])
     counts = Counter[str]()
-    if capture.chosen is not None and capture.chosen.index is not None:
-        part = IndexProof.parse(capture.chosen.index["part"])
-        for key in filter(is_counted, keys_about(str(weights), capture.entries)):
-            counts[key.partition(" ")[0]] += part.find(key).acts
-    return dict(+counts)
+    for key in keys_about(str(weights), capture.entries):
+        if is_counted(key):
+            kind, _, _ = key.partition(" ")
+            counts[kind] += index.find(key).acts
+
+    return {kind: count for kind, count in counts.items() if count > 0}
 
 
 def _serialise(capture: Capture, weights: Digest, documents: Mapping[str, bytes]) -> bytes:
-    chosen = capture.chosen
-    part = (
-        {}
-        if chosen is None
-        else {
-            "index": chosen.index,
-            "places": list(chosen.places),
-            "proof": [encode64(node) for node in chosen.proof],
-        }
-    )
-    return canonical(
-        {
-            "checkpoint": capture.checkpoint,
-            "documents": {digest: encode64(data) for digest, data in documents.items()},
-            "entries": [encode64(entry) for entry in capture.entries],
-            "formatVersion": 1 if chosen is None else 2,
-            "kind": "dossier",
-            "openings": list(capture.openings),
-            "weights": str(weights),
-            **part,
-        }
-    )
+    """Return the content of dossier.json."""
+    content: Json = {
+        "checkpoint": capture.checkpoint,
+        "documents": {digest: encode64(data) for digest, data in documents.items()},
+        "entries": [encode64(entry) for entry in capture.entries],
+        "formatVersion": _WHOLE_LOG_FORMAT,
+        "kind": "dossier",
+        "openings": list(capture.openings),
+        "weights": str(weights),
+    }
+
+    selection = capture.chosen
+    if selection is not None:
+        content["formatVersion"] = _SELECTION_FORMAT
+        content["index"] = selection.index
+        content["places"] = list(selection.places)
+        content["proof"] = [encode64(node) for node in selection.proof]
+
+    return canonical(content)
 
 
-def _cited_documents(passport: Passport) -> list[str]:
-    return [str(act.predicate["document"]) for act in passport.trusted if act.kind == "determination"]
+def _cited_documents(passport: Passport, available: Sequence[bytes]) -> dict[str, bytes]:
+    """Select the documents that the passport's determinations cite, by their digests."""
+    by_digest = {str(Digest.of(document)): document for document in available}
+    cited = [act.predicate["document"] for act in of_kind(passport.trusted, "determination")]
+    return {digest: by_digest[digest] for digest in cited if digest in by_digest}

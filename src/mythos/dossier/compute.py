@@ -11,7 +11,7 @@ from mythos._base import strict_json
 from mythos.compute.figure import UNKNOWN, ComputeFigure, power
 from mythos.compute.known import KnownCompute
 from mythos.compute.lineage import Graph, is_readable
-from mythos.dossier.acts import Act
+from mythos.dossier.acts import Act, of_kind
 from mythos.errors import EvidenceError, MythosError
 from mythos.evidence.canonical_json import mapping
 from mythos.evidence.lineage import descents
@@ -42,36 +42,32 @@ class DossierCompute:
     @classmethod
     def of(cls, trusted: Sequence[Act], weights: Digest) -> Self:
         """Add up the logged figures."""
-        readable: list[tuple[Statement, tuple[str, ...]]] = []
-        unreadable: set[Digest] = set()
-        for act in trusted:
-            if act.kind == Derivation.NAME:
-                readable.append((Derivation.from_dict(act.predicate).statement(*act.subjects), act.signers))
-            elif act.kind == TrainingCompute.NAME:
-                claim = TrainingCompute.from_dict(act.predicate)
-                if is_readable(claim):
-                    readable.append((claim.statement(*act.subjects), act.signers))
-                else:
-                    unreadable.update(subject.digest for subject in act.subjects)
+        graph, unreadable = _lineage_graph(trusted)
+        known = KnownCompute.of(graph, weights, unreadable=unreadable)
 
-        known = KnownCompute.of(Graph.of_statements(readable), weights, unreadable=unreadable)
+        about_weights = [act for act in trusted if act.about({weights})]
+        sources = of_kind(about_weights, Derivation.NAME)
 
-        own = [act for act in trusted if act.kind in _LINEAGE and act.about({weights})]
-        derivations = [act.index for act in own if act.kind == Derivation.NAME]
-        largest = [figure.claim.to_dict() for figure in known.graph.every_figure(weights)[:1]]
-        counting = [act.index for act in own if act.predicate in largest]
-        return cls(known.figure, (*derivations, *counting[-1:]))
+        figures = known.graph.every_figure(weights)
+        if figures:
+            largest_claim = figures[0].claim.to_dict()
+            stating_largest = [act for act in about_weights if act.predicate == largest_claim]
+            sources += stating_largest[-1:]
+
+        return cls(known.figure, tuple(act.index for act in sources))
 
     def with_documents(self, determinations: Iterable[Act], documents: Mapping[str, bytes]) -> Self:
         """Add the figure that the documents of these determinations name; older documents name none."""
-        figures: list[ComputeFigure] = []
+        largest: ComputeFigure | None = None
         for act in determinations:
-            with contextlib.suppress(KeyError, MythosError, ValueError):
-                document = mapping(strict_json.loads(documents[act.predicate["document"]]), what="a document")
-                if figure := ComputeFigure.from_dict(document["compute"]):
-                    figures.append(figure)
+            figure = _figure_in_document(act, documents)
+            if figure is None:
+                continue
 
-        return replace(self, judged=max(reversed(figures), key=lambda figure: figure.flop, default=None))
+            if largest is None or figure.flop >= largest.flop:
+                largest = figure
+
+        return replace(self, judged=largest)
 
     @property
     def figure(self) -> ComputeFigure:
@@ -80,8 +76,10 @@ class DossierCompute:
         if judged is None or judged.flop < self.logged.flop:
             return self.logged
 
-        adds_something = judged.flop > self.logged.flop or (judged.complete and not self.logged.complete)
-        return replace(judged, source="stated") if adds_something else self.logged
+        completes_the_log = judged.complete and not self.logged.complete
+        if judged.flop > self.logged.flop or completes_the_log:
+            return replace(judged, source="stated")
+        return self.logged
 
     def sentence(self, determinations: Sequence[Act]) -> Phrase:
         """Say the figure and its source, and what the approvers may have known beyond it."""
@@ -90,56 +88,98 @@ class DossierCompute:
 
         if figure.source == "unknown":
             if not lacks_facts:
-                return _say("dossier-none")
-            return _say("dossier-stated" if _rests_on_a_figure(determinations) else "dossier-perhaps")
+                return _sentence("dossier-none")
+            return _sentence("dossier-stated" if _rests_on_a_figure(determinations) else "dossier-perhaps")
 
         if lacks_facts:
-            return _say("dossier-logged", figure=figure.sentence)
+            return _sentence("dossier-logged", figure=figure.sentence)
         if 0 < self.logged.flop < figure.flop:
-            return _say("dossier-differs", figure=figure.sentence, logged=power(self.logged.flop))
+            return _sentence("dossier-differs", figure=figure.sentence, logged=power(self.logged.flop))
         return figure.sentence
+
+
+def _lineage_graph(trusted: Sequence[Act]) -> tuple[Graph, set[Digest]]:
+    """Return the graph of derivations and figures, and the models with a figure that cannot be read."""
+    readable: list[tuple[Statement, tuple[str, ...]]] = []
+    unreadable: set[Digest] = set()
+
+    for act in trusted:
+        if act.kind == Derivation.NAME:
+            derivation = Derivation.from_dict(act.predicate)
+            readable.append((derivation.statement(*act.subjects), act.signers))
+        elif act.kind == TrainingCompute.NAME:
+            claim = TrainingCompute.from_dict(act.predicate)
+            if is_readable(claim):
+                readable.append((claim.statement(*act.subjects), act.signers))
+            else:
+                unreadable.update(subject.digest for subject in act.subjects)
+
+    return Graph.of_statements(readable), unreadable
+
+
+def _figure_in_document(determination: Act, documents: Mapping[str, bytes]) -> ComputeFigure | None:
+    """Return the compute that a determination judged. None if its document is absent or names none."""
+    try:
+        data = documents[determination.predicate["document"]]
+        document = mapping(strict_json.loads(data), what="a document")
+        return ComputeFigure.from_dict(document["compute"])
+    except (KeyError, MythosError, ValueError):
+        return None
 
 
 def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, bytes]:
     """Select the derivations and the figures of the models from which some weights were made."""
     statements = dict(_lineage_statements(acts))
+    ancestors = _ancestors_of(weights, statements.values())
 
+    selected: dict[int, bytes] = {}
+    for index, statement in statements.items():
+        if any(subject.digest in ancestors for subject in statement.subjects):
+            selected[index] = acts[index]
+
+    return selected
+
+
+def _ancestors_of(weights: Digest, statements: Iterable[Statement]) -> set[Digest]:
+    """Return the models from which some weights were made, in any number of steps."""
     parents: dict[Digest, set[Digest]] = {}
-    for statement in statements.values():
+    for statement in statements:
         for edge in descents(statement):
             parents.setdefault(edge.child, set()).add(edge.parent)
 
     ancestors: set[Digest] = set()
-    generation = parents.get(weights, set())
-    while generation:
-        ancestors |= generation
-        generation = {parent for child in generation for parent in parents.get(child, ())} - ancestors
+    unvisited = [weights]
+    while unvisited:
+        new_ancestors = parents.get(unvisited.pop(), set()) - ancestors
+        ancestors |= new_ancestors
+        unvisited += new_ancestors
 
-    return {
-        index: acts[index]
-        for index, statement in statements.items()
-        if any(subject.digest in ancestors for subject in statement.subjects)
-    }
+    return ancestors
 
 
 def _lineage_statements(acts: Mapping[int, bytes]) -> Iterator[tuple[int, Statement]]:
+    """Parse the well-formed derivations and figures of compute, and yield each with its index."""
     for index, entry in acts.items():
         if act_of(entry) not in _LINEAGE:
             continue
+
         with contextlib.suppress(EvidenceError):  # a log cannot drop a malformed entry
             statement = Envelope.parse(entry).statement()
-            descents(statement)
+            descents(statement)  # raises if the parents cannot be read
             yield index, statement
 
 
 def _rests_on_a_figure(determinations: Sequence[Act]) -> bool:
     """Whether a determination compared a figure with a threshold of compute, and came to a result."""
-    counting = {rule.id for rule in shipped().instruments if rule.counts}
-    findings = (finding for act in determinations for finding in act.predicate["instruments"])
-    return any(
-        each["id"] in counting and each["outcome"] in {"applies", "below_threshold"} for each in findings
-    )
+    rules_on_compute = {rule.id for rule in shipped().instruments if rule.counts}
+
+    for act in determinations:
+        for finding in act.predicate["instruments"]:
+            if finding["id"] in rules_on_compute and finding["outcome"] in {"applies", "below_threshold"}:
+                return True
+
+    return False
 
 
-def _say(key: str, **values: str | Phrase) -> Phrase:
+def _sentence(key: str, **values: str | Phrase) -> Phrase:
     return phrase("compute", key, **values)

@@ -6,17 +6,17 @@ which it raises a concern or the reason why it never does.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
-from mythos.dossier.acts import Act
+from mythos.dossier.acts import Act, of_kind, unversioned_kind
 from mythos.dossier.parties import names_in, watch_acts
 from mythos.dossier.passport import Passport, determinations, when
 from mythos.dossier.reach import Reach, State
-from mythos.evidence.grants import MARGIN
+from mythos.evidence.grants import MARGIN, GrantStatus
 from mythos.evidence.oversight import Oversight, key_name
 from mythos.texts import Phrase, phrase
-from mythos.units import Bytes, Instant
+from mythos.units import Bytes, Digest, Instant
 from mythos.wording.oversight import Notice, audit_notices, day, incident_notices, quoted, worst_first
 from mythos.wording.parties import PartyNames, route
 
@@ -35,7 +35,8 @@ def concerns(passport: Passport) -> list[Notice]:
             *incident_notices(_oversight(passport), names),
             *_use_after_the_end(passport, names),
             *_too_much_output(passport, names),
-            *_legal_findings(passport, names),
+            *_overrides(passport, names),
+            *_legal_findings(passport),
             *_revocations(passport, names),
             *_orders(passport, names),
             *_no_witnesses(passport),
@@ -59,21 +60,16 @@ def _oversight(passport: Passport) -> Oversight:
     return Oversight.of(watch_acts(passport.trusted))
 
 
-def _say(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
+def _sentence(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
     return phrase("oversight.concerns", key, **values)
 
 
-def _about(key: str, act: Act, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
+def _sentence_about(key: str, act: Act, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
     """Name a sentence about a statement, which can say who signed it and when."""
-    return _say(key, by=", ".join(act.organisations), day=day(when(act)), **values)
+    return _sentence(key, by=", ".join(act.organisations), day=day(when(act)), **values)
 
 
-def _all(passport: Passport, kind: str) -> list[Act]:
-    """Return the trusted statements of a kind, also those about derived weights."""
-    return [act for act in passport.trusted if act.kind == kind]
-
-
-def _indices(acts: list[Act]) -> tuple[int, ...]:
+def _indices_newest_first(acts: list[Act]) -> tuple[int, ...]:
     return tuple(act.index for act in reversed(acts))
 
 
@@ -83,111 +79,140 @@ def _is_signed_by_hub(act: Act, reach: Reach) -> bool:
 
 def _use_after_the_end(passport: Passport, names: PartyNames) -> Iterator[Notice]:
     """Find hubs that opened the weights or answered when none of their leases could still run."""
-    grants = passport.grants
-    late: dict[str, list[Act]] = {}
+    statuses = passport.grants
+    uses = of_kind(passport.trusted, "opened") + of_kind(passport.trusted, "receipt-batch")
 
-    for act in (*_all(passport, "opened"), *_all(passport, "receipt-batch")):
-        own = [
-            reach for reach in passport.reach if _is_signed_by_hub(act, reach) and act.about({reach.weights})
-        ]
-        began = Instant.parse(act.predicate["openedAt" if act.kind == "opened" else "from"])
-        ends = [grants[reach.grant].last_lease_end for reach in own]
-        if own and all(end is None or began.since(end) > MARGIN for end in ends):
-            late.setdefault(own[-1].hub, []).append(act)
+    late_uses: dict[str, list[Act]] = {}
+    for act in uses:
+        signers_grants = [reach for reach in passport.reach if _is_signed_by_hub(act, reach)]
+        grants = [reach for reach in signers_grants if act.about({reach.weights})]
+        if grants and not _began_within_a_lease(act, grants, statuses):
+            late_uses.setdefault(grants[-1].hub, []).append(act)
 
-    for hub, acts in late.items():
-        yield Notice("bad", _about("after-the-end", acts[-1], hub=names.hub(hub)), _indices(acts))
+    for hub, acts in late_uses.items():
+        sentence = _sentence_about("after-the-end", acts[-1], hub=names.hub(hub))
+        yield Notice("bad", sentence, _indices_newest_first(acts))
+
+
+def _began_within_a_lease(use: Act, grants: list[Reach], statuses: Mapping[Digest, GrantStatus]) -> bool:
+    """Whether an opening or a batch of answers began before the last lease of one of the grants ended."""
+    began = Instant.parse(use.predicate["openedAt" if use.kind == "opened" else "from"])
+    lease_ends = [statuses[reach.grant].last_lease_end for reach in grants]
+    return any(end is not None and began.since(end) <= MARGIN for end in lease_ends)
 
 
 def _too_much_output(passport: Passport, names: PartyNames) -> Iterator[Notice]:
     """Find hubs that state more output in one window than a whole day allows."""
     newest: dict[str, Act] = {}
-    for act in _all(passport, "usage"):
+    for act in of_kind(passport.trusted, "usage"):
         usage = act.predicate
         allowed = usage.get("bytesAllowedPerDay")
+        if allowed is None:
+            continue
+
         seconds = Instant.parse(usage["until"]).since(Instant.parse(usage["from"]))
-        if allowed is not None and usage["bytesOut"] > allowed and seconds <= _DAY:
+        if usage["bytesOut"] > allowed and seconds <= _DAY:
             newest[key_name(usage["hub"])] = act
 
     for hub, act in newest.items():
         sent = Bytes(act.predicate["bytesOut"]).human
         allowed = Bytes(act.predicate["bytesAllowedPerDay"]).human
-        sentence = _about("too-much-output", act, hub=names.hub(hub), sent=sent, allowed=allowed)
+        sentence = _sentence_about("too-much-output", act, hub=names.hub(hub), sent=sent, allowed=allowed)
         yield Notice("bad", sentence, (act.index,))
 
 
-def _legal_findings(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Find the routes that the law bars or leaves in doubt, and the grants that were made in spite of it."""
-    grants = passport.grants
-    for act in _all(passport, "grant"):
-        request = act.predicate["request"]
-        status = grants.get(act.leaf)
-        if request.get("override") and status and not status.closed:
-            hub = names.hub(request["hub"]["name"])
-            yield Notice("bad", _say("overridden", hub=hub, reason=quoted(request["override"])), (act.index,))
+def _overrides(passport: Passport, names: PartyNames) -> Iterator[Notice]:
+    """Find the grants that were made in spite of a legal finding, and under which a lease can still run."""
+    open_grants = {leaf for leaf, status in passport.grants.items() if not status.closed}
 
+    for act in of_kind(passport.trusted, "grant"):
+        request = act.predicate["request"]
+        if request.get("override") and act.leaf in open_grants:
+            hub = names.hub(request["hub"]["name"])
+            sentence = _sentence("overridden", hub=hub, reason=quoted(request["override"]))
+            yield Notice("bad", sentence, (act.index,))
+
+
+def _legal_findings(passport: Passport) -> Iterator[Notice]:
+    """Find the routes that the law bars or leaves in doubt."""
     for act in determinations(passport):
         finding = act.predicate
         legs = route(finding["legs"])
+
         if finding["barred"] or finding.get("embargoes"):
-            yield Notice("bad", _say("barred", route=legs, day=day(finding["on"])), (act.index,))
+            yield Notice("bad", _sentence("barred", route=legs, day=day(finding["on"])), (act.index,))
         elif finding["review"]:
-            yield Notice("open", _say("needs-review", route=legs), (act.index,))
+            yield Notice("open", _sentence("needs-review", route=legs), (act.index,))
 
 
 def _revocations(passport: Passport, names: PartyNames) -> Iterator[Notice]:
     """Describe the newest revocation at each hub."""
     revocations = {act.index: act for act in passport.revocations}
-    newest = {
-        reach.hub: revocations[reach.revoked] for reach in passport.reach if reach.revoked in revocations
-    }
+
+    newest: dict[str, Act] = {}
+    for reach in passport.reach:
+        if reach.revoked in revocations:
+            newest[reach.hub] = revocations[reach.revoked]
 
     for hub, act in newest.items():
-        sentence = _about("revoked", act, hub=names.hub(hub), reason=quoted(act.predicate["reason"]))
+        sentence = _sentence_about("revoked", act, hub=names.hub(hub), reason=quoted(act.predicate["reason"]))
         yield Notice("bad", sentence, (act.index,))
 
 
 def _orders(passport: Passport, names: PartyNames) -> Iterator[Notice]:
     """Name the newest order about the model, and the hubs that may be serving without having confirmed it."""
-    orders = _all(passport, "directive")
+    orders = of_kind(passport.trusted, "directive")
     if not orders:
         return
 
     order = orders[-1]
-    confirmations = [
-        act for act in _all(passport, "directive-acknowledgement") if act.predicate["index"] >= order.index
-    ]
-
-    grants = passport.grants
-    serving = [reach for reach in passport.reach if reach.opened and not grants[reach.grant].closed]
-    silent = [
-        reach.hub for reach in serving if not any(_is_signed_by_hub(act, reach) for act in confirmations)
-    ]
-
-    if silent:
-        yield Notice("open", _about("order-unconfirmed", order, hubs=names.hubs(silent)), (order.index,))
+    silent_hubs = names.hubs(_hubs_without_confirmation(passport, order))
+    if silent_hubs:
+        yield Notice("open", _sentence_about("order-unconfirmed", order, hubs=silent_hubs), (order.index,))
     else:
-        yield Notice("plain", _about("order", order), (order.index,))
+        yield Notice("plain", _sentence_about("order", order), (order.index,))
+
+
+def _hubs_without_confirmation(passport: Passport, order: Act) -> Iterator[str]:
+    """Name the hubs that may be serving, and have acknowledged neither this order nor a later one."""
+    acknowledgements = of_kind(passport.trusted, "directive-acknowledgement")
+    confirmations = [act for act in acknowledgements if act.predicate["index"] >= order.index]
+    statuses = passport.grants
+
+    for reach in passport.reach:
+        may_serve = reach.opened and not statuses[reach.grant].closed
+        has_confirmed = any(_is_signed_by_hub(act, reach) for act in confirmations)
+        if may_serve and not has_confirmed:
+            yield reach.hub
 
 
 def _no_witnesses(passport: Passport) -> Iterator[Notice]:
     if passport.witnessed is None:
-        yield Notice("bad", _say("unwitnessed"))
+        yield Notice("bad", _sentence("unwitnessed"))
 
 
 def _unreadable_alarms(passport: Passport) -> Iterator[Notice]:
-    acts = [act for act in passport.distrusted if act.kind.partition("/")[0] in _ALARMING_KINDS]
+    """Point out untrusted entries that may be an audit, an incident or a revocation."""
+    acts = [act for act in passport.distrusted if unversioned_kind(act) in _ALARMING_KINDS]
     if acts:
-        yield Notice("open", _say("unreadable-alarm"), _indices(acts))
+        yield Notice("open", _sentence("unreadable-alarm"), _indices_newest_first(acts))
 
 
 def _takedowns(passport: Passport) -> Iterator[Notice]:
-    models = set(map(str, (*passport.family, *passport.parents)))
-    acts = [act for act in _all(passport, "takedown") if not models.isdisjoint(act.predicate["models"])]
+    """Quote the newest takedown of documents on which the model, a parent or a derivative was trained."""
+    models = {str(weights) for weights in (*passport.family, *passport.parents)}
+    takedowns = of_kind(passport.trusted, "takedown")
+
+    acts = [act for act in takedowns if not models.isdisjoint(act.predicate["models"])]
     if acts:
-        yield Notice(
-            "open", _about("takedown", acts[-1], reason=quoted(acts[-1].predicate["reason"])), _indices(acts)
-        )
+        yield _caution_quoting_newest("takedown", acts)
+
+
+def _caution_quoting_newest(key: str, acts: list[Act]) -> Notice:
+    """Build a caution that quotes the reason of the newest of some statements, and cites them all."""
+    newest = acts[-1]
+    sentence = _sentence_about(key, newest, reason=quoted(newest.predicate["reason"]))
+    return Notice("open", sentence, _indices_newest_first(acts))
 
 
 def _missing_wipes(passport: Passport, names: PartyNames) -> Iterator[Notice]:
@@ -197,41 +222,41 @@ def _missing_wipes(passport: Passport, names: PartyNames) -> Iterator[Notice]:
 
     grants = passport.grants
     newest = {reach.hub: reach for reach in passport.reach if reach.opened}
-    unwiped = [
-        reach
-        for reach in newest.values()
-        if grants[reach.grant].closed and reach.state(passport.witnessed.at) is State.ENDED
-    ]
+    closed = [reach for reach in newest.values() if grants[reach.grant].closed]
+    unwiped = [reach for reach in closed if reach.state(passport.witnessed.at) is State.ENDED]
+
     if unwiped:
         hubs = names.hubs(reach.hub for reach in unwiped)
-        yield Notice("open", _say("not-wiped", hubs=hubs), tuple(reach.acts for reach in unwiped))
+        yield Notice("open", _sentence("not-wiped", hubs=hubs), tuple(reach.acts for reach in unwiped))
 
 
 def _parties_passed_over(passport: Passport) -> Iterator[Notice]:
-    for act in _all(passport, "trust-root"):
-        if absent := act.predicate.get("without"):
-            yield Notice("open", _about("passed-over", act, who=", ".join(absent)), (act.index,))
+    """Find the changes of the trust root that were made without some party's consent."""
+    for act in of_kind(passport.trusted, "trust-root"):
+        absent = act.predicate.get("without")
+        if absent:
+            sentence = _sentence_about("passed-over", act, who=", ".join(absent))
+            yield Notice("open", sentence, (act.index,))
 
 
 def _refusals(passport: Passport) -> Iterator[Notice]:
     """Quote the newest refusal of each organisation, so that a hub's own cannot bury an approver's."""
     by_organisation: dict[tuple[str, ...], list[Act]] = {}
-    for act in _all(passport, "refused"):
+    for act in of_kind(passport.trusted, "refused"):
         if act.predicate["code"] not in _ROUTINE_REFUSALS:
             by_organisation.setdefault(act.organisations, []).append(act)
 
     for acts in by_organisation.values():
-        yield Notice(
-            "open", _about("refused", acts[-1], reason=quoted(acts[-1].predicate["reason"])), _indices(acts)
-        )
+        yield _caution_quoting_newest("refused", acts)
 
 
 def _unclear_sites(passport: Passport) -> Iterator[Notice]:
-    newest = {act.predicate["site"]: act for act in _all(passport, "served")}
+    """Find the sites whose newest report has doubtful tenants, or hours without a record."""
+    newest = {act.predicate["site"]: act for act in of_kind(passport.trusted, "served")}
+
     for act in newest.values():
         doubtful = act.predicate["doubtful"]
         hours = act.predicate["missingHours"]
         if doubtful or hours:
-            yield Notice(
-                "open", _about("site-unclear", act, doubtful=str(doubtful), hours=str(hours)), (act.index,)
-            )
+            sentence = _sentence_about("site-unclear", act, doubtful=str(doubtful), hours=str(hours))
+            yield Notice("open", sentence, (act.index,))

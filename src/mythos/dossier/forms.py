@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from mythos.dossier.acts import Act, load
 from mythos.dossier.passport import Level, Passport, level
-from mythos.dossier.values import dig
+from mythos.dossier.values import is_empty, value_at
 
 AUDIENCES: Final = ("ai-office", "authority", "downstream", "all")
 """Who a dossier is for. A field for the `public` is shown to each of them."""
@@ -36,12 +36,15 @@ class Answer:
 def forms() -> list[Form]:
     """Every form of this release, by file name."""
     folder = files("mythos.dossier").joinpath("forms")
-    return [load(f"forms/{name}") for name in sorted(item.name for item in folder.iterdir())]
+    file_names = sorted(file.name for file in folder.iterdir())
+    return [load(f"forms/{name}") for name in file_names]
 
 
 def shown_to(field: Form, audience: str) -> bool:
     """Whether this audience may see a field."""
-    return audience == "all" or not {audience, "public"}.isdisjoint(field["audience"])
+    if audience == "all":
+        return True
+    return audience in field["audience"] or "public" in field["audience"]
 
 
 def answer(passport: Passport, field: Form) -> list[Answer]:
@@ -50,12 +53,18 @@ def answer(passport: Passport, field: Form) -> list[Answer]:
     for source in field["from"]:
         kind, _, name = source.removeprefix("each ").partition(".")
         acts = passport.of(kind)
-        chosen = acts if source.startswith("each ") else acts[-1:]
-        answers += [Answer(kind, name, _value(act, name), level(act, name), act.index) for act in chosen]
-    return [item for item in answers if item.value not in (None, [], "")]
+        if not source.startswith("each "):
+            acts = acts[-1:]
+
+        for act in acts:
+            value = _value_in_act(act, name)
+            if not is_empty(value):
+                answers.append(Answer(kind, name, value, level(act, name), act.index))
+
+    return answers
 
 
-def _value(act: Act, name: str) -> Any:
+def _value_in_act(act: Act, name: str) -> Any:
     match name:
         case "@digest":
             return str(act.subjects[0].digest)
@@ -64,4 +73,4 @@ def _value(act: Act, name: str) -> Any:
         case "@organisation":
             return ", ".join(act.organisations)
         case _:
-            return dig(act.predicate, name)
+            return value_at(act.predicate, name)

@@ -21,21 +21,23 @@ _ISOLATE: Final = ("\u2068", "\u2069")
 
 
 def _sentence(section: str, key: str, values: Mapping[str, object] | None = None) -> Phrase:
-    given = {name: _as_value(value) for name, value in (values or {}).items()}
-    return phrase(f"dossier.{section}", key, **given)
+    """Look up one of the dossier's sentences for a template, with the values that fill its gaps."""
+    values = values or {}
+    arguments = {name: _phrase_or_text(value) for name, value in values.items()}
+    return phrase(f"dossier.{section}", key, **arguments)
 
 
-def _as_value(value: Any) -> Any:
+def _phrase_or_text(value: Any) -> Any:
     """Keep phrases, which are translated later, and turn anything else into text."""
     is_phrase: bool = isinstance(value, Phrase | tuple)
     return value if is_phrase else str(value)
 
 
 def _translations(sentence: Phrase) -> dict[str, str]:
-    return {language: sentence.text(language, partial(_value, language)) for language in LANGUAGES}
+    return {language: sentence.text(language, partial(_display_value, language)) for language in LANGUAGES}
 
 
-def _value(language: str, value: str) -> str:
+def _display_value(language: str, value: str) -> str:
     """Show a value from the log: a country by its name, a time to the second, and nothing hidden."""
     if isinstance(value, CountryCode) and value in TEXTS["countries"]:
         value = TEXTS["countries"][value][language]
@@ -45,7 +47,7 @@ def _value(language: str, value: str) -> str:
     return clean(value).join(_ISOLATE)
 
 
-def _whole_dates(text: str) -> Markup:
+def _keep_dates_whole(text: str) -> Markup:
     """Escape a sentence, and mark its dates, which a browser would otherwise break at a hyphen."""
     marked = _DATE.sub(r'<span class="date">\g<0></span>', str(escape(text)))
     return Markup(marked)  # noqa: S704 (it was escaped above)
@@ -54,4 +56,4 @@ def _whole_dates(text: str) -> Markup:
 TEMPLATES: Final = environment(
     "mythos.dossier", LANGUAGES=LANGUAGES, show=show, sentence=_sentence, translations=_translations
 )
-TEMPLATES.filters["whole_dates"] = _whole_dates
+TEMPLATES.filters["whole_dates"] = _keep_dates_whole

@@ -10,11 +10,11 @@ from typing import Any, Final
 
 from mythos import __version__
 from mythos._base import strict_json
-from mythos.dossier.acts import KINDS, Act
+from mythos.dossier.acts import KINDS, Act, of_kind
 from mythos.dossier.build import Dossier
-from mythos.dossier.forms import answer, forms, shown_to
+from mythos.dossier.forms import Answer, Form, answer, forms, shown_to
 from mythos.dossier.parties import names_in
-from mythos.dossier.passport import Level, Passport, determinations, facts, level, when
+from mythos.dossier.passport import Level, Passport, determinations, facts, level, when, witnessed_at
 from mythos.dossier.summary import summary
 from mythos.dossier.values import total
 from mythos.dossier.verdicts import CONCERN, exposed_hubs, for_readers
@@ -40,46 +40,68 @@ _HELPERS: Final[dict[str, Any]] = {
 
 def render(dossier: Dossier, *, audience: str) -> str:
     """The page for one of `forms.AUDIENCES`; fields of other audiences are left out."""
-    from mythos.dossier.grant_terms import grant_terms
     from mythos.dossier.markup import TEMPLATES  # Jinja2 would slow down every command that reads a passport
-    from mythos.dossier.routes import draw
 
     passport = dossier.passport
-    granted = [act for act in passport.trusted if act.kind == "grant" and act.about(passport.family)]
+    verdicts = [verdict for verdict in for_readers(passport) if verdict.question != CONCERN]
+    acts_by_kind = {kind: of_kind(passport.trusted, kind) for kind in KINDS}
+    filled_forms = [(form, _filled_fields(form, passport, audience)) for form in forms()]
+
     return TEMPLATES.get_template("dossier.html").render(
         dossier=dossier,
         passport=passport,
         audience=audience,
         name=passport.name or passport.weights,
-        at=passport.witnessed.at if passport.witnessed else None,
+        at=witnessed_at(passport),
         digest=Digest.of(dossier.evidence),
         summary=summary(dossier),
-        verdicts=[verdict for verdict in for_readers(passport) if verdict.question != CONCERN],
+        verdicts=verdicts,
         names=names_in(passport),
-        rule_title=_rule_title,
-        fact_title=_fact_title,
-        route=route,
-        attested=any(act.predicate["request"].get("hardware") for act in granted),
-        exposed=exposed_hubs(passport),
-        determinations=[
-            (act, _obligations(dossier.documents.get(act.predicate["document"])))
-            for act in determinations(passport)
-        ],
-        grants=passport.grants,
-        terms=[(act, grant_terms(act, passport.trusted)) for act in granted[-NEWEST:]],
         timeline=_timeline(passport),
-        forms=[
-            (
-                form,
-                [(field, answer(passport, field)) for field in form["fields"] if shown_to(field, audience)],
-            )
-            for form in forms()
-        ],
-        by_kind={kind: [act for act in passport.trusted if act.kind == kind] for kind in KINDS},
+        forms=filled_forms,
+        by_kind=acts_by_kind,
         version=__version__,
-        draw=draw,
+        **_law_variables(dossier),
+        **_grant_variables(passport),
         **_HELPERS,
     )
+
+
+def _law_variables(dossier: Dossier) -> dict[str, Any]:
+    """Return what the template needs for its section on the law."""
+    with_duties: list[tuple[Act, dict[str, list[str]]]] = []
+    for act in determinations(dossier.passport):
+        document = dossier.documents.get(act.predicate["document"])
+        with_duties.append((act, _obligations(document)))
+
+    return {
+        "determinations": with_duties,
+        "rule_title": _rule_title,
+        "fact_title": _fact_title,
+        "route": route,
+    }
+
+
+def _grant_variables(passport: Passport) -> dict[str, Any]:
+    """Return what the template needs for the map, and for the terms of the newest grants."""
+    from mythos.dossier.grant_terms import grant_terms
+    from mythos.dossier.route_map import draw
+
+    grants = [act for act in of_kind(passport.trusted, "grant") if act.about(passport.family)]
+    terms = [(act, grant_terms(act, passport.trusted)) for act in grants[-NEWEST:]]
+
+    return {
+        "grants": passport.grants,
+        "terms": terms,
+        "attested": any(act.predicate["request"].get("hardware") for act in grants),
+        "exposed": exposed_hubs(passport),
+        "draw": draw,
+    }
+
+
+def _filled_fields(form: Form, passport: Passport, audience: str) -> list[tuple[Form, list[Answer]]]:
+    """Pair each field of a form that the audience may see with the log's answers to it."""
+    return [(field, answer(passport, field)) for field in form["fields"] if shown_to(field, audience)]
 
 
 def _rule_title(name: str) -> dict[str, str] | None:
@@ -87,6 +109,7 @@ def _rule_title(name: str) -> dict[str, str] | None:
     for rule in shipped().instruments:
         if rule.id == name:
             return {language: rule.title.say(language) for language in LANGUAGES}
+
     return None
 
 
@@ -98,14 +121,16 @@ def _obligations(document: bytes | None) -> dict[str, list[str]]:
     """Read the obligations by instrument from a full determination; empty for any other document."""
     try:
         parsed: Any = strict_json.loads(document or b"{}")
-        return {item["id"]: [str(line) for line in item["obligations"]] for item in parsed["instruments"]}
+        return {rule["id"]: list(map(str, rule["obligations"])) for rule in parsed["instruments"]}
     except (ValueError, KeyError, TypeError):
         return {}
 
 
 def _timeline(passport: Passport) -> list[list[Act]]:
     """List the acts in order. Periodic acts of one kind share a row, at the position of the first."""
-    rows: dict[str, list[Act]] = {}
+    rows: dict[str | int, list[Act]] = {}
     for act in passport.trusted:
-        rows.setdefault(act.kind if "periodic" in KINDS[act.kind] else str(act.index), []).append(act)
+        row_key = act.kind if "periodic" in KINDS[act.kind] else act.index
+        rows.setdefault(row_key, []).append(act)
+
     return list(rows.values())

@@ -9,22 +9,19 @@ time, or if an unreadable act might be a revocation. Time comes from the witness
 
 from __future__ import annotations
 
-import base64
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from types import MappingProxyType
-from typing import Any, Final, cast
+from typing import Any, Final
 
-from mythos._base import strict_yaml
-from mythos.dossier.acts import KINDS, Act
+from mythos.dossier.acts import KINDS, Act, of_kind, unversioned_kind
 from mythos.dossier.compute import DossierCompute
 from mythos.dossier.reach import Reach, State, reaches, statuses
-from mythos.dossier.values import dig
-from mythos.errors import MythosError
+from mythos.dossier.relevance import family_of, marked_copies_of, markings, parents_of, relevant_acts
+from mythos.dossier.values import is_empty, value_at
 from mythos.evidence.canonical_json import Json
 from mythos.evidence.grants import GrantStatus, WitnessedTime
-from mythos.evidence.lineage import MARK, with_descendants
 from mythos.units import Digest, Instant
 
 WANTED: Final = ("model-identity", "training-compute", "training-run", "evaluation", "determination", "seal")
@@ -110,37 +107,45 @@ class Passport:
     @property
     def grants(self) -> dict[Digest, GrantStatus]:
         """The status of each grant in `reach` at the witnessed time, by its leaf hash. It is not cached."""
-        found = statuses(self.trusted, self.witnessed.time if self.witnessed else None)
-        return {reach.grant: found[reach.grant] for reach in self.reach}
+        time = self.witnessed.time if self.witnessed else None
+        all_statuses = statuses(self.trusted, time)
+        return {reach.grant: all_statuses[reach.grant] for reach in self.reach}
 
     @property
     def clear_until(self) -> Instant | None:
         """The time up to which the log has no revocation, or `None` if that cannot be claimed."""
-        hidden = any(act.kind.partition("/")[0] in {"revocation", "?"} for act in self.distrusted)
-        return self.witnessed.at if self.witnessed and not hidden and not self.revocations else None
+        may_hide_revocation = any(unversioned_kind(act) in {"revocation", "?"} for act in self.distrusted)
+        if self.revocations or may_hide_revocation:
+            return None
+
+        return witnessed_at(self)
 
     @property
     def unheard(self) -> tuple[str, ...]:
         """The organisations that approved a grant, and have not confirmed that they hold no revocation."""
-        grants = (act.predicate for act in self.trusted if act.kind == "grant")
-        approved = {approval["organisation"] for grant in grants for approval in grant["approvals"]}
-        return tuple(sorted(approved - set(self.judges)))
+        approvers: set[str] = set()
+        for grant in of_kind(self.trusted, "grant"):
+            approvers.update(approval["organisation"] for approval in grant.predicate["approvals"])
+
+        return tuple(sorted(approvers - set(self.judges)))
 
     @property
     def marking(self) -> Act | None:
         """The derivation that made these weights, if they are a watermarked copy."""
-        return next((act for act in _markings(self.trusted) if act.about({self.weights})), None)
+        return next((act for act in markings(self.trusted) if act.about({self.weights})), None)
 
     def count(self, kind: str) -> int:
         """How many trusted acts of a kind the log holds."""
-        return max(self.traffic.get(kind, 0), sum(act.kind == kind for act in self.trusted))
+        included = len(of_kind(self.trusted, kind))
+        return max(self.traffic.get(kind, 0), included)
 
     def of(self, kind: str) -> list[Act]:
         """The trusted acts of a kind, without those about derived weights other than marked copies."""
-        derived = set(self.family[1:])
+        derived = set(self.family) - {self.weights}
         if kind in _PER_COPY:
-            derived -= _copies(self.trusted, self.weights)
-        return [act for act in self.trusted if act.kind == kind and not act.about(derived)]
+            derived -= marked_copies_of(self.weights, self.trusted)
+
+        return [act for act in of_kind(self.trusted, kind) if not act.about(derived)]
 
 
 def fold(
@@ -163,159 +168,180 @@ def fold(
         witnessed: the checkpoint's cosigners under the reader's policy, or `None` without a quorum.
     """
     trusted = [act for act in log if not act.distrust]
-    family, parents = _lineage(trusted, weights)
-    relevant = _relevant_acts(log, trusted, set(family))
+    family = family_of(weights, trusted)
+
+    relevant = relevant_acts(log, family)
     accepted = [act for act in relevant if not act.distrust]
-    copies = _copies(accepted, weights)
-    own = [act for act in accepted if act.about({weights}) or (act.kind in _PER_COPY and act.about(copies))]
-    identity = next((a.predicate for a in reversed(own) if a.kind == "model-identity"), Json())
-    names = (s.name for a in reversed(own) if a.kind == "seal" for s in a.subjects if s.digest == weights)
-    status = statuses(trusted, None)
-    reach = tuple(
-        replace(one, revoked=revocation.index) if (revocation := status[one.grant].revocation) else one
-        for one in reaches(trusted, set(family))
-        if one.grant in status
-    )
-    ending = {act.index for one in reach for act in status[one.grant].revocations}
+    about_model = _about_model_itself(accepted, weights)
+    name, version = _name_and_version(about_model, weights)
+
+    reach, revocation_indices = _grants_and_revocations(trusted, family)
+    revocations = tuple(act for act in accepted if act.index in revocation_indices)
+    all_facts = tuple(fact for act in accepted for fact in facts(act))
+
     return Passport(
         weights=weights,
-        name=identity.get("name") or next(names, ""),
-        version=identity.get("version", ""),
+        name=name,
+        version=version,
         size=len(log) if size is None else size,
         witnessed=witnessed,
         family=family,
-        parents=parents,
+        parents=parents_of(weights, trusted),
         acts=tuple(relevant),
-        facts=tuple(fact for act in accepted for fact in facts(act)),
+        facts=all_facts,
         reach=reach,
-        revocations=tuple(act for act in accepted if act.index in ending),
-        missing=_missing(own, reach, witnessed),
+        revocations=revocations,
+        missing=tuple(_missing_evidence(about_model, reach, witnessed)),
         traffic=traffic,
         judges=tuple(judges),
         compute=DossierCompute.of(trusted, weights),
     )
 
 
+def _about_model_itself(acts: Sequence[Act], weights: Digest) -> list[Act]:
+    """Select the acts about these very weights, with the seals and determinations of their marked copies."""
+    with_copies = {weights} | marked_copies_of(weights, acts)
+
+    selected: list[Act] = []
+    for act in acts:
+        subjects = with_copies if act.kind in _PER_COPY else {weights}
+        if act.about(subjects):
+            selected.append(act)
+
+    return selected
+
+
+def _name_and_version(acts: Sequence[Act], weights: Digest) -> tuple[str, str]:
+    """Name a model as its newest identity does, or else as its newest seal does. What is unknown is empty."""
+    identities = of_kind(acts, "model-identity")
+    if not identities:
+        return _sealed_name(acts, weights), ""
+
+    identity = identities[-1].predicate
+    return identity["name"] or _sealed_name(acts, weights), identity["version"]
+
+
+def _sealed_name(acts: Sequence[Act], weights: Digest) -> str:
+    for seal in reversed(of_kind(acts, "seal")):
+        for subject in seal.subjects:
+            if subject.digest == weights:
+                return subject.name
+
+    return ""
+
+
+def _grants_and_revocations(
+    trusted: Sequence[Act], family: Collection[Digest]
+) -> tuple[tuple[Reach, ...], set[int]]:
+    """Return the reach of each valid grant of these weights, and the indices of their revocations."""
+    all_statuses = statuses(trusted, at=None)
+
+    grants: list[Reach] = []
+    revocation_indices: set[int] = set()
+    for reach in reaches(trusted, set(family)):
+        status = all_statuses.get(reach.grant)
+        if status is None:
+            continue
+
+        revoked = status.revocation.index if status.revocation else None
+        grants.append(replace(reach, revoked=revoked))
+        revocation_indices.update(act.index for act in status.revocations)
+
+    return tuple(grants), revocation_indices
+
+
+def witnessed_at(passport: Passport) -> Instant | None:
+    """Return the time as of which a passport speaks, or None if the reader's witnesses did not cosign."""
+    return passport.witnessed.at if passport.witnessed else None
+
+
+def granted_requests(passport: Passport) -> dict[Digest, Json]:
+    """Return the request of each grant, by the grant's leaf hash."""
+    return {grant.leaf: grant.predicate["request"] for grant in of_kind(passport.trusted, "grant")}
+
+
 def determinations(passport: Passport) -> list[Act]:
     """Return the newest determination of each route."""
-    return list({str(act.predicate["legs"]): act for act in passport.of("determination")}.values())
+    return _newest_of_each_route(passport.of("determination"))
+
+
+def _newest_of_each_route(acts: Sequence[Act]) -> list[Act]:
+    by_route = {str(act.predicate["legs"]): act for act in of_kind(acts, "determination")}
+    return list(by_route.values())
 
 
 def facts(act: Act) -> list[Fact]:
     """Return an act's facts: its non-empty fields that are listed in `acts.yaml`."""
-    values = ((field, _field_value(act, field)) for field in KINDS[act.kind]["fields"])
-    return [
-        Fact(field, value, level(act, field), act.kind, act.index)
-        for field, value in values
-        if value not in (None, [], "")
-    ]
+    stated: list[Fact] = []
+    for name in KINDS[act.kind]["fields"]:
+        value = _field_value(act, name)
+        if not is_empty(value):
+            stated.append(Fact(name, value, level(act, name), act.kind, act.index))
+
+    return stated
 
 
 def _field_value(act: Act, field: str) -> Any:
     """Return a field of an act, or None if it is optional and omitted."""
     try:
-        return dig(act.predicate, field)
+        return value_at(act.predicate, field)
     except KeyError:
         return None
 
 
 def level(act: Act, field: str) -> Level:
     """Return a field's level of evidence. `@` fields (subject and signer) count as at least signed."""
+    evidence = Level.SIGNED if field.startswith("@") else _level_of_kind(act)
+
+    if evidence is Level.SIGNED and len(act.organisations) > 1:
+        return Level.WITNESSED
+    return evidence
+
+
+def _level_of_kind(act: Act) -> Level:
+    """Look up an act's level in `acts.yaml`. It is fixed, or depends on the field that `by` names."""
     rule: Any = KINDS[act.kind]["level"]
-    level_name = rule if isinstance(rule, str) else rule.get(act.predicate[rule["by"]], "declared")
-    base = Level.SIGNED if field.startswith("@") else Level(level_name)
-    return Level.WITNESSED if base is Level.SIGNED and len(act.organisations) > 1 else base
+    if isinstance(rule, str):
+        return Level(rule)
+
+    deciding_value = act.predicate[rule["by"]]
+    return Level(rule.get(deciding_value, Level.DECLARED))
 
 
 def when(act: Act) -> str:
     """The time an act states, or nothing when it states none that this version can read."""
-    names: Any = KINDS[act.kind]["time"] if act.kind in KINDS else []
-    listed = [names] if isinstance(names, str) else names
-    return next((str(act.predicate[name]) for name in listed if act.predicate.get(name)), "")
+    if act.kind not in KINDS:
+        return ""
+
+    time_fields: str | list[str] = KINDS[act.kind]["time"]
+    if isinstance(time_fields, str):
+        time_fields = [time_fields]
+
+    for name in time_fields:
+        if act.predicate.get(name):
+            return str(act.predicate[name])
+
+    return ""
 
 
-def _lineage(acts: Sequence[Act], weights: Digest) -> tuple[tuple[Digest, ...], tuple[Digest, ...]]:
-    """Return the weights with all their descendants, and the weights' direct parents."""
-    edges = [
-        (Digest.parse(parent["weights"]), child.digest)
-        for act in acts
-        if act.kind == "derivation"
-        for parent in act.predicate["parents"]
-        for child in act.subjects
-    ]
-    parents = dict.fromkeys(parent for parent, child in edges if child == weights)
-    return with_descendants([weights], edges), tuple(parents)
+def _missing_evidence(
+    acts: Sequence[Act], grants: Sequence[Reach], witnessed: WitnessQuorum | None
+) -> Iterator[str]:
+    """Name the expected evidence that is missing, by keys of the texts `dossier.missing`."""
+    is_copy = bool(markings(acts))
+    present = {act.kind for act in acts}
+    if is_copy:  # these are in the original's dossier
+        present |= {"training-compute", "training-run", "evaluation"}
 
+    yield from (f"no-{kind}" for kind in WANTED if kind not in present)
 
-def _markings(acts: Sequence[Act]) -> list[Act]:
-    return [act for act in acts if act.kind == "derivation" and act.predicate["kind"] == MARK]
-
-
-def _copies(acts: Sequence[Act], weights: Digest) -> set[Digest]:
-    """Return the watermarked copies of these weights."""
-    return set(_lineage(_markings(acts), weights)[0][1:])
-
-
-def _relevant_acts(log: Sequence[Act], trusted: Sequence[Act], family: set[Digest]) -> list[Act]:
-    """Select the acts about a model and its derivatives (`family`), their data, directives and grants."""
-    own = [act for act in trusted if act.about(family)]
-    names = {act.predicate["name"] for act in own if act.kind == "model-identity"}
-    for act in _markings(own):  # a directive about the original binds its copies
-        names |= {subject.name for subject in act.subjects}
-        names |= {parent["weights"] for parent in act.predicate["parents"]}
-    data = {Digest.parse(d) for act in own if act.kind == "training-run" for d in act.predicate["datasets"]}
-    grants = {str(act.leaf): act.predicate["request"]["hub"]["name"] for act in own if act.kind == "grant"}
-    others = {s.digest for act in trusted if act.kind == "model-identity" for s in act.subjects} - family
-    orders = {a.index for a in trusted if a.kind == "directive" and _may_apply(a.predicate, family, names)}
-
-    def concerns(act: Act) -> bool:
-        body = act.predicate
-        if act.about(family | data) or body.get("grant") in grants:
-            return True
-        if act.distrust:
-            revokes = act.kind.partition("/")[0] == "revocation"  # its target may be unreadable
-            return not act.subjects or (revokes and not act.about(others))
-        match act.kind:
-            case "directive":
-                return act.index in orders
-            case "directive-acknowledgement":
-                return any(order <= body["index"] for order in orders)  # it covers all earlier directives
-            case "grant":
-                return body["request"].get("replaces") in grants
-            case "decision-root":
-                return body["hub"] in grants.values()
-            case "takedown":
-                return not family.isdisjoint(map(Digest.parse, body["models"]))
-            case _:
-                return act.kind in {"trust-root", "screening-disposition"}
-
-    return [act for act in log if concerns(act)]
-
-
-def _may_apply(body: Json, family: Collection[Digest], names: Collection[str]) -> bool:
-    """Whether a directive may apply to this model. An unreadable directive is assumed to."""
-    try:
-        order = strict_yaml.loads(base64.b64decode(body["document"] or "", validate=True), where="directive")
-        models = {str(model) for model in cast("dict[str, list[Any]]", order)["models"]}
-    except (MythosError, ValueError, KeyError, TypeError):
-        return True
-    return not models.isdisjoint({"*", *names, *map(str, family)})
-
-
-def _missing(acts: Sequence[Act], reach: Sequence[Reach], witnessed: WitnessQuorum | None) -> tuple[str, ...]:
-    """Return codes for the expected evidence that is missing. `words.yaml` has their texts."""
-    kinds = {act.kind for act in acts}
-    needs = any(act.predicate["needs"] for act in acts if act.kind == "determination")
-    partial = any(not act.predicate["complete"] for act in acts if act.kind == "training-compute")
-    ended = witnessed is not None and any(r.state(witnessed.at) is State.ENDED for r in reach)
-    if is_copy := bool(_markings(acts)):
-        kinds |= {"training-compute", "training-run", "evaluation"}
-    gaps = {
-        **{f"no-{kind}": kind not in kinds for kind in WANTED},
-        "see-original": is_copy,
-        "no-witness": witnessed is None,
-        "needs-facts": needs,
-        "compute-incomplete": partial,
-        "no-wiped": ended,
-    }
-    return tuple(code for code, holds in gaps.items() if holds)
+    if is_copy:
+        yield "see-original"
+    if witnessed is None:
+        yield "no-witness"
+    if any(act.predicate["needs"] for act in of_kind(acts, "determination")):
+        yield "needs-facts"
+    if not all(act.predicate["complete"] for act in of_kind(acts, "training-compute")):
+        yield "compute-incomplete"
+    if witnessed and any(reach.state(witnessed.at) is State.ENDED for reach in grants):
+        yield "no-wiped"

@@ -18,6 +18,7 @@ from mythos.dossier.acts import Act
 from mythos.errors import MythosError
 from mythos.evidence.grants import MARGIN, GrantAct, GrantHistory, GrantStatus, WitnessedTime
 from mythos.evidence.note import VerifyKey
+from mythos.evidence.oversight import key_name
 from mythos.evidence.trust import Trust
 from mythos.units import Digest, Instant
 
@@ -62,11 +63,15 @@ class Reach:
     def state(self, at: Instant | None) -> State:
         """Return the state at a witnessed time. Without one, nothing is assumed to have expired."""
         if self.until is None:
-            over = self.revoked is not None or _past(at, self.closes)
-            return State.UNUSED if over else State.GRANTED
-        if self.wipes >= max(len(self.opens), self.opened) and self.last > self.live:
+            has_ended = self.revoked is not None or _is_surely_after(at, self.closes)
+            return State.UNUSED if has_ended else State.GRANTED
+
+        decryptions = max(len(self.opens), self.opened)
+        is_wiped_since_last_lease = self.last > self.live
+        if self.wipes >= decryptions and is_wiped_since_last_lease:
             return State.WIPED
-        return State.ENDED if _past(at, self.until) else State.READABLE
+
+        return State.ENDED if _is_surely_after(at, self.until) else State.READABLE
 
     @property
     def acts(self) -> int:
@@ -79,9 +84,13 @@ def reaches(acts: Iterable[Act], family: Collection[Digest]) -> tuple[Reach, ...
     grants: dict[str, Reach] = {}
     for act in acts:
         if act.kind == "grant" and Digest.parse(act.predicate["request"]["weights"]) in family:
-            grants[str(act.leaf)] = _granted(act)
-        elif (name := act.predicate.get("grant")) and (reach := grants.get(name)):
-            grants[name] = _step(reach, act)
+            grants[str(act.leaf)] = _initial_reach(act)
+            continue
+
+        cited_grant = act.predicate.get("grant")
+        if cited_grant in grants:
+            grants[cited_grant] = _after_act(grants[cited_grant], act)
+
     return tuple(grants.values())
 
 
@@ -103,29 +112,36 @@ def is_closed(reach: Reach, status: GrantStatus) -> bool:
     The host's own report of a wipe counts only after a revocation made by Mythos 0.2.0 or earlier, which no
     approver confirmed.
     """
-    unconfirmable = status.revocation is not None and not status.revocation.body.get("bindsHub")
-    return status.closed or (unconfirmable and reach.state(None) is State.WIPED)
+    if status.closed:
+        return True
+
+    is_unconfirmable = status.revocation is not None and not status.revocation.body.get("bindsHub")
+    return is_unconfirmable and reach.state(at=None) is State.WIPED
 
 
-def _by_hub(reach: Reach, act: Act) -> bool:
+def _is_signed_by_hub(reach: Reach, act: Act) -> bool:
     """Tell whether the grant's hub signed, with that key or with one of the same name that replaced it."""
-    names = {signer.partition("+")[0] for signer in act.signers}
-    return reach.key in act.signers or (
-        reach.key.partition("+")[0] in names and reach.organisation in act.organisations
-    )
+    if reach.key in act.signers:
+        return True
+
+    has_same_name = key_name(reach.key) in map(key_name, act.signers)
+    return has_same_name and reach.organisation in act.organisations
 
 
-def _past(at: Instant | None, end: Instant) -> bool:
+def _is_surely_after(at: Instant | None, end: Instant) -> bool:
+    """Whether a witnessed time is after an end by more than clocks may differ."""
     return at is not None and at > end.plus(MARGIN)
 
 
-def _granted(act: Act) -> Reach:
+def _initial_reach(act: Act) -> Reach:
+    """Return the reach of a grant under which nothing has happened yet."""
     request = act.predicate["request"]
     hub = request["hub"]
     try:
         key = VerifyKey.parse(hub["key"]).id
     except MythosError:
         key = ""
+
     return Reach(
         grant=act.leaf,
         index=act.index,
@@ -139,7 +155,7 @@ def _granted(act: Act) -> Reach:
     )
 
 
-def _step(reach: Reach, act: Act) -> Reach:
+def _after_act(reach: Reach, act: Act) -> Reach:
     """Apply one act to a grant. Any release or lease extends it; only the grant's own hub can wipe."""
     body = act.predicate
     match act.kind:
@@ -151,8 +167,11 @@ def _step(reach: Reach, act: Act) -> Reach:
         case "opened":
             until = reach.until or Instant.parse(body["openedAt"]).plus(reach.lease_seconds)
             reach = replace(reach, opened=reach.opened + 1)
-        case "wiped" if _by_hub(reach, act):
+        case "wiped" if _is_signed_by_hub(reach, act):
             return replace(reach, wipes=reach.wipes + 1, last=act.index)
         case _:
             return reach
-    return replace(reach, until=max(reach.until or until, until), live=act.index)
+
+    if reach.until is not None:
+        until = max(reach.until, until)
+    return replace(reach, until=until, live=act.index)

@@ -11,7 +11,7 @@ import hashlib
 import uuid
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
@@ -47,6 +47,7 @@ def oms_key(path: Path) -> ec.EllipticCurvePrivateKey:
         key = ec.generate_private_key(ec.SECP256R1())
         private_folder(path.parent)
         write_secret(path, key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+
     loaded = load_pem_private_key(read_secret(path), None)
     if not isinstance(loaded, ec.EllipticCurvePrivateKey):
         raise InputError(f"{path} contains another kind of key", expected="an EC key on P-256")
@@ -68,13 +69,15 @@ def oms(passport: Passport, key: ec.EllipticCurvePrivateKey, whole: Callable[[Js
     """
     if key.curve.name != "secp256r1":
         raise InputError("not a P-256 key", expected="secp256r1", found=key.curve.name)
-    identity = _identity(passport)
+
+    identity = _newest_identity(passport)
     statement = {
         "_type": STATEMENT_TYPE,
         "predicateType": OMS_PREDICATE,
         "predicate": whole(identity.predicate["manifest"]),
         "subject": [{"name": identity.subjects[0].name, "digest": {"sha256": passport.weights.hex}}],
     }
+
     payload = canonical(statement)
     signature = key.sign(pae(PAYLOAD_TYPE, payload), ec.ECDSA(SHA256()))
     return {
@@ -93,37 +96,47 @@ def oms(passport: Passport, key: ec.EllipticCurvePrivateKey, whole: Callable[[Js
 
 def cyclonedx(passport: Passport) -> Json:
     """A CycloneDX 1.6 ML-BOM with one component, the model."""
-    identity = _identity(passport)
-    body = identity.predicate
-    component = {
+    metadata: Json = {"tools": {"components": [_TOOL]}}
+    if passport.witnessed:
+        metadata["timestamp"] = str(passport.witnessed.at)
+
+    return {
+        "$schema": "http://cyclonedx.org/schema/bom-1.6.schema.json",
+        "bomFormat": "CycloneDX",
+        "specVersion": "1.6",
+        "serialNumber": f"urn:uuid:{uuid.uuid5(uuid.NAMESPACE_URL, str(passport.weights))}",
+        "version": max(1, passport.size),
+        "metadata": metadata,
+        "components": [_model_component(passport)],
+    }
+
+
+def _model_component(passport: Passport) -> Json:
+    """Describe the model as a component of CycloneDX, without the fields that the log leaves empty."""
+    identity = _newest_identity(passport)
+    component: Json = {
         "type": "machine-learning-model",
         "bom-ref": str(passport.weights),
         "name": passport.name,
         "version": passport.version,
         "hashes": [_hash(passport.weights.hex)],
         "supplier": {"name": ", ".join(identity.organisations)},
-        "licenses": [{"license": {"name": body["licence"]}}] if body["licence"] else [],
-        "externalReferences": [{"type": "distribution", "url": s["url"]}]
-        if (s := body["source"]) and s["url"].startswith("https://")
-        else [],
-        "pedigree": {"ancestors": [_parent(parent) for parent in passport.parents]}
-        if passport.parents
-        else {},
-        "modelCard": _card(passport, body["architecture"]),
-        "properties": _properties(passport.facts),
     }
-    bom: Json = {
-        "$schema": "http://cyclonedx.org/schema/bom-1.6.schema.json",
-        "bomFormat": "CycloneDX",
-        "specVersion": "1.6",
-        "serialNumber": f"urn:uuid:{uuid.uuid5(uuid.NAMESPACE_URL, str(passport.weights))}",
-        "version": max(1, passport.size),
-        "metadata": {"tools": {"components": [_TOOL]}},
-        "components": [{name: value for name, value in component.items() if value not in ([], {}, "")}],
-    }
-    if passport.witnessed:
-        bom["metadata"]["timestamp"] = str(passport.witnessed.at)
-    return bom
+
+    licence = identity.predicate["licence"]
+    if licence:
+        component["licenses"] = [{"license": {"name": licence}}]
+
+    source = identity.predicate["source"]
+    if source and source["url"].startswith("https://"):
+        component["externalReferences"] = [{"type": "distribution", "url": source["url"]}]
+
+    if passport.parents:
+        component["pedigree"] = {"ancestors": [_ancestor_component(parent) for parent in passport.parents]}
+
+    component["modelCard"] = _model_card(passport, identity.predicate["architecture"])
+    component["properties"] = _properties(passport.facts)
+    return {name: value for name, value in component.items() if value}
 
 
 def croissant(act: Act) -> Json:
@@ -141,12 +154,13 @@ def croissant(act: Act) -> Json:
         ),
         "license": body["licence"],
     }
+
     if body["origin"].startswith(("https://", "http://")):
         document["url"] = body["origin"]
     return document
 
 
-def _identity(passport: Passport) -> Act:
+def _newest_identity(passport: Passport) -> Act:
     acts = passport.of("model-identity")
     if not acts:
         raise InputError(
@@ -157,7 +171,7 @@ def _identity(passport: Passport) -> Act:
     return acts[-1]
 
 
-def _parent(weights: Digest) -> Json:
+def _ancestor_component(weights: Digest) -> Json:
     return {"type": "machine-learning-model", "name": str(weights), "hashes": [_hash(weights.hex)]}
 
 
@@ -165,28 +179,54 @@ def _hash(digest: str) -> dict[str, str]:
     return {"alg": "SHA-256", "content": digest}
 
 
-def _card(passport: Passport, architecture: str | None) -> Json:
-    parameters: Json = {"modelArchitecture": architecture} if architecture else {}
-    if datasets := passport.of("dataset-admitted"):
-        parameters["datasets"] = [
-            {"type": "dataset", "name": act.subjects[0].name, "description": f"{act.subjects[0].digest}"}
-            for act in datasets
-        ]
-    card: Json = {"modelParameters": parameters} if parameters else {}
-    if metrics := [
-        {"type": f"{act.predicate['suite']}: {result['name']} ({result['unit']})", "value": result["value"]}
-        for act in passport.of("evaluation")
-        for result in act.predicate["results"]
-    ]:
+def _model_card(passport: Passport, architecture: str | None) -> Json:
+    """Fill in the sections of a CycloneDX model card for which the log has anything."""
+    parameters = _model_parameters(passport, architecture)
+    metrics = _performance_metrics(passport)
+    energy = _training_energy(passport)
+
+    card: Json = {}
+    if parameters:
+        card["modelParameters"] = parameters
+    if metrics:
         card["quantitativeAnalysis"] = {"performanceMetrics": metrics}
-    energy: list[Json] = [
-        {"activity": "training", "energyProviders": [], "activityEnergyCost": cost}
-        for act in passport.of("training-compute")
-        if (cost := _kilowatt_hours(act.predicate["energyWattHours"]))
-    ]
     if energy:
         card["considerations"] = {"environmentalConsiderations": {"energyConsumptions": energy}}
+
     return card
+
+
+def _model_parameters(passport: Passport, architecture: str | None) -> Json:
+    parameters: Json = {}
+    if architecture:
+        parameters["modelArchitecture"] = architecture
+
+    for act in passport.of("dataset-admitted"):
+        dataset = act.subjects[0]
+        entry = {"type": "dataset", "name": dataset.name, "description": str(dataset.digest)}
+        parameters.setdefault("datasets", []).append(entry)
+
+    return parameters
+
+
+def _performance_metrics(passport: Passport) -> list[Json]:
+    metrics: list[Json] = []
+    for evaluation in passport.of("evaluation"):
+        for result in evaluation.predicate["results"]:
+            name = f"{evaluation.predicate['suite']}: {result['name']} ({result['unit']})"
+            metrics.append({"type": name, "value": result["value"]})
+
+    return metrics
+
+
+def _training_energy(passport: Passport) -> list[Json]:
+    consumptions: list[Json] = []
+    for act in passport.of("training-compute"):
+        cost = _kilowatt_hours(act.predicate["energyWattHours"])
+        if cost:
+            consumptions.append({"activity": "training", "energyProviders": [], "activityEnergyCost": cost})
+
+    return consumptions
 
 
 def _kilowatt_hours(watt_hours: str | None) -> Json:
@@ -198,12 +238,12 @@ def _kilowatt_hours(watt_hours: str | None) -> Json:
 
 
 def _properties(facts: Iterable[Fact]) -> list[dict[str, str]]:
+    """Give each fact two CycloneDX properties: its value, and its level of evidence."""
     properties: list[dict[str, str]] = []
     for fact in facts:
         name = f"mythos:{fact.kind}:{fact.index}:{fact.field}"
-        value: Any = fact.value
-        properties += [
-            {"name": name, "value": value if isinstance(value, str) else show(value)},
-            {"name": f"{name}:evidence", "value": fact.level},
-        ]
+        value = fact.value if isinstance(fact.value, str) else show(fact.value)
+        properties.append({"name": name, "value": value})
+        properties.append({"name": f"{name}:evidence", "value": fact.level})
+
     return properties

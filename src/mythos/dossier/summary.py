@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from mythos.dossier.build import Dossier
 from mythos.dossier.concerns import audits, concerns
 from mythos.dossier.parties import names_in
-from mythos.dossier.passport import Passport
+from mythos.dossier.passport import Passport, granted_requests
+from mythos.dossier.reach import Reach
 from mythos.dossier.values import show
+from mythos.evidence.grants import GrantStatus
 from mythos.texts import Phrase, phrase
 from mythos.wording.oversight import Notice, day
 from mythos.wording.parties import country
@@ -42,7 +45,7 @@ def summary(dossier: Dossier) -> Summary:
     if dossier.problems:
         notices.insert(0, Notice("bad", phrase("oversight.concerns", "unverified")))
     if all(notice.tone == "plain" for notice in notices):
-        notices.insert(0, Notice("good", _say("calm")))
+        notices.insert(0, Notice("good", _sentence("calm")))
 
     headline, *further = notices
     permission = _permission(passport, is_troubled=headline.tone == "bad")
@@ -50,32 +53,46 @@ def summary(dossier: Dossier) -> Summary:
     return Summary(headline, tuple(further), permission, audit)
 
 
-def _say(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
+def _sentence(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
     return phrase("oversight.lead", key, **values)
 
 
 def _permission(passport: Passport, *, is_troubled: bool) -> Phrase:
-    grants = passport.grants
-    if not grants:
-        return _say("ungranted")
+    """Say where and until when the model may run. After bad news, the sentence says "still"."""
+    statuses = passport.grants
+    if not statuses:
+        return _sentence("ungranted")
 
-    in_force = [reach for reach in passport.reach if grants[reach.grant].state == "granted"]
+    in_force = [reach for reach in passport.reach if statuses[reach.grant].state == "granted"]
     if not in_force:
-        ends = [
-            status.last_lease_end for status in grants.values() if status.last_lease_end and not status.closed
-        ]
-        return _say("ending", time=show(str(max(ends)))) if ends else _say("ended")
+        return _ended_permission(statuses.values())
 
-    requests = {act.leaf: act.predicate["request"] for act in passport.trusted if act.kind == "grant"}
-    countries = {reach.hub: requests[reach.grant]["hub"].get("country") for reach in in_force}
+    last_day = day(max(reach.closes for reach in in_force))
+    key = "runs-still" if is_troubled else "runs"
+    return _sentence(key, hubs=_hubs_with_countries(passport, in_force), day=last_day)
 
+
+def _ended_permission(statuses: Iterable[GrantStatus]) -> Phrase:
+    """Say that no grant is in force, and until when a hub may hold the weights all the same."""
+    unclosed = [status for status in statuses if not status.closed]
+    lease_ends = [status.last_lease_end for status in unclosed if status.last_lease_end]
+    if not lease_ends:
+        return _sentence("ended")
+
+    return _sentence("ending", time=show(str(max(lease_ends))))
+
+
+def _hubs_with_countries(passport: Passport, grants: Sequence[Reach]) -> tuple[Phrase, ...]:
+    """Name the first few hubs of these grants with their countries, and count the others."""
+    requests = granted_requests(passport)
+    countries = {reach.hub: requests[reach.grant]["hub"].get("country") for reach in grants}
     names = names_in(passport)
+
     hubs: list[Phrase] = []
     for name, code in countries.items():
         hub = names.hub(name)
-        hubs.append(_say("hub-in", hub=hub, country=country(code)) if code else hub)
-    if len(hubs) > _NAMED:
-        hubs[_NAMED:] = [_say("more", n=str(len(hubs) - _NAMED))]
+        hubs.append(_sentence("hub-in", hub=hub, country=country(code)) if code else hub)
 
-    last_day = day(max(reach.closes for reach in in_force))
-    return _say("runs-still" if is_troubled else "runs", hubs=tuple(hubs), day=last_day)
+    if len(hubs) > _NAMED:
+        return (*hubs[:_NAMED], _sentence("more", n=str(len(hubs) - _NAMED)))
+    return tuple(hubs)

@@ -23,51 +23,67 @@ def show(value: Any, unit: str = "") -> str:
         case bool():
             return "yes" if value else "no"
         case int() | str() if unit and _is_whole_number(value):
-            return _number(str(value), unit)
+            return _show_number(str(value), unit)
         case str() if moment := _TIME.match(value):
             return f"{moment[1]} {moment[2]} UTC"
+        case dict():
+            return _show_object(cast("dict[str, Any]", value))
+        case [{"computePercent": _}, *_]:  # the country that matters may have the smallest share
+            return _show_list(cast("list[Any]", value), _COUNTRIES)
+        case list():
+            return _show_list(cast("list[Any]", value))
+        case _:
+            return str(value) if unit in {"", "number"} else f"{value} {unit}"
+
+
+def is_empty(value: Any) -> bool:
+    """Whether a field has nothing to show. Zero and false are values."""
+    return value in (None, [], "")
+
+
+def _show_object(fields: dict[str, Any]) -> str:
+    """Format a leg, a finding, a test result, a country's share or a parent; any other object by field."""
+    match fields:
         case {"from": origin, "to": destination, "act": act}:
             return f"{origin} → {destination} ({act})"
-        case {"id": name, "outcome": outcome, "cite": cite}:
-            return f"{name} {outcome} ({cite})"
-        case {"name": name, "value": measured, "unit": of, "count": count}:
-            return f"{name} {measured} {of} (n = {count})"
+        case {"id": rule, "outcome": outcome, "cite": cite}:
+            return f"{rule} {outcome} ({cite})"
+        case {"name": name, "value": measured, "unit": unit, "count": count}:
+            return f"{name} {measured} {unit} (n = {count})"
         case {"country": country, "tenants": tenants, "tokens": tokens, "computePercent": percent} if (
             _is_whole_number(tokens)
         ):
-            return f"{country or '?'} {percent} % ({tenants} tenants, {_grouped(str(tokens))} tokens)"
+            return f"{country or '?'} {percent} % ({tenants} tenants, {_with_commas(str(tokens))} tokens)"
         case {"weights": weights, "role": role}:
             return f"{role} {weights}"
-        case dict():
-            pairs = cast("dict[str, Any]", value).items()
-            return ", ".join(f"{k} {show(v)}" for k, v in pairs if v not in (None, [], ""))
-        case [{"computePercent": _}, *_]:  # the country that matters may have the smallest share
-            return _list(cast("list[Any]", value), _COUNTRIES)
-        case list():
-            return _list(cast("list[Any]", value))
         case _:
-            return f"{value} {unit}" if unit and unit != "number" else str(value)
+            return ", ".join(f"{name} {show(value)}" for name, value in fields.items() if not is_empty(value))
 
 
-def _list(items: list[Any], most: int = ITEMS) -> str:
-    first = "; ".join(show(item) for item in items[:most])
-    return first if len(items) <= most else f"{first}; … ({len(items)})"
+def _show_list(items: list[Any], limit: int = ITEMS) -> str:
+    """Write out the first items, and the length of the list if there are more."""
+    listed = "; ".join(show(item) for item in items[:limit])
+    return listed if len(items) <= limit else f"{listed}; … ({len(items)})"
 
 
-def _number(digits: str, unit: str) -> str:
+def _show_number(digits: str, unit: str) -> str:
+    """Write a whole number with every digit. Bytes and large counts of FLOP get a rounded figure first."""
+    exact = _with_commas(digits)
     if unit == "bytes":
-        return f"{Bytes(digits).human} ({_grouped(digits)} bytes)"
+        return f"{Bytes(digits).human} ({exact} bytes)"
+
     if unit == "FLOP" and len(digits) > 6:
-        figure, power = f"{Decimal(digits):.2e}".split("e+")
-        return f"{figure} × 10{power.translate(_SUPERSCRIPTS)} FLOP ({_grouped(digits)})"
-    return _grouped(digits) if unit == "number" else f"{_grouped(digits)} {unit}"
+        mantissa, exponent = f"{Decimal(digits):.2e}".split("e+")
+        return f"{mantissa} × 10{exponent.translate(_SUPERSCRIPTS)} FLOP ({exact})"
+
+    return exact if unit == "number" else f"{exact} {unit}"
 
 
-def _grouped(digits: str) -> str:
+def _with_commas(digits: str) -> str:
     return f"{int(digits):,}"
 
 
-def dig(value: Any, path: str) -> Any:
+def value_at(value: Any, path: str) -> Any:
     """Look up a dotted path such as `a.b` in a predicate, mapping over lists."""
     for name in path.split("."):
         value = [item[name] for item in cast("list[Any]", value)] if isinstance(value, list) else value[name]
@@ -76,7 +92,9 @@ def dig(value: Any, path: str) -> Any:
 
 def total(values: Sequence[Any]) -> int | None:
     """Sum whole numbers given as integers or decimal text. Return None if any value is neither."""
-    return sum(map(int, values)) if all(_is_whole_number(value) for value in values) else None
+    if not all(map(_is_whole_number, values)):
+        return None
+    return sum(map(int, values))
 
 
 def _is_whole_number(value: Any) -> bool:

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Final
 
-from mythos.dossier.acts import Act
+from mythos.dossier.acts import Act, of_kind
 from mythos.dossier.concerns import audits, concerns
 from mythos.dossier.parties import names_in
-from mythos.dossier.passport import Passport, determinations
+from mythos.dossier.passport import Passport, determinations, granted_requests, witnessed_at
 from mythos.dossier.reach import Reach, State, is_closed
 from mythos.dossier.values import show
 from mythos.evidence.predicates import TrustRoot
@@ -56,16 +56,16 @@ class Verdict:
 def verdicts(passport: Passport) -> tuple[Verdict, ...]:
     """Return the verdicts in the order of the JSON document. New ones must be added at the end."""
     return (
-        _identity(passport),
-        *_law(passport),
-        _with_exposure(_readable(passport), passport),
-        _revoked(passport),
-        _compute(passport),
-        _missing(passport),
-        _place(passport),
-        _allowed(passport),
-        _basis(passport),
-        _audit(passport),
+        _identity_verdict(passport),
+        *_legal_verdicts(passport),
+        _with_exposure(_reach_verdict(passport), passport),
+        _revocation_verdict(passport),
+        _compute_verdict(passport),
+        _missing_evidence_verdict(passport),
+        _verdict_on_grants(passport, "place", _describe_place),
+        _approval_verdict(passport),
+        _trust_verdict(passport),
+        _audit_verdict(passport),
         *(Verdict(CONCERN, notice.tone, notice.sentence, notice.acts) for notice in concerns(passport)),
     )
 
@@ -79,25 +79,28 @@ def _answer(key: str, **values: str | Phrase | tuple[Phrase, ...]) -> Phrase:
     return phrase("dossier.verdicts", key, **values)
 
 
-def _identity(passport: Passport) -> Verdict:
-    acts = passport.of("model-identity")
-    if not acts:
+def _identity_verdict(passport: Passport) -> Verdict:
+    """Say which model this is, and who says so."""
+    identities = passport.of("model-identity")
+    if not identities:
         return Verdict("identity", "bad", _answer("identity-unknown"))
-    answer = _answer(
-        "identity-known" if passport.version else "identity-unversioned",
-        name=passport.name,
-        version=passport.version,
-        by=", ".join(acts[-1].organisations),
-    )
-    return Verdict("identity", "plain", answer, (acts[-1].index,))
+
+    newest = identities[-1]
+    key = "identity-known" if passport.version else "identity-unversioned"
+    answer = _answer(key, name=passport.name, version=passport.version, by=", ".join(newest.organisations))
+    return Verdict("identity", "plain", answer, (newest.index,))
 
 
-def _law(passport: Passport) -> list[Verdict]:
+def _legal_verdicts(passport: Passport) -> list[Verdict]:
+    """Give the legal verdict on each route, or say that none was determined."""
     acts = determinations(passport)
-    return [_determined(act) for act in acts] or [Verdict("law", "open", _answer("law-none"))]
+    if not acts:
+        return [Verdict("law", "open", _answer("law-none"))]
+
+    return [_verdict_on_route(act) for act in acts]
 
 
-def _determined(act: Act) -> Verdict:
+def _verdict_on_route(act: Act) -> Verdict:
     verdict = LegalVerdict.of(Determination.from_dict(act.predicate))
     values = {"route": route(act.predicate["legs"]), "on": verdict.on}
     answer = _LegalAnswer("dossier.verdicts", "law-is", values, verdict)
@@ -119,46 +122,69 @@ class _LegalAnswer(Phrase):
         return "\n".join([headline, *map(shown, sentences)])
 
 
-def _readable(passport: Passport) -> Verdict:
-    at = passport.witnessed.at if passport.witnessed else None
-    grants = passport.grants
-    last = tuple(reach.acts for reach in passport.reach)
-    if not last:
+def _reach_verdict(passport: Passport) -> Verdict:
+    """Say where the weights are readable now, where they may still be, or else where they could become so."""
+    if not passport.reach:
         return Verdict("reach", "plain", _answer("reach-none"))
+
     names = names_in(passport)
-    states = [(reach, reach.state(at)) for reach in passport.reach]
-    leases = sorted(
-        (reach for reach, state in states if state is State.READABLE), key=lambda one: one.until or Instant(0)
-    )
-    readable = list({reach.hub: reach for reach in leases}.values())  # each hub's longest lease
-    allowed = [(reach, state) for reach, state in states if not is_closed(reach, grants[reach.grant])]
-    unsure = [
-        _answer("reach-hub", hub=names.hub(reach.hub), until=show(str(grants[reach.grant].last_lease_end)))
-        for reach, state in allowed
-        if state in {State.WIPED, State.ENDED} and reach.hub not in {other.hub for other in readable}
+    leases = _running_leases(passport)
+    readable = tuple(_hub_until(hub, until, names) for hub, until in leases.items())
+
+    # A hub's own word that it has stopped is unconfirmed for as long as the approvers allow it a lease.
+    statuses = passport.grants
+    stopped = [
+        reach for reach in _unclosed_grants(passport, State.WIPED, State.ENDED) if reach.hub not in leases
     ]
-    open_leases = tuple(_until(reach, names) for reach in readable)
-    if readable and unsure:
-        answer = _answer("reach-both", hubs=open_leases, others=tuple(unsure))
-        return Verdict("reach", "open", answer, last)
-    if readable:
-        return Verdict("reach", "plain", _answer("reach-open", hubs=open_leases), last)
-    if unsure:
-        return Verdict("reach", "open", _answer("reach-unconfirmed", hubs=tuple(unsure)), last)
-    if hubs := names.hubs(reach.hub for reach, state in allowed if state is State.GRANTED):
-        return Verdict("reach", "plain", _answer("reach-granted", hubs=hubs), last)
-    return Verdict("reach", "plain", _answer("reach-over"), last)
+    unconfirmed = tuple(
+        _hub_until(reach.hub, statuses[reach.grant].last_lease_end, names) for reach in stopped
+    )
+    unopened = names.hubs(reach.hub for reach in _unclosed_grants(passport, State.GRANTED))
+
+    if readable and unconfirmed:
+        answer = _answer("reach-both", hubs=readable, others=unconfirmed)
+    elif readable:
+        answer = _answer("reach-open", hubs=readable)
+    elif unconfirmed:
+        answer = _answer("reach-unconfirmed", hubs=unconfirmed)
+    elif unopened:
+        answer = _answer("reach-granted", hubs=unopened)
+    else:
+        answer = _answer("reach-over")
+
+    tone = "open" if unconfirmed else "plain"
+    return Verdict("reach", tone, answer, tuple(reach.acts for reach in passport.reach))
+
+
+def _running_leases(passport: Passport) -> dict[str, Instant | None]:
+    """Return the hubs at which the weights are readable, each with the end of its longest lease."""
+    at = witnessed_at(passport)
+    readable = [reach for reach in passport.reach if reach.state(at) is State.READABLE]
+    readable.sort(key=lambda reach: reach.until or Instant(0))
+    return {reach.hub: reach.until for reach in readable}
+
+
+def _unclosed_grants(passport: Passport, *states: State) -> list[Reach]:
+    """List the grants in one of these states under which a lease can still run."""
+    statuses = passport.grants
+    in_state = [reach for reach in passport.reach if reach.state(witnessed_at(passport)) in states]
+    return [reach for reach in in_state if not is_closed(reach, statuses[reach.grant])]
+
+
+def _hub_until(hub: str, until: Instant | None, names: PartyNames) -> Phrase:
+    return _answer("reach-hub", hub=names.hub(hub), until=show(str(until)))
 
 
 def exposed_hubs(passport: Passport) -> list[str]:
     """Name the hubs that got the weights, or may still get them, without confidential hardware."""
-    requests = {act.leaf: act.predicate["request"] for act in passport.trusted if act.kind == "grant"}
-    return list(
-        dict.fromkeys(reach.hub for reach in _used(passport) if not requests[reach.grant].get("hardware"))
-    )
+    requests = granted_requests(passport)
+    hubs = [
+        reach.hub for reach in _used_or_usable_grants(passport) if not requests[reach.grant].get("hardware")
+    ]
+    return list(dict.fromkeys(hubs))
 
 
-def _used(passport: Passport) -> list[Reach]:
+def _used_or_usable_grants(passport: Passport) -> list[Reach]:
     """List the grants under which a key share was released, or still can be."""
     grants = passport.grants
     return [reach for reach in passport.reach if reach.until or not grants[reach.grant].closed]
@@ -166,136 +192,169 @@ def _used(passport: Passport) -> list[Reach]:
 
 def _with_exposure(verdict: Verdict, passport: Passport) -> Verdict:
     """Add to the verdict on where the weights are readable whether confidential hardware protects them."""
-    if hubs := exposed_hubs(passport):
+    hubs = exposed_hubs(passport)
+    if hubs:
         answer = _answer("reach-exposed", answer=verdict.answer, hubs=names_in(passport).hubs(hubs))
         return replace(verdict, tone="open", answer=answer)
 
-    if not _used(passport):
+    if not _used_or_usable_grants(passport):
         return verdict
-    if _is_open_to_software(passport):
+    if _has_software_weakness(passport):
         return replace(verdict, tone="open", answer=_answer("reach-weakened", answer=verdict.answer))
     return replace(verdict, answer=_answer("reach-attested", answer=verdict.answer))
 
 
-def _is_open_to_software(passport: Passport) -> bool:
+def _has_software_weakness(passport: Passport) -> bool:
     """Tell whether a grant's platform has had a weakness that needs only software since it was granted."""
-    used_leaves = {reach.grant for reach in _used(passport)}
-    grants = [act for act in passport.trusted if act.leaf in used_leaves]
-    roots = [act for act in passport.trusted if act.kind == "trust-root"]
+    requests = granted_requests(passport)
 
-    for grant in grants:
-        earlier = [root for root in roots if root.index < grant.index]
-        for root in roots[max(len(earlier) - 1, 0) :]:
-            defined = TrustRoot.from_dict(root.predicate).platforms or {}
-            named = [defined[name] for name in grant.predicate["request"]["hardware"] if name in defined]
-            if any(map(software_weaknesses, named)):
+    for reach in _used_or_usable_grants(passport):
+        for root in _trust_roots_since(reach.index, passport):
+            platforms = TrustRoot.from_dict(root.predicate).platforms or {}
+            granted = [platforms[name] for name in requests[reach.grant]["hardware"] if name in platforms]
+            if any(map(software_weaknesses, granted)):
                 return True
 
     return False
 
 
-def _current(passport: Passport) -> tuple[list[Act], bool]:
+def _trust_roots_since(index: int, passport: Passport) -> list[Act]:
+    """List the trust root that was in force at an index of the log, and all later ones."""
+    roots = of_kind(passport.trusted, "trust-root")
+    earlier = [root for root in roots if root.index < index]
+    later = [root for root in roots if root.index > index]
+    return earlier[-1:] + later
+
+
+def _current_grants(passport: Passport) -> tuple[list[Act], bool]:
     """Return the grants in force, or else the newest that has ended, and whether they are in force."""
-    status = passport.grants
-    acts = [act for act in passport.trusted if act.kind == "grant" and act.leaf in status]
-    in_force = [act for act in acts if status[act.leaf].state == "granted"]
-    return in_force or acts[-1:], bool(in_force)
+    statuses = passport.grants
+    grants = [act for act in passport.trusted if act.leaf in statuses]
+
+    in_force = [grant for grant in grants if statuses[grant.leaf].state == "granted"]
+    if in_force:
+        return in_force, True
+    return grants[-1:], False
 
 
-def _about_grants(passport: Passport, question: str, describe: Callable[[Act], Phrase]) -> Verdict:
-    acts, in_force = _current(passport)
-    if not acts:
+def _verdict_on_grants(passport: Passport, question: str, describe: Callable[[Act], Phrase]) -> Verdict:
+    """Answer a question by describing the current grants, newest first. Equal descriptions count once."""
+    grants, are_in_force = _current_grants(passport)
+    if not grants:
         return Verdict(question, "plain", _answer(f"{question}-none"))
-    described = list({one.text("en"): one for one in map(describe, reversed(acts))}.values())
-    more = [_answer("more", n=str(len(described) - _NAMED))] if described[_NAMED:] else []
-    answer = _answer(question + ("-now" if in_force else "-ended"), grants=(*described[:_NAMED], *more))
-    return Verdict(question, "plain", answer, tuple(act.index for act in acts))
+
+    by_text = {description.text("en"): description for description in map(describe, reversed(grants))}
+    descriptions = list(by_text.values())[:_NAMED]
+    if len(by_text) > _NAMED:
+        descriptions.append(_answer("more", n=str(len(by_text) - _NAMED)))
+
+    key = f"{question}-now" if are_in_force else f"{question}-ended"
+    answer = _answer(key, grants=tuple(descriptions))
+    return Verdict(question, "plain", answer, tuple(grant.index for grant in grants))
 
 
-def _place(passport: Passport) -> Verdict:
-    def describe(act: Act) -> Phrase:
-        hub = act.predicate["request"]["hub"]
-        key = "place-hub" if hub.get("country") else "place-unstated"
-        return _answer(
-            key, hub=hub["name"], operator=hub["organisation"], country=country(hub.get("country") or "")
-        )
+def _describe_place(grant: Act) -> Phrase:
+    """Name a grant's hub, its operator and, if the grant states one, its country."""
+    hub = grant.predicate["request"]["hub"]
+    code = hub.get("country") or ""
 
-    return _about_grants(passport, "place", describe)
+    key = "place-hub" if code else "place-unstated"
+    return _answer(key, hub=hub["name"], operator=hub["organisation"], country=country(code))
 
 
-def _allowed(passport: Passport) -> Verdict:
+def _approval_verdict(passport: Passport) -> Verdict:
     """Say who approved, from the signed approvals in the log rather than the list in the owner's grant."""
-    signed = {str(act.leaf): act.organisations for act in passport.trusted if act.kind == "approval"}
+    signers = {str(act.leaf): act.organisations for act in of_kind(passport.trusted, "approval")}
+    verdict = _verdict_on_grants(passport, "allowed", lambda grant: _describe_approval(grant, signers))
 
-    def describe(act: Act) -> Phrase:
-        request = act.predicate["request"]
-        names = (name for one in act.predicate["approvals"] for name in signed.get(one["leaf"], ()))
-        approvers = ", ".join(dict.fromkeys(names)) or _answer("allowed-nobody")
-        values = {"who": approvers, "hub": request["hub"]["name"], "until": show(request["notAfter"])}
-        if request.get("override"):
-            return _answer("allowed-override", **values, override=request["override"])
-        return _answer("allowed-by", **values)
-
-    verdict = _about_grants(passport, "allowed", describe)
-    overridden = any(act.predicate["request"].get("override") for act in _current(passport)[0])
-    return replace(verdict, tone="open") if overridden else verdict
+    grants, _ = _current_grants(passport)
+    if any(grant.predicate["request"].get("override") for grant in grants):
+        return replace(verdict, tone="open")
+    return verdict
 
 
-def _basis(passport: Passport) -> Verdict:
+def _describe_approval(grant: Act, signers_by_approval: dict[str, tuple[str, ...]]) -> Phrase:
+    """Say which organisations approved a grant, for which hub, until when, and with what override."""
+    organisations: list[str] = []
+    for cited in grant.predicate["approvals"]:
+        organisations += signers_by_approval.get(cited["leaf"], ())
+    approvers = ", ".join(dict.fromkeys(organisations)) or _answer("allowed-nobody")
+
+    request = grant.predicate["request"]
+    values = {"who": approvers, "hub": request["hub"]["name"], "until": show(request["notAfter"])}
+    if request.get("override"):
+        return _answer("allowed-override", **values, override=request["override"])
+    return _answer("allowed-by", **values)
+
+
+def _trust_verdict(passport: Passport) -> Verdict:
     """Say which parties the other verdicts have to trust."""
-    if (witnessed := passport.witnessed) is None:
+    quorum = passport.witnessed
+    if quorum is None:
         return Verdict("basis", "bad", _answer("basis-unwitnessed"))
-    host = "exposed" if exposed_hubs(passport) else "attested" if _used(passport) else "none"
-    answer = _answer(
-        "basis-log",
-        names=names_in(passport).witnesses(witnessed.names),
-        at=show(str(witnessed.at)),
-        host=_answer(f"basis-{host}"),
-    )
-    return Verdict("basis", "open" if host == "exposed" else "plain", answer)
+
+    is_exposed = bool(exposed_hubs(passport))
+    if is_exposed:
+        about_host = _answer("basis-exposed")
+    elif _used_or_usable_grants(passport):
+        about_host = _answer("basis-attested")
+    else:
+        about_host = _answer("basis-none")
+
+    witnesses = names_in(passport).witnesses(quorum.names)
+    answer = _answer("basis-log", names=witnesses, at=show(str(quorum.at)), host=about_host)
+    return Verdict("basis", "open" if is_exposed else "plain", answer)
 
 
-def _audit(passport: Passport) -> Verdict:
+def _audit_verdict(passport: Passport) -> Verdict:
     """Give the latest audits, with the tone of the worst."""
     notices = audits(passport)
     answer = notices[0].sentence
     for notice in notices[1:_NAMED]:
         answer = _answer("audit-next", answer=answer, next=notice.sentence)
-    if notices[_NAMED:]:
+    if len(notices) > _NAMED:
         answer = _answer("audit-more", answer=answer, n=str(len(notices) - _NAMED))
 
     acts = tuple(index for notice in notices for index in notice.acts)
     return Verdict("audit", notices[0].tone, answer, acts)
 
 
-def _until(reach: Reach, names: PartyNames) -> Phrase:
-    return _answer("reach-hub", hub=names.hub(reach.hub), until=show(str(reach.until)))
+def _revocation_verdict(passport: Passport) -> Verdict:
+    """Say whether a grant was revoked, or up to when and how surely the log shows that none was."""
+    if passport.revocations:
+        indices = tuple(act.index for act in passport.revocations)
+        return Verdict("revoked", "bad", _describe_revocations(passport), indices)
 
-
-def _revoked(passport: Passport) -> Verdict:
-    if acts := passport.revocations:
-        on = show(acts[-1].predicate["revokedAt"])
-        grants = passport.grants.values()
-        named = {act.predicate["grant"] for act in acts}
-        count = sum(status.state == "revoked" or str(status.grant) in named for status in grants)
-        answer = _answer("revoked-yes", n=str(count), on=on)
-
-        is_binding = all(status.binding for status in grants if status.revocation)
-        answer = _answer("revoked-binding" if is_binding else "revoked-advisory", answer=answer)
-
-        if hubs := sorted({status.terms.hub for status in grants if status.state == "granted"}):
-            answer = _answer("revoked-others", answer=answer, hubs=names_in(passport).hubs(hubs))
-        return Verdict("revoked", "bad", answer, tuple(act.index for act in acts))
-    if (at := passport.clear_until) is None:
+    if passport.clear_until is None:
         return Verdict("revoked", "open", _answer("revoked-unknown"))
+
+    at = show(str(passport.clear_until))
     if passport.unheard:
-        return Verdict(
-            "revoked", "open", _answer("revoked-unheard", at=show(str(at)), who=", ".join(passport.unheard))
-        )
-    return Verdict("revoked", "good", _answer("revoked-no", at=show(str(at))))
+        return Verdict("revoked", "open", _answer("revoked-unheard", at=at, who=", ".join(passport.unheard)))
+    return Verdict("revoked", "good", _answer("revoked-no", at=at))
 
 
-def _compute(passport: Passport) -> Verdict:
+def _describe_revocations(passport: Passport) -> Phrase:
+    """Say how many grants were revoked and when, whether that binds the hubs, and which hubs keep a grant."""
+    statuses = passport.grants.values()
+    cited_grants = {act.predicate["grant"] for act in passport.revocations}
+    count = sum(status.state == "revoked" or str(status.grant) in cited_grants for status in statuses)
+
+    newest = passport.revocations[-1]
+    answer = _answer("revoked-yes", n=str(count), on=show(newest.predicate["revokedAt"]))
+
+    is_binding = all(status.binding for status in statuses if status.revocation)
+    answer = _answer("revoked-binding" if is_binding else "revoked-advisory", answer=answer)
+
+    still_granted = sorted({status.terms.hub for status in statuses if status.state == "granted"})
+    if still_granted:
+        answer = _answer("revoked-others", answer=answer, hubs=names_in(passport).hubs(still_granted))
+
+    return answer
+
+
+def _compute_verdict(passport: Passport) -> Verdict:
+    """Say how much compute trained the model. A marked copy without a figure refers to its original."""
     compute = passport.compute
     if passport.marking and compute.figure.source == "unknown":
         original = ", ".join(map(str, passport.parents))
@@ -305,7 +364,7 @@ def _compute(passport: Passport) -> Verdict:
     return Verdict("compute", tone, compute.sentence(passport.of("determination")), compute.acts)
 
 
-def _missing(passport: Passport) -> Verdict:
-    count = len(passport.missing)
-    answer = _answer("missing-some", n=str(count)) if count else _answer("missing-none")
-    return Verdict("missing", "open" if count else "good", answer)
+def _missing_evidence_verdict(passport: Passport) -> Verdict:
+    if passport.missing:
+        return Verdict("missing", "open", _answer("missing-some", n=str(len(passport.missing))))
+    return Verdict("missing", "good", _answer("missing-none"))

@@ -14,8 +14,8 @@ from mythos._base.disk import sole_writer
 from mythos._base.files import write_atomic
 from mythos.dossier import standards
 from mythos.dossier.build import Capture, Dossier, build, find
+from mythos.dossier.collect import collect_with_warning
 from mythos.dossier.passport import Passport
-from mythos.dossier.take import take_with_warning
 from mythos.errors import NoTrustError
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.policy import Policy
@@ -73,7 +73,7 @@ def collect(
         client = party.client(60)
         approvers = sorted({**release_services(home), **(releases or {})}.values())
         monitor = Monitor(client, trusted, home.path / WITNESSED_LOG_CACHE if home.path.exists() else None)
-        capture, warning = take_with_warning(
+        capture, warning = collect_with_warning(
             client, monitor, trusted, approvers, digest, _documents(home), _WAIT
         )
         if warning:

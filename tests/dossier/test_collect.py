@@ -10,11 +10,11 @@ import pytest
 from tests.dossier.conftest import KEYS, LATER, WEIGHTS, Story, digest, make_policy
 from tests.dossier.conftest import take as whole
 
-import mythos.dossier.take as module
+import mythos.dossier.collect as module
 from mythos.dossier import render
 from mythos.dossier.build import Capture, Dossier, build
+from mythos.dossier.collect import collect, collect_unproven
 from mythos.dossier.passport import Passport
-from mythos.dossier.take import take, take_unproven
 from mythos.errors import LogError, MalformedError, QuorumError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.index import Head
@@ -63,7 +63,7 @@ def judge(story: Story, name: str) -> module._SignedIndex:
 def taken(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Capture]:
     def make(story: Story, judges: tuple[str, ...] = JUDGES, **said: Any) -> Capture:
         monkeypatch.setattr(module, "_fetch_index", lambda name: said.get(name) or judge(story, name))
-        return take(Served(story), monitor(story), make_policy(), judges, WEIGHTS)  # type: ignore[arg-type]
+        return collect(Served(story), monitor(story), make_policy(), judges, WEIGHTS)  # type: ignore[arg-type]
 
     return make
 
@@ -267,21 +267,21 @@ def test_a_judge_that_is_behind_reads_on_and_one_that_differs_is_outvoted(
 
     monkeypatch.setattr(module, "_fetch_index", judged_by)
     args: Any = (Served(story), monitor(story), make_policy())
-    assert take(*args, JUDGES, WEIGHTS).chosen is not None
+    assert collect(*args, JUDGES, WEIGHTS).chosen is not None
     wrong = judge(behind, "auditor")
     monkeypatch.setattr(
         module, "_fetch_index", lambda name: wrong if name == "auditor" else judge(story, name)
     )
-    made = build(make_policy(), take(*args, (*JUDGES, "auditor"), WEIGHTS), WEIGHTS, LATER)
+    made = build(make_policy(), collect(*args, (*JUDGES, "auditor"), WEIGHTS), WEIGHTS, LATER)
     assert made.problems == ()
     monkeypatch.setattr(module, "_fetch_index", lambda name: None)
     with pytest.raises(LogError, match="no approver confirmed"):
-        take(*args, JUDGES, WEIGHTS)
+        collect(*args, JUDGES, WEIGHTS)
 
 
 def test_without_judges_nobody_says_what_is_not_there(story: Story) -> None:
     story.live()
-    capture = take_unproven(Served(story), monitor(story), WEIGHTS)  # type: ignore[arg-type]
+    capture = collect_unproven(Served(story), monitor(story), WEIGHTS)  # type: ignore[arg-type]
     made = build(make_policy(), capture, WEIGHTS, LATER)
     assert [problem.code for problem in made.problems] == ["unproven"]
     assert made.passport.clear_until is None

@@ -1,7 +1,7 @@
 """Collect a log's entries about one model, with a proof that none is missing.
 
     monitor = Monitor(log, policy, folder / "judged-log.json")
-    capture = take(log, monitor, policy, addresses, weights)        # does not grow with the log
+    capture = collect(log, monitor, policy, addresses, weights)     # does not grow with the log
 
 The entries come from the reader's own log monitor. The approvers, who each read the whole log, vouch for
 completeness: their release services sign an index that lists the log's entries by what they are about.
@@ -32,7 +32,7 @@ from mythos.units import Digest
 WHOLE: Final = 10_000
 """The largest log that is included in full when approvers do not sign."""
 
-_ROUNDS: Final = 8
+_RETRIES: Final = 8
 """The number of retries when approvers have read up to different checkpoints."""
 
 _TIMEOUT: Final = 10.0
@@ -46,7 +46,7 @@ class _SignedIndex:
     index: Note
 
 
-def take(
+def collect(
     log: LogClient,
     monitor: Monitor,
     policy: Policy,
@@ -69,13 +69,14 @@ def take(
         QuorumError: fewer than two organisations signed the same index.
         EvidenceError: the log does not verify.
     """
-    head, index, signed = _agreed(monitor, policy, addresses)
-    acts = dict(monitor.read(str(head)).acts)
-    judges(signed, _trust(policy, acts))
-    return _select(log, acts, head, weights, documents, (index, signed))
+    head, index, signed_index = _agreed_index(monitor, policy, addresses)
+    acts = _acts_up_to(head, monitor)
+    judges(signed_index, _newest_trust_root(policy, acts))  # raises unless enough organisations signed
+
+    return _capture_of_model(log, acts, head, weights, documents, (index, signed_index))
 
 
-def take_with_warning(
+def collect_with_warning(
     log: LogClient,
     monitor: Monitor,
     policy: Policy,
@@ -84,42 +85,51 @@ def take_with_warning(
     documents: Sequence[bytes] = (),
     wait: float = _TIMEOUT,
 ) -> tuple[Capture, str]:
-    """Call `take` once the newest entries are witnessed, or after `wait` seconds.
+    """Call `collect` once the newest entries are witnessed, or after `wait` seconds.
 
     If approvers do not sign, the second value gives the reason. The capture is then the whole log, which is
     complete by itself, or for a long log the model's entries without a proof of completeness.
     """
     with contextlib.suppress(LogError):
         log.wait(log.status()["acknowledged"], "witnessed", wait)
+
     try:
-        return take(log, monitor, policy, addresses, weights, documents), ""
+        return collect(log, monitor, policy, addresses, weights, documents), ""
     except (LogError, NetworkError, QuorumError) as error:
         if log.status()["acknowledged"] <= WHOLE:
             return Capture.of_log(log, documents, wait), f"{error} Including the whole log instead."
-        return take_unproven(log, monitor, weights, documents), str(error)
+        return collect_unproven(log, monitor, weights, documents), str(error)
 
 
-def take_unproven(
+def collect_unproven(
     log: LogClient, monitor: Monitor, weights: Digest, documents: Sequence[bytes] = ()
 ) -> Capture:
-    """Collect the same entries as `take`, but without a proof that none is missing."""
+    """Collect the same entries as `collect`, but without a proof that none is missing."""
     monitor.read(log.checkpoint("witnessed"))
     head, _ = monitor.listed()
-    return _select(log, dict(monitor.read(str(head)).acts), head, weights, documents, None)
+
+    acts = _acts_up_to(head, monitor)
+    return _capture_of_model(log, acts, head, weights, documents, signed_index=None)
 
 
-def _agreed(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
+def _acts_up_to(checkpoint: Note, monitor: Monitor) -> dict[int, bytes]:
+    return dict(monitor.read(str(checkpoint)).acts)
+
+
+def _agreed_index(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
     """Return the approvers' newest checkpoint, its index, and the signatures that match that index."""
-    for is_last_round in (*[False] * _ROUNDS, True):
+    for attempt in range(_RETRIES + 1):
         fetched = [response for response in map(_fetch_index, addresses) if response is not None]
-        responses = _verified(fetched, monitor, policy)
+        responses = _verified_responses(fetched, monitor, policy)
         if not responses:
             break
 
         head, index = monitor.listed()
         text = index.head(Checkpoint.parse(head.text)).text
         matching = [response.index for response in responses if response.index.text == text]
-        if len(matching) == len(responses) or (is_last_round and matching):
+
+        needed = len(responses) if attempt < _RETRIES else 1  # in the end, some are better than none
+        if len(matching) >= needed:
             signatures = [line for signed in matching for line in signed.signatures]
             return head, index, matching[0].with_signatures(signatures)
 
@@ -131,14 +141,17 @@ def _agreed(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple
     )
 
 
-def _verified(responses: Sequence[_SignedIndex], monitor: Monitor, policy: Policy) -> list[_SignedIndex]:
+def _verified_responses(
+    responses: Sequence[_SignedIndex], monitor: Monitor, policy: Policy
+) -> list[_SignedIndex]:
     """Read the log up to each response's checkpoint. Leave out any response that does not verify."""
     verified: list[_SignedIndex] = []
 
     for response in responses:
         with contextlib.suppress(EvidenceError):
-            trust = _trust(policy, dict(monitor.read(str(response.head)).acts))
-            if signatures := response.index.verified(trust.keys.values()):
+            trust = _newest_trust_root(policy, _acts_up_to(response.head, monitor))
+            signatures = response.index.verified(trust.keys.values())
+            if signatures:
                 verified.append(replace(response, index=Note(response.index.text, tuple(signatures))))
 
     return verified
@@ -155,15 +168,16 @@ def _fetch_index(address: str) -> _SignedIndex | None:
         return None
 
 
-def _trust(policy: Policy, acts: Mapping[int, bytes]) -> Trust:
+def _newest_trust_root(policy: Policy, acts: Mapping[int, bytes]) -> Trust:
     entries = ((place, entry) for place, entry in acts.items() if act_of(entry) == "trust-root")
     roots = [entry for entry in admitted(policy, entries) if entry.trusted]
     if not roots:
         raise LogError("the log has no trust root yet", advice="Run: mythos trust publish")
+
     return Trust.parse(roots[-1].statement.predicate)
 
 
-def _select(
+def _capture_of_model(
     log: LogClient,
     acts: Mapping[int, bytes],
     head: Note,
@@ -171,23 +185,25 @@ def _select(
     documents: Sequence[bytes],
     signed_index: tuple[Index, Note] | None,
 ) -> Capture:
+    """Pick a model's entries out of `acts`, and prove that the checkpoint `head` includes them."""
     keys = keys_about(str(weights), acts.values())
-    named = {key for key in keys if not is_counted(key)}
-    selected = {place: entry for place, entry in acts.items() if named & keys_of(payload_of(entry))}
+    frequent_keys = {key for key in keys if is_counted(key)}
+    other_keys = keys - frequent_keys
+
+    selected = {place: entry for place, entry in acts.items() if other_keys & keys_of(payload_of(entry))}
     selected |= about_ancestors(acts, weights)
-    part: dict[str, Any] | None = None
+
+    completeness: dict[str, Any] | None = None
     if signed_index is not None:
-        index, signed = signed_index
-        newest = {index.listed[key].last for key in keys - named if key in index.listed}
-        selected |= {place: log.entries(place, place + 1)[0] for place in newest}
-        part = {"head": str(signed), "part": prove_keys(index, keys).to_json()}
+        index, signed_head = signed_index
+        completeness = {"head": str(signed_head), "part": prove_keys(index, keys).to_json()}
+
+        # Of frequent statements, such as batches of receipts, only the newest is included.
+        newest_places = {index.listed[key].last for key in frequent_keys if key in index.listed}
+        for place in newest_places:
+            selected[place] = log.entries(place, place + 1)[0]
+
     places = tuple(sorted(selected))
+    entries = [selected[place] for place in places]
     proof = tuple(log.joint(places, Checkpoint.parse(head.text).size))
-    return Capture(
-        [selected[place] for place in places],
-        str(head),
-        documents,
-        weights,
-        (),
-        EntrySelection(places, proof, part),
-    )
+    return Capture(entries, str(head), documents, weights, chosen=EntrySelection(places, proof, completeness))
