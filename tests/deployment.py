@@ -21,7 +21,7 @@ from typing import Any
 
 import httpx
 from tests.custody.world import KEYS, NOW, POLICY, World
-from tests.estate import HPKE, ORGANISATIONS, grant_request, running
+from tests.estate import HPKE, grant_request, key, running
 from tests.waiting import EVER
 
 from mythos.custody import owner, read_manifest, request_digest
@@ -58,13 +58,13 @@ def seal_model(owner_folder, model, sealed, now, **options):
     return seal(model, sealed, identity=identify(model), release=1, now=now, keep=keep, **options).manifest
 
 
-def issue_grant(owner_folder, request, record, now, append):
+def issue_grant(owner_folder, request, record, now, append, signer="owner"):
     """Log the grant of an approved request. Return its leaf hash and each approver's share deposit."""
     quorum = check_approvals(request, approvals_of(request, record, now), record, now)
     assert isinstance(quorum, Quorum)
     issue = owner.prepare(owner_folder, request, quorum, record.keys or {}, epoch=1)
     leaf = append(owner.grant_act(request, quorum, issue, now))
-    return leaf, owner.deposits(issue, leaf, KEYS["owner"])
+    return leaf, owner.deposits(issue, leaf, key(signer))
 
 
 @dataclass
@@ -139,6 +139,7 @@ class ServedDeployment:
     seal: Digest
     law: Digest
     name: str = "smollm2"
+    owner: str = "owner"
 
     def sealing(self, model: Path, sealed: Path, name: str = "smollm2") -> "ServedDeployment":
         """The same parties, with this model sealed and its route determined."""
@@ -148,18 +149,20 @@ class ServedDeployment:
             barred=False, needs=(), review=(), pack_digest=Digest.of(b"p"), decided_at=Instant.now(),
         )  # fmt: skip
         new = replace(self, sealed=sealed, weights=manifest.weights.root, name=name)
-        return replace(new, seal=new.append(manifest.predicate(), "owner"), law=new.append(law, "owner"))
+        return replace(
+            new, seal=new.append(manifest.predicate(), self.owner), law=new.append(law, self.owner)
+        )
 
     def append(self, act: Predicate, signer: str) -> Digest:
         statement = act.statement(Subject(self.name, self.weights))
-        [place] = self.log.append([Envelope.sign(statement, KEYS[signer]).to_bytes()])
+        [place] = self.log.append([Envelope.sign(statement, key(signer)).to_bytes()])
         self.log.wait(place.index + 1)
         return Digest(place.leaf_hash)
 
     def say(self, act: Predicate, signer: str) -> None:
         """Append without waiting for any witness."""
         statement = act.statement(Subject(self.name, self.weights))
-        self.log.append([Envelope.sign(statement, KEYS[signer]).to_bytes()])
+        self.log.append([Envelope.sign(statement, key(signer)).to_bytes()])
 
     def grant(self, *, lease: int = LEASE, opens: int = 100, **terms: Any) -> Digest:
         """Approved by both, granted, and the shares deposited."""
@@ -169,10 +172,11 @@ class ServedDeployment:
             legs=ROUTE, determination=self.law, not_before=now, not_after=now.plus(EVER), lease_seconds=lease,
             max_opens=opens, nonce=secrets.token_hex(16), **terms,
         )  # fmt: skip
+        keys = self.view.update().keys
         for name in self.approvers:
             self.append(
                 Approval(
-                    request=request_digest(request), role="approver", organisation=ORGANISATIONS[name],
+                    request=request_digest(request), role="approver", organisation=keys[key(name).id].organisation,
                     not_before=now, not_after=now.plus(EVER), max_lease_seconds=LEASE, override=None,
                     approved_at=now,
                 ),
@@ -184,7 +188,8 @@ class ServedDeployment:
             request,
             record,
             max(Instant.now(), record.time),
-            lambda act: self.append(act, "owner"),
+            lambda act: self.append(act, self.owner),
+            self.owner,
         )
         for approver, message in deposits.items():
             address = self.approvers[approver.partition("+")[0]]
@@ -220,21 +225,23 @@ class ServedDeployment:
 
 
 @contextlib.contextmanager
-def served_deployment(world: Any, model: Path, folder: Path) -> Iterator[ServedDeployment]:
-    for name in ("owner", "approver-a", "approver-b"):
+def served_deployment(
+    world: Any, model: Path, folder: Path, names=NAMES, owner="owner", model_name="smollm2"
+) -> Iterator[ServedDeployment]:
+    for name in ("owner", *names):
         (folder / name).mkdir(mode=0o700)
     log = LogClient(world.log)
     approvers, apps, clients = {}, {}, [log]
-    for name in ("approver-a", "approver-b"):
+    for name in names:
         client = LogClient(world.log)
         clients.append(client)
-        approver = Approver(folder / name, KEYS[name], HPKE[name], client, Follower(client, world.policy))
+        approver = Approver(folder / name, key(name), HPKE[name], client, Follower(client, world.policy))
         path = str(folder / f"{name[-1]}.sock")
         approvers[name], apps[path] = f"unix:{path}", release_app(approver)
     nothing, view = Digest(bytes(32)), Follower(log, world.policy)
     empty = ServedDeployment(world, folder / "owner", folder, nothing, approvers, log, view, nothing, nothing)
     with running(apps):
-        yield empty.sealing(model, folder / "sealed")
+        yield replace(empty, owner=owner).sealing(model, folder / "sealed", model_name)
     for client in clients:
         client.close()
 

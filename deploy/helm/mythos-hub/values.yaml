@@ -21,6 +21,13 @@ replicas: 1
 routingDelay: 10
 # Add the pod RELEASE-keys-0 and the Role RELEASE-keys, with which people manage API keys but cannot reach the weights.
 keyIssuer: false
+# The release of the front behind which this hub serves. That one then issues the API keys.
+front: ""
+# Make this release a front, with no model of its own: each model's name, with the release of its hub and, if more than one,
+# its replicas. Of the required values, a front needs only `image`. If a hub has a tlsSecret or another port, add its `url`,
+# and let the front's identitySecret hold the issuer as ca.crt. For example:
+#   - {name: large, release: large, replicas: 3, url: "https://large:8642"}
+models: []
 
 # The container that runs the grant's recipe. Without an image, the hub's built-in engine serves.
 cell:

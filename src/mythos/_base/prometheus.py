@@ -19,15 +19,15 @@ class Gauge:
     labels: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
-def exposition(gauges: Iterable[Gauge]) -> str:
-    """Format gauges, with those of one name together."""
+def exposition(gauges: Iterable[Gauge], kind: str = "gauge") -> str:
+    """Format gauges, with those of one name together. `kind` is `counter` for values that only grow."""
     families: dict[str, list[Gauge]] = {}
     for gauge in gauges:
         families.setdefault(gauge.name, []).append(gauge)
 
     lines: list[str] = []
     for name, family in families.items():
-        lines += [f"# HELP {name} {family[0].help}", f"# TYPE {name} gauge"]
+        lines += [f"# HELP {name} {family[0].help}", f"# TYPE {name} {kind}"]
         # A float holds 15 significant digits. The default of 6 would round times and byte counts.
         lines += [f"{name}{_labels(gauge.labels)} {gauge.value:.15g}" for gauge in family]
 

@@ -45,6 +45,8 @@ def command(home: Home, party: str, given: dict[str, Any], example: Path | None,
     --persons and --entities again when they change or on SIGHUP, and ends the running answers of anyone who
     is refused under the new facts.
 
+    With the setting `models`, this is a front instead: one address and one set of API keys for several hubs.
+
     \b
     mythos serve --grant sha256:… --sealed sealed/smollm2
     mythos serve --grant sha256:… --sealed sealed/smollm2 --release approver-b=https://b.example:7002
@@ -58,13 +60,25 @@ def command(home: Home, party: str, given: dict[str, Any], example: Path | None,
         check_backend(settings, given)
     except InputError as error:
         raise click.UsageError(str(error)) from error
-    from mythos.operations.serve.run import serve_hub  # --help should not wait for the HTTP server
+
+    def announce(document: dict[str, Any], line: str) -> None:
+        emit(document, json.dumps(document) if settings.log_format == "json" else line)
+
+    def front_ready(url: str, names: list[str]) -> None:
+        announce({"url": url, "models": names}, f"the front of {', '.join(names)} listens at {url}/v1")
 
     def ready(url: str, state: Serving) -> None:
         until = str(state.until) if state.sealed else None
         document = {"url": url, "model": state.model, "weights": str(state.weights), "until": until}
         terms = f"until {until}" if until else "from a remote server, without sealed weights"
-        line = f"{state.model} is served at {url}/v1 {terms}"
-        emit(document, json.dumps(document) if settings.log_format == "json" else line)
+        announce(document, f"{state.model} is served at {url}/v1 {terms}")
 
-    serve_hub(home, party, settings, ready, hub=hub, example=example)
+    # These imports are late, so that --help does not wait for the HTTP server.
+    if settings.models:
+        from mythos.operations.serve.front import run_front
+
+        run_front(home, party, hub, settings, front_ready)
+    else:
+        from mythos.operations.serve.run import serve_hub
+
+        serve_hub(home, party, settings, ready, hub=hub, example=example)

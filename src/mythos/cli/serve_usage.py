@@ -22,7 +22,7 @@ _MONTH = click.DateTime(["%Y-%m"])
 
 @click.group()
 def command() -> None:
-    """Report a hub's monthly usage by tenant, also while it runs."""
+    """Report a hub's monthly usage by tenant, also while it runs. A front reports that of all its hubs."""
 
 
 @command.command()
@@ -38,7 +38,7 @@ def show(month: datetime | None, home: Home, party: str, hub: str | None) -> Non
     month = month or Instant.now().datetime
     tenants = _read(home, party, hub, month)
     table = _table(f"tenant, {month:%Y-%m}", ((one.tenant, one.total) for one in tenants))
-    emit({"tenants": [one.to_dict() for one in tenants]}, table)
+    emit({"tenants": [one.to_dict() for one in tenants]}, table + _model_table(tenants))
 
 
 @command.command()
@@ -93,7 +93,7 @@ def verify(statement: Path, key: Path) -> None:
     title = f"verified: usage of {usage.tenant} in {usage.from_.datetime:%Y-%m}, signed by {signer.id}"
     title += f", at {usage.instance}" if usage.instance else ""
     table = _table("day", [*usage.days.items(), ("total", usage.total)])
-    emit(usage.to_dict(), f"{title}\n{table}")
+    emit(usage.to_dict(), f"{title}\n{table}{_model_table([usage])}")
 
 
 def _head(path: Path) -> bytes:
@@ -108,15 +108,32 @@ def _read(home: Home, party: str, hub: str | None, month: datetime) -> list[Tena
     from mythos.hub.storage.usage_statement import summarise
     from mythos.operations.site_report import Period
 
+    settings = read_settings(home)
+    start, end = Period.parse(f"{month:%Y-%m}").times
+    if settings.models:
+        from mythos.operations.serve.front import front_usage
+
+        return front_usage(home, party, hub, start, end)
+
     if not home.path.exists() or not (hub_folder(home, party, hub) / "hub.db").exists():
         raise InputError(f"no such hub has run in {home.path}", advice="Check --home, --as and --hub.")
-    settings = read_settings(home)
+
     instance = hub or ""
     if settings.peers:
         instance = f"replica {settings.replica_number}"
         say(f"this is the usage of {instance} only; add the other replicas' usage for the total")
     with open_store(hub_folder(home, party, hub), exclusive=False) as store:
-        return summarise(store, *Period.parse(f"{month:%Y-%m}").times, instance=instance)
+        return summarise(store, start, end, instance=instance)
+
+
+def _model_table(tenants: list[TenantUsage]) -> str:
+    """Give each tenant's models a line each, unless all usage is of one model."""
+    models = {model for usage in tenants for model in usage.models}
+    if len(models - {"none"}) < 2:
+        return ""
+
+    rows = [(f"{usage.tenant}, {model}", used) for usage in tenants for model, used in usage.models.items()]
+    return "\n\n" + _table("tenant, model", rows)
 
 
 def _table(label: str, rows: Iterable[tuple[str, Amounts]]) -> str:

@@ -58,6 +58,7 @@ def _rows(report: Status) -> Iterator[tuple[str, str]]:
             yield "last crash", f"{crash['at']}, {crash['code']}: {crash['cause']}"
     if model := report.model:
         yield "model", model["name"] + (f", weights {short(model['weights'])}" if model["weights"] else "")
+    yield from map(_model_row, report.models)
     if report.grant:
         yield from _grant_rows(report.grant, report.lease)
     elif report.model and not report.lease:
@@ -82,6 +83,12 @@ def _rows(report: Status) -> Iterator[tuple[str, str]]:
     for expiry in report.expiries:
         yield "expires", f"{expiry['until'][:10]} {expiry['name']}"
     yield "disk", f"{Bytes(report.disk['freeBytes']).human} free of {Bytes(report.disk['totalBytes']).human}"
+
+
+def _model_row(model: dict[str, Any]) -> tuple[str, str]:
+    """Describe a model behind a front. Any reason but its loading has a warning."""
+    progress = f". {model['reason']}" if model["state"] == "loading" else ""
+    return "model", f"{model['name']} is {model['state']} at {model['url']}{progress}"
 
 
 def _warning_rows(report: Status) -> Iterator[tuple[str, str]]:

@@ -98,11 +98,22 @@ def _tenant_days(item: str, _base: Path) -> str:
     return item
 
 
-def _peer(address: str, _base: Path) -> str:
-    found = re.fullmatch(rf"{_HOST}:([0-9]{{1,5}})", address.lower())
+def _peer(item: str, _base: Path) -> str:
+    name, equals, address = item.rpartition("=")
+    found = re.fullmatch(rf"{_HOST}:([0-9]{{1,5}})", address.strip().lower())
     if not found or not 0 < int(found[2]) < 1 << 16 or re.search("[@?#]", address):
-        raise ValueError("HOST:PORT, like node-1:8643")
-    return found[0]
+        raise ValueError(f"HOST:PORT, like node-1:8643, or at a front NAME=HOST:PORT, and not {item[:80]!r}")
+    return name.strip() + equals + found[0]
+
+
+def _model_address(item: str, _base: Path) -> str:
+    """Normalise `NAME=URL`. A hub prints its URL with /v1, so that ending is accepted too."""
+    name, _, url = map(str.strip, item.partition("="))
+    found = re.fullmatch(rf"(https?://{_HOST}(?::([0-9]{{1,5}}))?(/[\w./~-]*?)??)(/v1)?/*", url)
+    has_valid_port = found and 0 < int(found[3] or 80) < 1 << 16
+    if not (name and found and has_valid_port) or re.search("[@?#]", url):
+        raise ValueError(f"NAME=URL, like large=https://gpu-1:8642, and not {item[:80]!r}")
+    return f"{name}={found[1]}"
 
 
 def _country(code: str, _base: Path) -> str:
@@ -259,9 +270,13 @@ class HomeSettings:
     adapter_grant: Annotated[str | None, Key("The adapter's own grant.", "GRANT")] = None
     cell: Annotated[Path | None, Key(
         "The socket of `mythos cell serve`, which runs a grant's recipe as another user.", "SOCKET")] = None
+    models: Annotated[tuple[str, ...], Key(
+        "Serve no model here, but be the front of several hubs: each model's name with the URL of its hub. "
+        "The first answers requests that name no model.", "NAME=URL", clean=_model_address)] = ()
     peers: Annotated[tuple[str, ...], Key(
         "If the grant allows several replicas: the address at which each replica listens for the others, in "
-        "the order of their numbers.", "HOST:PORT", clean=_peer)] = ()
+        "the order of their numbers. A hub behind a front lists at least itself, and the front lists them "
+        "all as NAME=HOST:PORT.", "HOST:PORT", clean=_peer)] = ()
     replica_number: Annotated[int, Key(
         "This hub's position in `peers`, counted from 0.", least=0)] = 0
     gateway_metrics: Annotated[bool, Key(

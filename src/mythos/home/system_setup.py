@@ -68,7 +68,8 @@ def set_up() -> Iterator[str]:
     _run("systemctl", "daemon-reload")
 
     home = Home(WORKING_FOLDER / DEFAULT_HOME)
-    if not home.policy.exists():
+    is_front = bool(read_values(home).get("models"))
+    if not (home.policy.exists() or is_front):
         yield (
             f"no service was started, because {home.path} has no trust root yet. "
             f"Go on as the user {USER} (sudo -iu {USER}), and repeat this command once it has one."
@@ -77,6 +78,11 @@ def set_up() -> Iterator[str]:
 
     yield from _write_settings("backup", (str(BACKUPS / "backup"), "--keep", str(_KEPT_BACKUPS)))
     yield _start("mythos-backup.timer")
+
+    if is_front:
+        yield from _write_settings("front", ("serve",))
+        yield _start("mythos@front")
+        return
 
     services = find_peers(home).own
     if not services:

@@ -18,10 +18,10 @@ import sqlite3
 import ssl
 from collections.abc import AsyncGenerator, Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from starlette.middleware.cors import CORSMiddleware
 from starlette.routing import Route
 from starlette.types import ASGIApp
 
@@ -41,8 +41,9 @@ from mythos.hub.http.app import create_app
 from mythos.hub.http.audit import AuditorKeys, AuditRoute, pseudonym
 from mythos.hub.http.auth import Authenticator
 from mythos.hub.http.egress import EgressMiddleware
+from mythos.hub.http.guard import WithLoopback, with_origins
 from mythos.hub.http.prefix import prefixed
-from mythos.hub.http.readiness import readiness_route
+from mythos.hub.http.readiness import STOPPING, readiness, readiness_route
 from mythos.hub.http.sessions import Sessions
 from mythos.hub.monitoring.metrics import Metrics
 from mythos.hub.monitoring.observation import ObservationMiddleware, Observer
@@ -51,6 +52,7 @@ from mythos.hub.protocol.errors import Problem
 from mythos.hub.replicas.keys import SharedKeys
 from mythos.hub.replicas.peers import ReplicaPeers
 from mythos.hub.replicas.receipts import SharedReceipts
+from mythos.hub.replicas.reports import Reporter
 from mythos.hub.serving.admission import Admission, Decider, allow
 from mythos.hub.serving.answer import Limits, Parts
 from mythos.hub.serving.disclosure import HOURS, DisclosureGuard
@@ -80,13 +82,6 @@ _YOUNG_OBJECTS: Final = 10_000
 _REUSED_BYTES: Final = 4 << 20
 """Once glibc has freed a block this large, it keeps that much memory instead of returning it to the kernel
 (mallopt(3), M_MMAP_THRESHOLD). Otherwise each request of an agent causes a hundred page faults."""
-
-_LOOPBACK: Final = frozenset({"127.0.0.1", "localhost", "[::1]"})
-_STOPPING: Final = Problem(503, "The hub is stopping.", "stopping", kind="service_unavailable")
-
-
-_METHODS: Final = ("GET", "POST", "DELETE")
-_EXPOSED_HEADERS: Final = ("x-mythos-receipt", "x-mythos-left-out", "retry-after")
 
 
 @dataclass(frozen=True, slots=True)
@@ -264,26 +259,20 @@ async def serve(
         more = (*signals, *audit, *settings.pages, *settings.routes(parts), *console)
 
         def unready() -> Problem | None:
-            return _STOPPING if stop.is_set() else enforcement.refusal() if enforcement else None
+            return STOPPING if stop.is_set() else enforcement.refusal() if enforcement else None
 
-        hosts = _WithLoopback(settings.names)
+        hosts = WithLoopback(settings.names)
         open_load = settings.gateway_metrics
         if settings.peers:
             more = (*more, readiness_route(keeper, store, unready, settings.peers))
+            reporter = Reporter(parts, store, settings.peers, partial(readiness, keeper, store, unready))
+            settings.peers.handlers |= reporter.handlers
         app: ASGIApp = EgressMiddleware(
             create_app(parts, store, hosts, more, callers=callers, unready=unready, open_load=open_load),
             usage,
         )
         app = ObservationMiddleware(app, (parts.metrics.observe, *settings.observers))
-        if settings.origins:  # without credentials: cookies are only for the console
-            app = CORSMiddleware(
-                app,
-                settings.origins,
-                _METHODS,
-                allow_headers=["*"],
-                expose_headers=_EXPOSED_HEADERS,
-                max_age=86_400,
-            )
+        app = with_origins(app, settings.origins)
         counting = usage.run(receipts.post, settings.signer.verify_key.id)
         stack.push_async_callback(usage.close)
         async with (
@@ -313,7 +302,7 @@ async def serve(
             ):
                 ready(parts)
                 await stop.wait()
-                await admission.drain(_STOPPING, settings.drain)
+                await admission.drain(STOPPING, settings.drain)
 
 
 @contextlib.asynccontextmanager
@@ -342,16 +331,6 @@ async def _journal(
                 await receipts.hand_over()
             finally:
                 await peers.close()
-
-
-@dataclass(frozen=True, slots=True)
-class _WithLoopback:
-    """The loopback's host names, and others that may change while the hub runs."""
-
-    others: Container[str]
-
-    def __contains__(self, name: object) -> bool:
-        return isinstance(name, str) and (name in _LOOPBACK or name in self.others)
 
 
 async def _first_open(keeper: Keeper, receipts: Receipts, *, replica: bool) -> Serving | None:

@@ -9,6 +9,7 @@ from typing import Final
 
 from mythos.errors import MythosError
 from mythos.home.layout import Home, hub_folder
+from mythos.home.settings import read_settings
 from mythos.hub.storage.replica import Replica, replica_of
 from mythos.hub.storage.store import Store
 from mythos.operations.serve.replicas import is_issuer, share_keys
@@ -26,8 +27,8 @@ def share_change(store: Store, home: Home, party: str, hub: str | None = None) -
         return []
     for number, cause in missed.items():
         _LOG.warning(
-            "replica %s was not reached, and gets the change when it next reaches an updated replica: %s",
-            number,
+            "%s was not reached, and gets the change when it next reaches an updated replica or a front: %s",
+            _peer_name(home, number),
             cause,
         )
     return list(missed)
@@ -37,7 +38,12 @@ def fetch_for_issuer(store: Store, home: Home, party: str) -> None:
     """Fetch the replicas' API keys if this is a key issuer's home, which has no hub to keep them current."""
     missed = share_keys(home, party, store) if is_issuer(home, party) else {}
     for number, cause in missed.items():
-        _LOG.warning("the keys of replica %s could not be read: %s", number, cause)
+        _LOG.warning("the keys of %s could not be read: %s", _peer_name(home, number), cause)
+
+
+def _peer_name(home: Home, number: int) -> str:
+    settings = read_settings(home)
+    return f"the hub {settings.peers[number]}" if settings.models else f"replica {number}"
 
 
 def _update_copy(store: Store, folder: Path) -> None:

@@ -47,3 +47,52 @@ port: api
 scheme: {{ if .Values.tlsSecret }}HTTPS{{ else }}HTTP{{ end }}
 httpHeaders: [{name: Host, value: localhost}]
 {{- end }}
+
+{{- define "mythos.listening" -}}
+- --drain={{ .Values.drain }}
+- --name={{ .Release.Name }}
+{{- range list "" ".svc" ".svc.cluster.local" }}
+- --name={{ $.Release.Name }}.{{ $.Release.Namespace }}{{ . }}
+{{- end }}
+{{- range .Values.hostNames }}
+- {{ print "--name=" . | quote }}
+{{- end }}
+- --name=$(POD_IP)
+{{- if .Values.tlsSecret }}
+- --tls-cert=/etc/mythos/tls/tls.crt
+- --tls-key=/etc/mythos/tls/tls.key
+{{- end }}
+{{- range .Values.extraArgs }}
+- {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "mythos.probes" -}}
+livenessProbe:
+  httpGet:
+    path: /healthz
+    {{- include "mythos.probe" . | nindent 4 }}
+  timeoutSeconds: 5
+  failureThreshold: 12
+readinessProbe:
+  httpGet:
+    path: /readyz
+    {{- include "mythos.probe" . | nindent 4 }}
+  timeoutSeconds: 5
+  periodSeconds: 2
+  failureThreshold: 2
+{{- end }}
+
+{{- define "mythos.homeClaim" -}}
+volumeClaimTemplates:
+  - metadata:
+      name: home
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with .Values.storage.className }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+      resources:
+        requests:
+          storage: {{ .Values.storage.size }}
+{{- end }}

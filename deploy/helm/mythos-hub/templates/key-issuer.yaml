@@ -1,8 +1,11 @@
-{{- if .Values.keyIssuer }}
+{{- if and .Values.front (or .Values.keyIssuer .Values.models) }}
+{{- fail "a hub behind a front gets its API keys from there, so remove keyIssuer and models" }}
+{{- end }}
+{{- if or .Values.keyIssuer .Values.models }}
 {{- $name := print .Release.Name "-keys" }}
 {{- $labels := dict "app.kubernetes.io/name" (print .Chart.Name "-keys") "app.kubernetes.io/instance" $name | toJson }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
-# The replicas exchange API keys, and nothing else, with whoever has this secret.
+# The replicas exchange API keys with whoever has this secret, and report their state and usage.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -10,6 +13,7 @@ metadata:
   labels: {{ $labels }}
 data:
   issuer.secret: {{ dig "data" "issuer.secret" (randAlphaNum 43 | b64enc) $existing }}
+{{- if not .Values.models }}
 ---
 # A pod in which to run `mythos serve-key`. It has neither the hub's key nor the weights.
 apiVersion: apps/v1
@@ -55,6 +59,7 @@ spec:
       volumes:
         - {name: home, emptyDir: {}}
         - {name: issuer, secret: {secretName: {{ $name }}, defaultMode: 0440}}
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

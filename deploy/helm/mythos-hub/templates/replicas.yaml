@@ -1,3 +1,4 @@
+{{- if not .Values.models }}
 {{- if gt (int .Values.replicas) 1 }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -10,7 +11,7 @@ spec:
   selector:
     matchLabels: {{- include "mythos.labels" . | nindent 6 }}
 {{- end }}
-{{- if or .Values.keyIssuer (gt (int .Values.replicas) 1) }}
+{{- if or .Values.keyIssuer .Values.front (gt (int .Values.replicas) 1) }}
 {{- range until (int .Values.replicas) }}
 ---
 # A Service for each pod, since a StatefulSet that is installed cannot be given a headless one.
@@ -26,5 +27,6 @@ spec:
     statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ . }}
   ports:
     - {name: peers, port: 8643, targetPort: peers}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.models }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -55,7 +56,7 @@ spec:
               ln -sf /etc/mythos/identity/host.key .mythos/host/keys/
               ln -sf /etc/mythos/identity/trust.policy .mythos/
               [ -e .mythos/tls ] || ln -s /etc/mythos/identity .mythos/tls
-              {{- if .Values.keyIssuer }}
+              {{- if or .Values.keyIssuer .Values.front }}
               ln -sf /etc/mythos/issuer/issuer.secret .mythos/host/keys/
               {{- else }}
               rm -f .mythos/host/keys/issuer.secret
@@ -91,22 +92,7 @@ spec:
             {{- end }}
             - --slots={{ .Values.slots }}
             - --threads={{ .Values.threads }}
-            - --drain={{ .Values.drain }}
-            - --name={{ .Release.Name }}
-            {{- range list "" ".svc" ".svc.cluster.local" }}
-            - --name={{ $.Release.Name }}.{{ $.Release.Namespace }}{{ . }}
-            {{- end }}
-            {{- range .Values.hostNames }}
-            - {{ print "--name=" . | quote }}
-            {{- end }}
-            - --name=$(POD_IP)
-            {{- if .Values.tlsSecret }}
-            - --tls-cert=/etc/mythos/tls/tls.crt
-            - --tls-key=/etc/mythos/tls/tls.key
-            {{- end }}
-            {{- range .Values.extraArgs }}
-            - {{ quote . }}
-            {{- end }}
+            {{- include "mythos.listening" . | nindent 12 }}
           env:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
@@ -118,23 +104,11 @@ spec:
             # A stopping hub refuses new requests, so it waits until none is routed to it.
             preStop: {exec: {command: [sleep, {{ quote .Values.routingDelay }}]}}
           {{- end }}
-          livenessProbe:
-            httpGet:
-              path: /healthz
-              {{- include "mythos.probe" . | nindent 14 }}
-            timeoutSeconds: 5
-            failureThreshold: 12
-          readinessProbe:
-            httpGet:
-              path: /readyz
-              {{- include "mythos.probe" . | nindent 14 }}
-            timeoutSeconds: 5
-            periodSeconds: 2
-            failureThreshold: 2
+          {{- include "mythos.probes" . | nindent 10 }}
           volumeMounts:
             - {name: home, mountPath: /var/lib/mythos}
             - {name: identity, mountPath: /etc/mythos/identity, readOnly: true}
-            {{- if .Values.keyIssuer }}
+            {{- if or .Values.keyIssuer .Values.front }}
             - {name: issuer, mountPath: /etc/mythos/issuer, readOnly: true}
             {{- end }}
             - {name: sealed, mountPath: /etc/mythos/sealed, readOnly: true}
@@ -153,8 +127,8 @@ spec:
           secret:
             secretName: {{ required "identitySecret is required" .Values.identitySecret | quote }}
             defaultMode: 0440
-        {{- if .Values.keyIssuer }}
-        - {name: issuer, secret: {secretName: {{ .Release.Name }}-keys, defaultMode: 0440}}
+        {{- if or .Values.keyIssuer .Values.front }}
+        - {name: issuer, secret: {secretName: {{ .Values.front | default .Release.Name }}-keys, defaultMode: 0440}}
         {{- end }}
         - name: sealed
           persistentVolumeClaim:
@@ -177,14 +151,5 @@ spec:
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}
-  volumeClaimTemplates:
-    - metadata:
-        name: home
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.storage.size }}
+  {{- include "mythos.homeClaim" . | nindent 2 }}
+{{- end }}

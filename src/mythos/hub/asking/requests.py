@@ -15,12 +15,10 @@ from mythos.hub.protocol.conversation import Asked, Request
 from mythos.hub.protocol.dialects import DIALECTS
 from mythos.hub.protocol.errors import ApiError, Problem, invalid
 from mythos.hub.protocol.fields import Json, ParseContext
-from mythos.hub.protocol.questions import question_text
+from mythos.hub.protocol.questions import ASK, question_text
 
 __all__ = ["ASK", "question_of", "read_question", "tool", "written_out"]
 
-ASK: Final = "ask:"
-"""The prefix that makes a chat's model name refer to a data set."""
 _UNSUPPORTED: Final = {
     "json_schema": "response_format",
     "json_object": "response_format",

@@ -1,43 +1,41 @@
 """The hub's HTTP routes: authentication, request parsing and the responses that need no engine.
 
-Every route but `/healthz` and `/readyz` needs a key. The Host header must name this hub, or a web page that a
-person visits could speak to a hub on their own machine (DNS rebinding). Nothing a person wrote is logged.
+Every route but `/healthz` and `/readyz` needs a key. Nothing a person wrote is logged.
 """
 
 from __future__ import annotations
 
 import asyncio
 import functools
-import logging
 import time
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
-from typing import Any, Final, cast
+from typing import Final, cast
 
-from starlette.applications import Starlette
 from starlette.requests import Request as HttpRequest
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from mythos._base import strict_json
-from mythos._base.http_server import describe_error
-from mythos.errors import HubError
-from mythos.hub.asking.requests import ASK, as_question, tool
+from mythos.hub.asking.requests import as_question, tool
 from mythos.hub.backends.lifecycle import Serving
 from mythos.hub.backends.upstream import RemoteEngine
 from mythos.hub.http.auth import Authenticator
+from mythos.hub.http.body import read_body
+from mythos.hub.http.guard import guarded_app
 from mythos.hub.http.memory import HeldMemory, RequestMemory
 from mythos.hub.http.openapi import openapi_document
 from mythos.hub.http.readiness import readiness_route
 from mythos.hub.monitoring.gateway import GatewayGauges
 from mythos.hub.protocol.anthropic import read_count
 from mythos.hub.protocol.conversation import Asked, Request
-from mythos.hub.protocol.dialects import DIALECTS, Dialect, dialect_at
+from mythos.hub.protocol.dialects import DIALECTS, Dialect
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import Json, ParseContext, parse_json
 from mythos.hub.protocol.fitting import fit
+from mythos.hub.protocol.questions import ASK
 from mythos.hub.serving.answer import (
     Answer,
     Parts,
@@ -45,7 +43,8 @@ from mythos.hub.serving.answer import (
     problem_of,
     send_problem,
 )
-from mythos.hub.serving.outlet import CLIENT_LEFT, left_out_header
+from mythos.hub.serving.model_list import for_client, model_entries, model_page
+from mythos.hub.serving.outlet import left_out_header
 from mythos.hub.serving.residency import COUNTRY, demanded_weights, require_weights
 from mythos.hub.storage.receipts import Erased, Held, Pending
 from mythos.hub.storage.store import Caller, Store
@@ -53,18 +52,14 @@ from mythos.units import Instant
 
 __all__ = ["create_app"]
 
-_HELD: Final = "mythos.memory"
-"""The key in the ASGI scope of the memory that a request with a body holds."""
-
 _COUNTRY: Final = COUNTRY.encode()
-_LOG: Final = logging.getLogger("mythos.hub")
 _NO_EMBEDDINGS: Final = Problem(
     501,
     "This hub makes no embeddings: its operator can add a model for them (mythos serve --embeddings).",
     "embeddings_not_available",
     kind="not_implemented",
 )
-_NO_RECEIPT: Final = Problem(404, "You have no such receipt.", "receipt_not_found")
+NO_RECEIPT: Final = Problem(404, "You have no such receipt.", "receipt_not_found")
 _NO_DATA: Final = Problem(
     501,
     "This hub has no data to answer from (mythos serve --data).",
@@ -114,68 +109,7 @@ def create_app(
         *more,
         readiness_route(parts.keeper, store, unready),  # last, because a replica brings its own
     ]
-    handlers: Any = {404: _not_found, 405: _not_found, ApiError: _refused, Exception: _server_error}
-    return _guard(Starlette(routes=routes, exception_handlers=handlers), answering, hosts)
-
-
-def _guard(app: ASGIApp, answering: Mapping[str, Route], hosts: Container[str]) -> ASGIApp:
-    """Check the Host header, and route generation requests around Starlette, which adds a cost per token."""
-
-    async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] != "http":
-            await app(scope, receive, send)
-            return
-        host = dict(scope["headers"]).get(b"host", b"").decode("latin-1").lower()
-        if _without_port(host) not in hosts:
-            problem = Problem(421, "Unknown host name. The operator can allow it with --name.", "wrong_host")
-            await send_problem(problem, send)
-            return
-        try:
-            if scope["method"] == "POST" and scope["path"] in answering:
-                route = scope["route"] = answering[scope["path"]]
-                await route.app(scope, receive, send)
-            else:
-                await app(scope, receive, send)
-        except ApiError:
-            raise  # the egress limit blocked even the error response
-        except Exception as error:  # noqa: BLE001 (it is answered already; may quote user content)
-            _LOG.error("a request broke: %s", error if isinstance(error, HubError) else describe_error(error))
-        finally:
-            if _HELD in scope:
-                scope[_HELD].release()
-
-    return guarded
-
-
-def _without_port(host: str) -> str:
-    if host.startswith("["):
-        return host.partition("]")[0] + "]"
-    return host.partition(":")[0]
-
-
-async def _not_found(request: HttpRequest, error: Exception) -> ASGIApp:
-    status = getattr(error, "status_code", 404)
-    message = "There is nothing here for this method and path."
-    if status == 404 and request.scope["path"].count("/v1") != 1:
-        message += " The base URL ends in /v1 for OpenAI's clients, and has no /v1 for Anthropic's."
-    return _refusal(request, Problem(status, message, "not_found"))
-
-
-async def _refused(request: HttpRequest, error: ApiError) -> ASGIApp:
-    return _refusal(request, error.problem)
-
-
-async def _server_error(request: HttpRequest, error: Exception) -> ASGIApp:
-    return _refusal(request, problem_of(error))
-
-
-def _refusal(request: HttpRequest, problem: Problem) -> ASGIApp:
-    """Return an error response in the format of the API that the request's path belongs to."""
-
-    async def respond(_scope: Scope, _receive: Receive, send: Send) -> None:
-        await send_problem(problem, send, dialect_at(request.scope["path"]))
-
-    return respond
+    return guarded_app(routes, answering, hosts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -228,34 +162,13 @@ class _Routes:
         return dialect.new_id() + self._parts.receipts.suffix
 
     async def _read_body(self, http: HttpRequest, caller: Caller) -> ParseContext:
-        """Read the body. Bytes are counted as they arrive, because `Content-Length` may be absent."""
+        """Read the body, unless the caller demands another country."""
         headers = dict(http.scope["headers"])
         if caller.countries or _COUNTRY in headers:
             self._parts.residency.require(caller.countries, http.headers.getlist(COUNTRY))
 
         limits = self._parts.limits
-        held = http.scope[_HELD] = HeldMemory(self._memory, caller.tenant)
-        _make_room(held, int(headers.get(b"content-length", 0)), limits.body)
-
-        chunks: list[bytes] = []
-        size = 0
-        try:
-            async with asyncio.timeout(limits.body_seconds):
-                while True:
-                    message = await http.receive()
-                    if message["type"] == "http.disconnect":
-                        raise ApiError(CLIENT_LEFT)
-                    chunks.append(message.get("body", b""))
-                    size += len(chunks[-1])
-                    _make_room(held, size, limits.body)
-                    if not message.get("more_body"):
-                        break
-        except TimeoutError:
-            message = f"The body did not arrive within {limits.body_seconds:g} s."
-            raise ApiError(Problem(408, message, "body_timeout")) from None
-
-        body = b"".join(chunks)
-        held.expect_values(body)
+        body = await read_body(http, HeldMemory(self._memory, caller.tenant), limits)
         return ParseContext(body, limits.messages, limits.tools)
 
     async def count(self, http: HttpRequest) -> Response:
@@ -331,9 +244,7 @@ class _Routes:
         return openapi_document(self._parts.limits)
 
     async def models(self, http: HttpRequest) -> Response:
-        listed = await self._models(http)
-        page = {"has_more": False, "first_id": listed[0]["id"], "last_id": listed[-1]["id"]}
-        return JSONResponse({"object": "list", "data": listed, **(page if "type" in listed[0] else {})})
+        return JSONResponse(model_page(await self._models(http)))
 
     async def model(self, http: HttpRequest) -> Response:
         name = http.path_params["name"]
@@ -347,31 +258,8 @@ class _Routes:
     async def _models(self, http: HttpRequest) -> list[Json]:
         """List the models, with Anthropic's extra fields if an Anthropic client asks."""
         await self._callers.require(http, "use")
-        serving = _serving(self._parts.keeper.state)
-        embedder = self._parts.embedder
-        desk = self._parts.desk
-        extra = {
-            "weights": str(serving.weights),
-            "lease_until": _lease_end(serving),
-            "sealed": serving.sealed,
-            "country": self._parts.residency.country,
-        }
-        about = {"object": "model", "created": self._since, "owned_by": "mythos"}
-        context = {"context_length": serving.abilities.context} if serving.abilities.context else {}
-        listed: list[Json] = [{"id": serving.model, **about, **context, "mythos": extra}]
-        if embedder is not None and isinstance(public := embedder.keeper.state, Serving):
-            listed.append(
-                {"id": public.model, **about, "mythos": {"weights": str(public.weights), "embeddings": True}}
-            )
-        listed += [
-            {"id": ASK + name, **about, "mythos": {"data": name}} for name in (desk.data if desk else ())
-        ]
-        if "anthropic-version" not in http.headers:
-            return listed
-        created = str(Instant(self._since * 1_000_000))
-        return [
-            {**entry, "type": "model", "display_name": entry["id"], "created_at": created} for entry in listed
-        ]
+        entries = model_entries(self._parts, _serving(self._parts.keeper.state), self._since)
+        return for_client(entries, http.headers)
 
     async def receipt(self, http: HttpRequest) -> Response:
         caller = await self._callers.require(http, "use")
@@ -379,7 +267,7 @@ class _Routes:
         answer = b"answer=true" in http.scope["query_string"].split(b"&")
         match await self._parts.receipts.fetch(name, caller.tenant, answer=answer):
             case None:
-                raise ApiError(_NO_RECEIPT)
+                raise ApiError(NO_RECEIPT)
             case Pending(seconds):
                 return JSONResponse({"id": name, "state": "pending"}, 202, {"retry-after": str(seconds)})
             case Erased(statement):
@@ -398,7 +286,7 @@ class _Routes:
             raise ApiError(Problem(409, message, "retention_minimum"))
         match await self._parts.receipts.erase(name, caller.tenant):
             case None:
-                raise ApiError(_NO_RECEIPT)
+                raise ApiError(NO_RECEIPT)
             case Pending(seconds):
                 message = "The receipt is not witnessed yet. Fetch it first: erasing takes its openings."
                 raise ApiError(Problem(409, message, "receipt_pending", retry=seconds))
@@ -441,10 +329,6 @@ class _Routes:
         )
 
 
-def _lease_end(serving: Serving) -> str | None:
-    return str(serving.until) if serving.sealed else None
-
-
 async def _fit_to_engine(request: Request, serving: Serving) -> Request:
     if isinstance(serving.engine, RemoteEngine):
         await serving.engine.examine_for(request)
@@ -459,9 +343,3 @@ def _serving(state: Serving | Problem, model: str | None = None) -> Serving:
         message = f"There is no model {str(model)[:100]!r} here; there is {state.model!r}."
         raise ApiError(Problem(404, message, "model_not_found", param="model"))
     return state
-
-
-def _make_room(held: HeldMemory, size: int, limit: int) -> None:
-    if size > limit:
-        raise ApiError(Problem(413, f"The body is over {limit} bytes.", "body_too_large"))
-    held.expect(size)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict
+from functools import partial
 from typing import Any, Final, Protocol
 
 from starlette.requests import Request
@@ -20,6 +21,7 @@ from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.serving.answer import DISK_FULL, EngineState
 from mythos.hub.storage.store import Store
 
+STOPPING: Final = Problem(503, "The hub is stopping.", "stopping", kind="service_unavailable")
 _TRANSIENT_CODES: Final = frozenset({"starting", "stopping", "stopped"})
 
 
@@ -33,17 +35,22 @@ class Replicas(Protocol):
         ...
 
 
+async def readiness(
+    keeper: EngineState, store: Store, unready: Callable[[], Problem | None]
+) -> Serving | Problem:
+    """Return the model that this hub serves now, or the reason why it serves nobody."""
+    model = keeper.state
+    obstacle = DISK_FULL if await store.is_full() else unready()
+    if obstacle and (isinstance(model, Serving) or obstacle.code == "stopping"):
+        return obstacle
+    return model
+
+
 def readiness_route(
     keeper: EngineState, store: Store, unready: Callable[[], Problem | None], peers: Replicas | None = None
 ) -> Route:
     """Make the route. `unready` says why nobody is served although a model is open."""
-
-    async def state() -> Serving | Problem:
-        model = keeper.state
-        other = DISK_FULL if await store.is_full() else unready()
-        if other and (isinstance(model, Serving) or other.code == "stopping"):
-            return other
-        return model
+    state = partial(readiness, keeper, store, unready)
 
     async def serves(_document: None) -> bool:
         return isinstance(await state(), Serving)

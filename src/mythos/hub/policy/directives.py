@@ -24,7 +24,7 @@ import logging
 import secrets
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -60,6 +60,10 @@ _BACKOFF: Final = (0.1, 0.2, 0.5, 1.0, 2.0)
 ACKNOWLEDGED: Final = "directives-acknowledged"
 _HALTED: Final = "directives.halted"
 _READMIT: Final = ". If this hub was restored, its owner runs: mythos directive serve --readmit {}"
+_KEY_IN_USE: Final = (
+    "another hub with this hub's key holds the lease. After a restart, that passes by itself. Otherwise give "
+    "each hub its own data directory, hub key and grant; a front (the setting models) gives them one address."
+)
 UNKNOWN_ORDERS: Final = Problem(
     503,
     "This hub does not know at present whom a directive refuses, so it answers nobody.",
@@ -137,7 +141,13 @@ class Enforcement:
 
     def refusal(self) -> Problem | None:
         """Return why nobody is served now, if so."""
-        return UNKNOWN_ORDERS if self._interval() is None else None
+        if self._interval() is not None:
+            return None
+        if self.denied == "cloned":
+            return replace(
+                UNKNOWN_ORDERS, message=f"{UNKNOWN_ORDERS.message} The cause is that {_KEY_IN_USE}"
+            )
+        return UNKNOWN_ORDERS
 
     async def run(self) -> None:
         """Enforce directives until cancelled."""
@@ -306,7 +316,8 @@ class Enforcement:
             before, self.denied = self.denied, _code(reply)
             if self.denied != before:
                 advice = _READMIT.format(self._hub) if self.denied == "rolled_back" else ""
-                _LOG.warning("the owner gives no lease: %s%s", self.denied, advice)
+                cause = _KEY_IN_USE if self.denied == "cloned" else self.denied
+                _LOG.warning("the owner gives no lease: %s%s", cause, advice)
             return 1.0
         self.denied = ""
         self._known.set()

@@ -9,6 +9,8 @@ from mythos.hub.protocol.conversation import Asked, Request
 from mythos.hub.protocol.errors import invalid, unsupported
 from mythos.hub.protocol.fields import Json, ParseContext, boolean, text
 
+ASK: Final = "ask:"
+"""The prefix that makes a chat's model name refer to a data set."""
 MOST: Final = 1_000
 """Maximum characters in a question, which is the limit of `mythos.synthesis.rules.reading`."""
 _MAX_ARGUMENTS: Final = 256 << 10

@@ -38,7 +38,7 @@ class SharedKeys:
     async def exchange(self) -> dict[int, str]:
         """Merge keys with all other replicas. Return the error for each one that could not be reached."""
         others = self._peers.others
-        causes = await asyncio.gather(*map(self._exchange_with, others))
+        causes = await asyncio.gather(*map(self.exchange_with, others))
         return {number: cause for number, cause in zip(others, causes, strict=True) if cause}
 
     async def run(self) -> None:
@@ -47,12 +47,13 @@ class SharedKeys:
         # Each replica starts after its own number, so that not all ask the same one at once.
         for number in itertools.cycle(sorted(self._peers.others, key=lambda n: n < self._peers.number)):
             await asyncio.sleep(_TURN_SECONDS)
-            cause = await self._exchange_with(number)
+            cause = await self.exchange_with(number)
             if cause and number not in away:
                 _LOG.warning("API keys are not exchanged with replica %d: %s", number, cause)
             away = away | {number} if cause else away - {number}
 
-    async def _exchange_with(self, number: int) -> str:
+    async def exchange_with(self, number: int) -> str:
+        """Merge keys with one replica. Return the error if it could not be reached."""
         try:
             if await self._peers.ask(number, "key-digest", None) != await self._digest():
                 own = await self._store.run(self._store.key_table)

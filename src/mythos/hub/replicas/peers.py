@@ -5,8 +5,8 @@
 The key is derived from the hub's signing key, which all replicas have and nobody else. A request is bound to
 its subject and its addressee, a reply to its request. A request can be replayed, so each must be idempotent.
 
-A key issuer (a process that issues API keys) is not a replica and does not have the hub's key. It shares
-another secret with the replicas, which is accepted only for exchanging API keys.
+A key issuer (a process that issues API keys, such as a front) is not a replica and does not have the hub's
+key. It shares another secret with the replicas, which is accepted only for API keys and for `reports`.
 """
 
 from __future__ import annotations
@@ -35,8 +35,13 @@ _NONCE: Final = 12
 _MAX_BYTES: Final = 64 << 20  # the transcript of the largest answer, or about 600,000 API keys
 _SECONDS: Final = 5.0
 _POLL_SECONDS: Final = 2.0  # shorter than a load balancer waits for /readyz
-_FOR_ISSUERS: Final = frozenset({"key-digest", "keys"})
-_CAUSES: Final = {403: "it has another hub key or number", 413: "the message is too large"}
+_FOR_ISSUERS: Final = frozenset({"key-digest", "keys", "state", "usage", "knows-receipt"})
+_CAUSES: Final = {
+    403: "it has another hub key or number",
+    404: "it is starting, or runs an earlier version, or this is not the port of its `peers`",
+    413: "the message is too large",
+}
+_ISSUERS_CAUSES: Final = _CAUSES | {403: "it has another replica_number, or not the same issuer.secret"}
 
 ISSUER: Final = -1
 
@@ -91,7 +96,8 @@ class ReplicaPeers:
         try:
             return self._open(self._key, reply, request[:_NONCE])
         except InvalidTag:
-            found = _CAUSES.get(status, f"HTTP {status}")
+            causes = _ISSUERS_CAUSES if self.number == ISSUER else _CAUSES
+            found = causes.get(status, f"HTTP {status}")
             raise NetworkError(f"replica {number} gave no answer", found=found) from None
 
     async def poll(self, subject: str) -> list[Any]:

@@ -41,7 +41,7 @@ class Amounts(Record):
 class TenantUsage(Predicate):
     """What one tenant used; `days` (UTC) and `models` each add up to `total`.
 
-    `instance` tells apart hubs that share one data directory and key.
+    `instance` tells apart hubs that share one data directory and key. A front names its hubs there.
     """
 
     NAME: ClassVar[str] = "tenant-usage"
@@ -55,10 +55,20 @@ class TenantUsage(Predicate):
     models: dict[str, Amounts]
 
 
-def summarise(store: Store, start: Instant, end: Instant, instance: str = "") -> list[TenantUsage]:
-    """The usage of every tenant that had a key before `end`, by name, including those that used nothing."""
+def daily_rows(store: Store, start: Instant, end: Instant) -> list[UsageRow]:
+    """Return a hub's usage in a period, summed by day."""
+    return store.daily_usage(start.micros // _HOUR, end.micros // _HOUR)
+
+
+def summarise(
+    store: Store, start: Instant, end: Instant, instance: str = "", collected: Iterable[UsageRow] = ()
+) -> list[TenantUsage]:
+    """The usage of every tenant that had a key before `end`, by name, including those that used nothing.
+
+    `collected` has the `daily_rows` of the hubs behind a front.
+    """
     tenants = {key.caller.tenant: list[UsageRow]() for key in store.issued_keys() if key.created < end}
-    for row in store.daily_usage(start.micros // _HOUR, end.micros // _HOUR):
+    for row in sorted([*daily_rows(store, start, end), *collected]):
         if row[3]:  # requests without a key belong to nobody
             tenants.setdefault(row[3], []).append(row)
     return [

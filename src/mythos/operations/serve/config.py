@@ -35,6 +35,11 @@ _EXCLUDES: Final = {
     # Attestation of this machine would not cover another server, or a TLS key that exists elsewhere too.
     "attested_tls": {"upstream", "ray", "tls_cert"},
 }
+_OF_A_FRONT: Final = {
+    *("models", "peers", "host", "port", "names", "origins", "tls_cert", "tls_key"),
+    *("max_body", "body_seconds", "drain", "log_format", "otlp"),
+}
+"""A front refuses every other setting. With `directives`, for instance, it would seem to enforce them."""
 
 
 def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, Any]) -> HomeSettings:
@@ -101,6 +106,15 @@ def check_backend(settings: HomeSettings, given: Collection[str]) -> None:
     for name, needed in _NEEDS.items():
         if name in chosen and needed not in chosen:
             raise InputError(f"{display_name(name)} needs {display_name(needed)}")
+
+    if settings.models:
+        if misplaced := ", ".join(map(display_name, sorted(chosen - _OF_A_FRONT))):
+            raise InputError(
+                f"models in {FILE} makes this a front, which cannot be used with {misplaced}",
+                advice="Set that at each model's hub, and give the front a data directory of its own.",
+            )
+        return
+
     if len(settings.peers) == 1:  # a single replica has none of those conflicts
         chosen.remove("peers")
     for name, excluded in _EXCLUDES.items():
@@ -110,4 +124,4 @@ def check_backend(settings: HomeSettings, given: Collection[str]) -> None:
     if settings.ray == "local":  # Ray would start a cluster of its own, with its defaults
         raise InputError("--ray joins a running cluster: give auto or HOST:PORT")
     if not settings.upstream and not (settings.grant and settings.sealed):
-        raise InputError("give --grant and --sealed, or --upstream")
+        raise InputError(f"give --grant and --sealed, or --upstream, or set models in {FILE}")

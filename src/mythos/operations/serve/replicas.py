@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from mythos._base.files import read_private
@@ -14,6 +14,8 @@ from mythos.home.keys import own_keys
 from mythos.home.layout import Home
 from mythos.home.replicas import original_of
 from mythos.home.settings import FILE, HomeSettings, read_settings
+from mythos.hub.front.addresses import hub_addresses
+from mythos.hub.front.model_hub import ModelHub, closing_hubs
 from mythos.hub.replicas.keys import SharedKeys
 from mythos.hub.replicas.peers import ISSUER, ReplicaPeers
 from mythos.hub.storage.store import Store
@@ -30,6 +32,7 @@ def peers_of(
     addresses = settings.peers
     if not addresses:
         return None
+    _refuse_names(addresses)
     if number >= len(addresses) or len(set(addresses)) < len(addresses):
         raise InputError(
             f"peers in {FILE} must name every replica once, this one too",
@@ -37,6 +40,36 @@ def peers_of(
             found=", ".join(addresses)[:300],
         )
     return ReplicaPeers(number, addresses, key, issuer)
+
+
+def _refuse_names(addresses: Sequence[str]) -> None:
+    if any("=" in address for address in addresses):
+        raise InputError(
+            f"peers in {FILE} names models, as only a front does",
+            advice="At a hub, write HOST:PORT alone. At a front, also set models.",
+        )
+
+
+def hubs_behind(home: Home, party: str, settings: HomeSettings) -> list[ModelHub]:
+    """Return the hubs of a front, or raise if its settings or its secret are wrong."""
+    _refuse_copy(home)
+    addresses = hub_addresses(settings.models, settings.peers)
+
+    key = issuer_key(home, party)
+    if key is None:
+        raise InputError(
+            f"a front needs the file {home.key(party).with_name(_ISSUER_SECRET)}",
+            advice=f"Write at least {_SECRET_LENGTH} random characters there, with the mode 0600, and put "
+            "the same file beside each hub's key.",
+        )
+
+    home.use_tls()
+    return [ModelHub(address, key) for address in addresses]
+
+
+def _refuse_copy(home: Home) -> None:
+    if original := original_of(home):
+        raise InputError(f"this home is a copy, and its peers are those of {original}")
 
 
 def issuer_key(home: Home, party: str) -> SigningKey | None:
@@ -55,6 +88,8 @@ def issuer_key(home: Home, party: str) -> SigningKey | None:
 
 def is_issuer(home: Home, party: str) -> bool:
     """Whether this home manages the API keys of replicas without having the hub's key."""
+    if read_settings(home).models:
+        return True
     return not home.key(party).exists() and home.key(party).with_name(_ISSUER_SECRET).exists()
 
 
@@ -70,10 +105,13 @@ def share_keys(home: Home, party: str, store: Store) -> dict[int, str]:
             await peers.close()
 
     settings = read_settings(home)
+    if settings.models:
+        return asyncio.run(_share_with_hubs(hubs_behind(home, party, settings), store, settings.peers))
     if not settings.peers:
         return {}
-    if original := original_of(home):
-        raise InputError(f"this home is a copy, and its peers are those of {original}")
+
+    _refuse_copy(home)
+    _refuse_names(settings.peers)
     if is_issuer(home, party) and (key := issuer_key(home, party)):
         return asyncio.run(exchange(ReplicaPeers(ISSUER, settings.peers, key)))
     newest, *former = own_keys(home, party)
@@ -82,3 +120,16 @@ def share_keys(home: Home, party: str, store: Store) -> dict[int, str]:
         again = asyncio.run(exchange(peers_of(settings, former[0])))
         return {number: cause for number, cause in missed.items() if number in again}
     return missed
+
+
+async def _share_with_hubs(hubs: list[ModelHub], store: Store, peers: Sequence[str]) -> dict[int, str]:
+    """Merge a front's keys with its hubs'. Those that were missed are numbered by their place in `peers`."""
+    async with closing_hubs(hubs):
+        outcomes = await asyncio.gather(*(SharedKeys(store, hub.replicas).exchange() for hub in hubs))
+
+    channels = [item.rpartition("=")[2] for item in peers]
+    return {
+        channels.index(hub.address.channels[number]): cause
+        for hub, missed in zip(hubs, outcomes, strict=True)
+        for number, cause in missed.items()
+    }

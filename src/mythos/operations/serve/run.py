@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import signal
 import socket
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from dataclasses import dataclass, replace
@@ -17,7 +15,6 @@ from typing import Any, Final
 from starlette.routing import Route
 
 from mythos._base import proxy
-from mythos._base.extras import require
 from mythos._base.prometheus import Gauge
 from mythos.console import console
 from mythos.console.live import Live
@@ -39,14 +36,12 @@ from mythos.home.peers import find_peers, interface_for
 from mythos.home.self_check import checking_itself
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
-from mythos.hub import Limits, Opener, Parts, Receipts, Serving, Settings, listen, serve
+from mythos.hub import Opener, Parts, Receipts, Serving, Settings, listen, serve
 from mythos.hub.backends.sealed import Release
 from mythos.hub.backends.versions import VersionOpener
 from mythos.hub.http.attestation import AttestationEndpoint, new_context
 from mythos.hub.http.audit import find_auditor
 from mythos.hub.http.tls import reloading_context
-from mythos.hub.monitoring.json_log import json_logging
-from mythos.hub.monitoring.observation import Observer
 from mythos.hub.server import new_loop
 from mythos.hub.storage.key_use import KeyUse
 from mythos.hub.storage.roles import check_roles
@@ -54,6 +49,13 @@ from mythos.operations.serve import backend, obedience
 from mythos.operations.serve.data import data_folders
 from mythos.operations.serve.directives import enforcement_factories, following_the_owner
 from mythos.operations.serve.embeddings import embedding_model
+from mythos.operations.serve.listening import (
+    local_url,
+    own_url,
+    request_limits,
+    start_observers,
+    stop_on_signal,
+)
 from mythos.operations.serve.parents import parents_of
 from mythos.operations.serve.replicas import issuer_key, peers_of
 from mythos.operations.serve.residency import residency
@@ -117,7 +119,7 @@ def serve_hub(
         stack.enter_context(_checking_the_log(home, hub, settings, is_pod=bool(enclosure)))
         model = backend.sealed_model(home, party, hub, settings)
         wired = _wire(home, party, settings, hub, example)
-        wired = replace(wired, observers=_observers(settings, stack))
+        wired = replace(wired, observers=start_observers(settings, stack))
         proxy.announce(log)
         key_use = KeyUse(
             home.party(party), wired.signer.name, audited=bool(settings.auditor), relays=model is None
@@ -133,9 +135,7 @@ def serve_hub(
                 ready(url, parts.keeper.state)
 
         async def run() -> None:
-            stop = asyncio.Event()
-            for number in (signal.SIGINT, signal.SIGTERM):
-                asyncio.get_running_loop().add_signal_handler(number, stop.set)
+            stop = stop_on_signal()
             with LogClient(wired.log) as client:
                 view = follower(home, client, party, settings.mirrors)
                 signer = FollowingKey(Party(home, party), view)
@@ -167,7 +167,7 @@ def serve_hub(
 
                 def opener(receipts: Receipts) -> Opener:
                     grant, obeys = str(model.base[0]) if model else None, bool(settings.directives)
-                    urls = {"url": _own_url(settings, sock), "local": _local_url(settings, sock)}
+                    urls = {"url": own_url(settings, sock), "local": local_url(settings, sock)}
                     urls["listed"] = _listed_url(home, party, sock)
                     record_start(wired.folder, **urls, **_needs(settings, model), grant=grant, obeys=obeys)
                     receipts.before_logging = pod.save
@@ -248,21 +248,6 @@ def _listed_url(home: Home, party: str, sock: socket.socket) -> str:
     return listed.address if listed and is_as_listed else ""
 
 
-def _own_url(settings: HomeSettings, sock: socket.socket) -> str:
-    """Return the address that `mythos status` shows. A certificate is for the hub's public name."""
-    if settings.tls_cert and settings.names:
-        return f"https://{settings.names[0]}:{sock.getsockname()[1]}"
-    return _local_url(settings, sock)
-
-
-def _local_url(settings: HomeSettings, sock: socket.socket) -> str:
-    """Return where this very process listens. Its public name may lead to another replica."""
-    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(settings.host, settings.host)  # noqa: S104 (not bound)
-    host = f"[{host}]" if ":" in host else host
-    scheme = "https" if settings.tls_cert or settings.attested_tls else "http"
-    return f"{scheme}://{host}:{sock.getsockname()[1]}"
-
-
 def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, example: Path | None) -> Settings:
     """Make the parts of a hub that need no running event loop."""
     address = settings.log or home.address("log")
@@ -297,35 +282,7 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
         replica=settings.replica,
         drain=settings.drain,
         gateway_metrics=settings.gateway_metrics,
-        limits=_limits(settings),
+        limits=request_limits(settings),
         parents=parents_of(settings),
         watch=site_monitor(home, party, settings.site, settings.log),
     )
-
-
-def _limits(settings: HomeSettings) -> Limits:
-    return Limits(
-        body=settings.max_body,
-        body_seconds=settings.body_seconds,
-        answer_seconds=settings.answer_seconds,
-        silence_seconds=settings.silence,
-        queue=settings.queue,
-        queue_seconds=settings.wait,
-        messages=settings.max_messages,
-        tools=settings.max_tools,
-        image_pixels=settings.max_image_pixels,
-        tenant_share=settings.tenant_share,
-    )
-
-
-def _observers(settings: HomeSettings, stack: ExitStack) -> list[Observer]:
-    """Start the request log and the exporter; they stop with `stack`."""
-    observers: list[Observer] = []
-    if settings.log_format == "json":
-        observers.append(stack.enter_context(json_logging(sys.stderr)))
-    if settings.otlp:
-        require("otel", "--otlp")
-        from mythos.hub.monitoring.telemetry import exporting
-
-        observers.append(stack.enter_context(exporting(settings.otlp)))
-    return observers

@@ -10,6 +10,7 @@ machine is down, it cannot warn, so the parties that depend on it are warned too
     drafts          the changes of the trust root that wait for this home
     audits          the incidents that stand, and the latest audits
     hub             the hub, its grant, its lease and its directives; loaded only where a hub has run
+    front           a front, and each model behind it
 """
 
 from __future__ import annotations
@@ -66,6 +67,15 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
 
     report = Status(str(home.path), services.running(home, starts, folder), _disk(home))
     _check_names(report, home, folder, party, hub)
+
+    if settings.models:  # a front depends on no log, and has no grant
+        from mythos.operations.status.front import examine_front
+
+        survey = Survey(home, peers, starts, folder, hub_start, log, None, Instant.now())
+        examine_front(report, survey, settings, party)
+        _examine_files(report, survey, settings)
+        _examine_backup(report, survey)
+        return report
 
     log_status = services.ask_log(log)
     is_log_reachable = not isinstance(log_status, MythosError)

@@ -18,6 +18,7 @@ class Status:
         grants: the other grants in force that this home issued or holds a share of.
         incidents: at the owner and the approvers, those that stand, worst first.
         audits: there too, the latest audits of each model that has a grant in force, or that it had none.
+        models: at a front, the state of each hub behind it.
         peers: the other parties' services on which this home depends.
         expiries: its certificates and the hardware makers' files, with their ends.
         warnings: what somebody at this home must do something about. Only `warn` adds to them.
@@ -40,6 +41,7 @@ class Status:
     warning_codes: list[str] = field(default_factory=list[str])
     incidents: list[dict[str, Any]] = field(default_factory=list[dict[str, Any]])
     audits: list[dict[str, Any]] = field(default_factory=list[dict[str, Any]])
+    models: list[dict[str, Any]] = field(default_factory=list[dict[str, Any]])
 
     def warn(self, message: str, *, code: str) -> None:
         """Add a warning. Monitors match its code, which has a line in docs/codes.txt and never changes."""

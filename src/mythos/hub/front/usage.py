@@ -1,0 +1,52 @@
+"""Collects the usage of every replica of every hub behind a front, or none at all."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from mythos.errors import InputError, NetworkError
+from mythos.hub.front.faults import replica_name, wrong_count
+from mythos.hub.front.model_hub import ModelHub, closing_hubs
+from mythos.hub.replicas.reports import UsageReport
+from mythos.hub.storage.store import UsageRow
+from mythos.units import Instant
+
+
+async def collect_usage(hubs: Sequence[ModelHub], start: Instant, end: Instant) -> list[UsageRow]:
+    """Return the daily rows of all hubs.
+
+    Raises:
+        NetworkError: a replica does not answer.
+        InputError: the settings leave out a replica, or list one twice.
+    """
+    rows: list[UsageRow] = []
+    names_by_process: dict[str, str] = {}
+
+    async with closing_hubs(hubs):
+        for hub in hubs:
+            for number in hub.replicas.others:
+                name = replica_name(hub, number)
+                report = await _ask(hub, number, [start.micros, end.micros])
+
+                if mismatch := wrong_count(hub, report.state):
+                    raise InputError(f"the usage may be incomplete, because {name} {mismatch}")
+                if twin := names_by_process.get(report.state.process):
+                    raise InputError(
+                        f"usage would count twice, because {name} is also {twin}", advice="Correct peers."
+                    )
+
+                names_by_process[report.state.process] = name
+                rows += report.rows
+
+    return rows
+
+
+async def _ask(hub: ModelHub, number: int, period: list[int]) -> UsageReport:
+    try:
+        return await hub.ask(number, "usage", period, UsageReport)
+    except NetworkError as error:
+        raise NetworkError(
+            f"the usage would be incomplete, because {replica_name(hub, number)} does not answer",
+            found=error.found,
+            advice="Start that hub. It reports its usage also after its grant has ended.",
+        ) from error

@@ -1,0 +1,58 @@
+"""Examine a front: whether it runs, and the state of each model behind it."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from mythos.errors import MythosError
+from mythos.home.settings import HomeSettings
+from mythos.hub.front.faults import faults_of
+from mythos.hub.front.model_hub import ModelHub, closing_hubs
+from mythos.operations.serve.replicas import hubs_behind
+from mythos.operations.status.report import Status
+from mythos.operations.status.survey import Survey
+
+
+def examine_front(report: Status, survey: Survey, settings: HomeSettings, party: str) -> None:
+    """Add a front and its models to a report. The hubs are asked even if the front is stopped."""
+    state = "serving" if "hub" in report.running else "stopped"
+    report.hub = {"url": survey.hub_start.get("url"), "state": state, "reason": None}
+    if state == "stopped":
+        unit = survey.hub_start.get("unit")
+        command = f"sudo systemctl start {unit}" if unit else "mythos serve"
+        report.warn(
+            f"the front is not running, so no tenant gets an answer. Start it: {command}", code="hub_stopped"
+        )
+
+    try:
+        hubs = hubs_behind(survey.home, party, settings)
+    except MythosError as error:
+        report.warn(f"the front cannot start: {error}", code="service_failing")
+        return
+
+    asyncio.run(_refresh(hubs))
+    for hub in hubs:
+        report.models.append({"name": hub.name, "url": hub.address.url, **_state(hub)})
+        for fault in faults_of(hub, hubs):
+            report.warn(fault.message, code=fault.code)
+
+
+async def _refresh(hubs: list[ModelHub]) -> None:
+    async with closing_hubs(hubs):
+        await asyncio.gather(*(hub.refresh() for hub in hubs))
+
+
+def _state(hub: ModelHub) -> dict[str, Any]:
+    if hub.serves:
+        return {"state": "serving", "reason": None}
+
+    for report in hub.reports.values():
+        if problem := report.problem:
+            return {
+                "state": "loading" if problem.code == "starting" else "refusing",
+                "reason": problem.message,
+            }
+
+    reason = f"it {hub.api_fault.cause}" if hub.api_fault else hub.missed[0]
+    return {"state": "unreachable", "reason": reason}
