@@ -132,6 +132,7 @@ def test_official_clients_get_verified_answers_of_both_models_in_four_apis(site,
 
 @pytest.mark.parametrize("is_pinned", [False, True])
 def test_verified_prompts_to_one_model_add_nothing_to_the_others_egress(site, tmp_path, is_pinned):
+    soon(lambda: serving(site)["large"] == "1")
     before = egress(site, site.large)
     with (
         connected(site.front.url, site.policy, tmp_path, *([] if is_pinned else site.weights)) as (
@@ -186,9 +187,9 @@ def test_one_statement_has_the_sums_of_the_receipts_of_all_models_and_replicas(s
         answers = [chat(tenant, "large"), chat(tenant, "small"), chat(tenant, "small"), chat(direct, "small")]
         for answer in answers:
             name = answer.json()["model"]
-            engine = opening(receipt_of(tenant, answer), "engine")
+            counts = opening(receipt_of(tenant, answer), "engine")["generation"]
             tokens[f"{name}@{site.owners[name].weights}"] += (
-                engine["promptTokens"] + engine["completionTokens"]
+                counts["promptTokens"] + counts["completionTokens"]
             )
 
     sign(site.front, "billed", tmp_path / "statement", monkeypatch)
@@ -373,6 +374,16 @@ def test_a_hub_that_hangs_is_given_up_and_taken_back(site):
     soon(lambda: chat(site.tenant, "large").is_success)
 
 
+@pytest.fixture
+def new_grant_afterwards(site):
+    yield
+    site.large.stop()
+    site.large.configure(**granted(site.owners["large"], recipe=site.recipe))
+    site.large.start()
+    soon(lambda: serving(site)["large"] == "1")
+
+
+@pytest.mark.usefixtures("new_grant_afterwards")
 def test_a_revoked_model_names_the_cause_and_stops_no_other(site, tmp_path):
     owner = site.owners["large"]
     earlier = chat(site.tenant, "large")
@@ -383,7 +394,7 @@ def test_a_revoked_model_names_the_cause_and_stops_no_other(site, tmp_path):
     assert receipt_of(site.tenant, earlier).status_code == 200
     assert states(site.front) == ["refusing", "serving"]
 
-    # A front that starts now has never seen the model's weights.
+    # The hub no longer reports its weights, so a new front has them only from its disk.
     site.front.stop()
     site.front.start()
     for options in (site.weights, []):
@@ -393,8 +404,3 @@ def test_a_revoked_model_names_the_cause_and_stops_no_other(site, tmp_path):
         ):
             assert refusal(chat(tenant, "large")) == (503, "revoked")
             assert chat(tenant, "small").is_success
-
-    site.large.stop()
-    site.large.configure(**granted(owner, recipe=site.recipe))
-    site.large.start()
-    assert chat(site.tenant, "large").is_success

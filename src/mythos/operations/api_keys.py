@@ -36,7 +36,12 @@ def share_change(store: Store, home: Home, party: str, hub: str | None = None) -
 
 def fetch_for_issuer(store: Store, home: Home, party: str) -> None:
     """Fetch the replicas' API keys if this is a key issuer's home, which has no hub to keep them current."""
-    missed = share_keys(home, party, store) if is_issuer(home, party) else {}
+    try:
+        missed = share_keys(home, party, store) if is_issuer(home, party) else {}
+    except MythosError as error:  # a mistake in the settings must not prevent a revocation
+        _LOG.warning("the keys of the replicas could not be read: %s", error)
+        return
+
     for number, cause in missed.items():
         _LOG.warning("the keys of %s could not be read: %s", _peer_name(home, number), cause)
 

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import json
 import logging
 from collections.abc import Sequence
 from typing import Final
 
+from mythos._base import strict_json
+from mythos.errors import HubError
 from mythos.hub.front.faults import Fault, faults_of
 from mythos.hub.front.model_hub import ModelHub
 from mythos.hub.front.relay import cut
@@ -14,6 +18,7 @@ from mythos.hub.replicas.keys import SharedKeys
 from mythos.hub.storage.store import Store
 
 _LOG: Final = logging.getLogger("mythos.hub")
+_ENTRIES: Final = "entries of "
 _TURN_SECONDS: Final = 1.0
 _OUTAGE_TURN_SECONDS: Final = 0.2
 """A hub that returns must soon learn which keys were revoked meanwhile."""
@@ -47,9 +52,12 @@ class HubWatch:
             await asyncio.sleep(_OUTAGE_TURN_SECONDS if failure else _TURN_SECONDS)
 
     async def _examine(self, hub: ModelHub) -> None:
+        stored = await self._store.run(self._store.fact, _ENTRIES + hub.name)
+        hub.entries = strict_json.loads(stored or b"{}")
+
         reported: list[Fault] = []
         while True:
-            await hub.refresh()
+            await self._refresh(hub)
             if hub.is_silent:
                 for deadline in hub.running:
                     cut(deadline)
@@ -64,3 +72,14 @@ class HubWatch:
             reported = faults
             self._examined[hub].set()
             await asyncio.sleep(_TURN_SECONDS)
+
+    async def _refresh(self, hub: ModelHub) -> None:
+        """Refresh a hub, and store its entries, so that it stays listed if the front restarts in its outage."""
+        names = set(hub.entries)  # the digest of its weights is among them
+        await hub.refresh()
+
+        if set(hub.entries) != names:
+            with contextlib.suppress(HubError):  # a full disk must not stop the front
+                await self._store.run(
+                    self._store.set_fact, _ENTRIES + hub.name, json.dumps(hub.entries).encode()
+                )

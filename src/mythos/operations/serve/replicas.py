@@ -88,9 +88,9 @@ def issuer_key(home: Home, party: str) -> SigningKey | None:
 
 def is_issuer(home: Home, party: str) -> bool:
     """Whether this home manages the API keys of replicas without having the hub's key."""
-    if read_settings(home).models:
-        return True
-    return not home.key(party).exists() and home.key(party).with_name(_ISSUER_SECRET).exists()
+    if not home.key(party).with_name(_ISSUER_SECRET).exists():
+        return False
+    return not home.key(party).exists() or bool(read_settings(home).models)  # a front's key signs only usage
 
 
 def share_keys(home: Home, party: str, store: Store) -> dict[int, str]:
