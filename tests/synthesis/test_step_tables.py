@@ -15,7 +15,7 @@ CATALOG = """
 people: [{id: p}]
 tables:
 - {name: targets, file: targets.csv, primary_key: [region],
-   columns: [{name: region}, {name: target, type: integer, unit: USD}, {name: head}]}
+   columns: [{name: region}, {name: target, type: integer, unit: USD}, {name: head}, {name: easter}]}
 - {name: sales, file: sales.csv, foreign_keys: [{column: region, references: targets.region}],
    columns: [{name: region}, {name: day, type: date}, {name: amount, type: integer, unit: USD},
              {name: balance, type: integer}, {name: fee, type: integer, unit: JPY}, {name: clerk, type: code}]}
@@ -29,7 +29,7 @@ JOINED = "FROM sales JOIN targets USING (region)"
 @pytest.fixture(scope="module")
 def ask(tmp_path_factory):
     folder = tmp_path_factory.mktemp("steps")
-    (folder / "targets.csv").write_text("region,target,head\nEast,1000,Ann\nWest,1000,Bo\n")
+    (folder / "targets.csv").write_text("region,target,head,easter\nEast,1000,Ann,open\nWest,1000,Bo,shut\n")
     (folder / "sales.csv").write_text(
         "region,day,amount,balance,fee,clerk\nEast,2024-01-31,400,10,1,9\nEast,2024-02-29,500,20,2,10\n"
         "West,2024-01-31,450,30,3,9\nWest,2024-02-28,450,40,4,10\n"
@@ -38,10 +38,10 @@ def ask(tmp_path_factory):
     view = view_for(parse_catalog(CATALOG, folder, today=date(2025, 1, 1)), "p")
     with Asker(view, cache=folder / "cache", model=lambda *_: replies[-1]) as asker:
 
-        def ask(queries):
+        def ask(queries, question="How much?"):
             steps = [{"name": name, "sql": sql} for name, sql in zip("abc", queries, strict=False)]
             replies.append(json.dumps({"steps": steps}))
-            return asker.answer("How much?")
+            return asker.answer(question)
 
         yield ask
 
@@ -86,3 +86,16 @@ def test_right_steps_pass_and_keep_their_units(ask, queries, cells):
     result = ask(queries)
     assert [part["shown"] for part in result["parts"] if "cell" in part] == cells, result
     assert "doubts" not in result
+
+
+@pytest.mark.parametrize(
+    "queries",
+    [
+        ["SELECT SUM(target) AS east_target FROM targets"],
+        ["SELECT SUM(target) AS east_target FROM targets", "SELECT * FROM a"],
+        ["SELECT DISTINCT * FROM targets", "SELECT SUM(target) FROM a"],
+    ],
+)
+def test_the_names_in_a_step_do_not_stand_in_for_a_forgotten_condition(ask, queries):
+    [doubt] = ask(queries, "What is the target of East?")["doubts"]
+    assert "names 'East'" in doubt

@@ -72,7 +72,7 @@ def doubts(tree: exp.Query, question: str, tables: dict[str, Table], texts: Text
         texts: returns the distinct values of a column.
     """
     normalized = _EXAMPLE.sub("", fold(question).lower())
-    parts = tree.find_all(exp.Literal, exp.Boolean, exp.Column, exp.Table)
+    parts = [*tree.find_all(exp.Literal, exp.Boolean, exp.Table), *_columns_in_use(tree, tables)]
     written = fold(" ".join(part.name or part.sql() for part in parts)).lower()
     used = _used(tree, tables)
     headings = {column.name for table in used for column in table.columns if column.name.isdigit()}
@@ -112,6 +112,23 @@ def doubts(tree: exp.Query, question: str, tables: dict[str, Table], texts: Text
             if column.type in {"text", "code"} and not column.is_of_sums:
                 yield from _values(table, column, texts, (normalized, written, names))
     yield from _open_ranges(tree, normalized, tables)
+
+
+def _columns_in_use(tree: exp.Query, tables: dict[str, Table]) -> list[exp.Column]:
+    """List the catalogue's columns that a query uses.
+
+    A name that the author gave to a step's result is none of them, and nor is a column that a step passes on
+    and that no later step reads.
+    """
+    columns = list(tree.find_all(exp.Column))
+    unread: set[int] = set()
+
+    for step in tree.find_all(exp.CTE):
+        read = {column.name for column in columns if column.find_ancestor(exp.CTE) is not step}
+        unread.update(id(output.unalias()) for output in step.selects if output.alias_or_name not in read)
+
+    known = {column.name.lower() for table in _used(tree, tables) for column in table.columns}
+    return [column for column in columns if column.name.lower() in known and id(column) not in unread]
 
 
 def _dated_by_title(used: Sequence[Table], tables: dict[str, Table]) -> str:
