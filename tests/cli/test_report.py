@@ -91,6 +91,21 @@ def test_prose_may_use_the_tables_that_an_agent_declared(tmp_path: Path) -> None
     assert "It was 675" in (tmp_path / "r.md").read_text(encoding="utf-8")
 
 
+def test_a_calculation_with_the_cells_of_other_queries_shows_their_values(tmp_path: Path) -> None:
+    folder = tmp_path / "data"
+    folder.mkdir()
+    (folder / "books.csv").write_text("item,sold,paid\nTools,412,400\nParts,263,230\n", encoding="utf-8")
+    (tmp_path / "questions.md").write_text(
+        "<!-- mythos: prose -->\nWe are owed {{owed}}.\n"
+        "```sql sums\nSELECT SUM(sold) AS sold, SUM(paid) AS paid FROM books\n```\n"
+        "```sql owed\nSELECT {{sums.sold}} - {{sums.paid}} AS owed\n```\n",
+        encoding="utf-8",
+    )
+
+    run(folder, tmp_path / "r.html")
+    assert "675 - 630" in (tmp_path / "r.html").read_text(encoding="utf-8")
+
+
 def test_a_confirmed_question_needs_no_model_in_a_report(folder: Path, tmp_path: Path) -> None:
     question = "What is the total amount of orders in Kanto?"
     inquiry = DataQuery(Home(tmp_path / "home"), folder, "boss")

@@ -65,7 +65,9 @@ def _operands_by_row(
 ) -> dict[tuple[Value, ...], list[tuple[Value, ...]]]:
     """Run the query again with its operands. Rows are matched by their values, as their order may differ."""
     by_row: dict[tuple[Value, ...], list[tuple[Value, ...]]] = defaultdict(list)
-    if not operands:
+    if not operands:  # The cells of earlier steps stand in the query as numbers.
+        for row in result.rows:
+            by_row[row.values].append(())
         return by_row
 
     columns = [
@@ -87,4 +89,9 @@ def _filled(formula: exp.Expr, values: Iterator[Value]) -> str:
         value = next(values)
         text = "NULL" if value is None else str(value)
         operand.replace(exp.var(f"({text})" if text.startswith("-") else text))
+
+    for brackets in list(filled.find_all(exp.Paren)):
+        if isinstance(brackets.this, exp.Literal) and not brackets.this.name.startswith("-"):
+            brackets.replace(brackets.this)
+
     return filled.sql(dialect="duckdb", comments=False)

@@ -16,7 +16,7 @@ _TEXTS: Final[dict[str, tuple[str, str]]] = {
     "failed": ("Figures or quotations that are missing: {count}", "得られなかった数値・引用: {count} 件"),
     "doubted": ("To be checked: {count}", "要確認: {count} 件"),
     "unbound": (
-        "† Typed by the author, and bound to no cell: {count}",
+        "† Numerals that the author typed, and that are bound to no cell: {count}",
         "† 執筆者が入力し、どのセルにも基づかない数: {count} 件",
     ),
     "unbound hint": ("Typed by the author, and bound to no cell", "執筆者が入力した数で、セルに基づきません"),
@@ -50,7 +50,7 @@ _TEXTS: Final[dict[str, tuple[str, str]]] = {
     "uses": ("It uses the results of: ", "使用する結果: "),
     "result": ("Result", "結果"),
     "first rows": ("Result: the first {shown} of {count} rows", "結果: {count} 行のうち先頭 {shown} 行"),
-    "rows behind": ("from rows", "元の行数"),
+    "rows behind": ("number of source rows", "元の行数"),
     "row behind": ("from", "元の行"),
     "calculation": ("calculation", "計算"),
     "computed": ("Computed: ", "計算: "),
