@@ -142,7 +142,7 @@ def test_a_copy_is_the_same_model_for_the_law_directives_and_dossiers(estate):
 
     assert "No seal" not in run(estate, "dossier show --model small", as_json=False)
     shown = run(estate, "dossier show --model small@tokyo", as_json=False)
-    assert "That of the original" in shown
+    assert "1.61 × 10²¹ operations" in shown, "the copy inherits the figure of its original"
     assert "No training compute" not in shown
 
 
