@@ -18,7 +18,7 @@ law-unenforced: {en: "A US rule required a licence to export closed weights from
 law-licence: {en: "A US rule requires a licence to export closed weights from {n} operations on.", ja: "米国の規則は、演算 {n} 回以上の非公開の重みの輸出に許可を求めています。"}
 law-rescinded: {en: "The US licence for weights from {n} operations on is rescinded, so compute brings duties such as reports, and no US bar on export.", ja: "演算 {n} 回以上の重みに対する米国の許可制は撤回されました。計算量によって報告などの義務は生じますが、計算量を理由とする米国の輸出制限はありません。"}
 revocation: {en: "The revocation", ja: "許諾の取消し"}
-revocation-says: {en: "The regulator can take its approval back, alone and at any time. The hub then stops answering everybody, and wipes the weights. Run this as the regulator, in a second terminal, with the same --home if you gave one:", ja: "規制当局は、いつでも単独で承認を取り消せます。ハブは全員への応答を止め、重みを消去します。別のターミナルで、規制当局として次を実行します(--home を指定した場合は同じものを付けます)。"}
+revocation-says: {en: "The regulator can take its approval back, alone and at any time. The hub then stops answering everybody, and wipes the weights. Run this as the regulator, in a second terminal and with the same data directory:", ja: "規制当局は、いつでも単独で承認を取り消せます。ハブは全員への応答を止め、重みを消去します。別のターミナルで、規制当局として次を実行します(--home を指定した場合は同じものを付けます)。"}
 revocation-stopped: {en: "The hub is not serving the model now.", ja: "ハブは現在、モデルを提供していません。"}
 revocation-life: {en: "The model's life shows every signed step, up to the revocation.", ja: "ライフサイクルのページに、取消しまでの署名済みの経過が表示されます。"}
 site: {en: "City of the hub", ja: "ハブの都市"}
