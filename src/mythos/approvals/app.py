@@ -111,15 +111,13 @@ class Console:
             "revoke": self._revoke,
             "sign": self._sign,
         }
-        return Starlette(
-            routes=[
-                self._route("", self._overview),
-                *(self._route(f"{kind}/{{digest}}", page) for kind, page in pages.items()),
-                *(self._route(f"{name}/{{digest}}", act, action=name) for name, act in acts.items()),
-                *(Route(f"/{name}", _static(name)) for name in _STATIC),
-                Route("/{other:path}", self._without_secret, methods=["GET", "POST"]),
-            ]
-        )
+
+        routes = [self._route("", self._overview)]
+        routes += [self._route(f"{kind}/{{digest}}", page) for kind, page in pages.items()]
+        routes += [self._route(f"{name}/{{digest}}", act, action=name) for name, act in acts.items()]
+        routes += [Route(f"/{name}", _static(name)) for name in _STATIC]
+        routes.append(Route("/{other:path}", self._without_secret, methods=["GET", "POST"]))
+        return Starlette(routes=routes)
 
     def _route(self, path: str, handle: Callable[..., _Page | str], *, action: str = "") -> Route:
         """Make the route of a page, or of an `action`, to which a form is posted."""
@@ -153,7 +151,9 @@ class Console:
         self, handle: Callable[..., _Page | str], request: Request, form: Mapping[str, str], action: str
     ) -> Response:
         official = officials.official_of(request) if self.is_behind_sign_in else None
-        language, base, status = language_of(request), f"/{self.secret}/", 200
+        language = language_of(request)
+        base = f"/{self.secret}/"
+        status = 200
         values: dict[str, Any] = {"me": "", "silent": None}
 
         # Pages take turns, because what a party has read of the log is kept in one file. A revocation waits
@@ -171,7 +171,8 @@ class Console:
                 with officials.on_record(party, official, action, digests):
                     answer = handle(visit, *digests)
             except MythosError as error:
-                answer, status = ("failed", {"error": error}), 409
+                answer = ("failed", {"error": error})
+                status = 409
         if isinstance(answer, str):
             return RedirectResponse(f"{base}{answer}?language={language}", 303, FORMS)
         page = _TEMPLATES.get_template(f"approver/{answer[0]}.html")
@@ -185,7 +186,8 @@ class Console:
         return Response(body, status, FORMS, KINDS[".html"])
 
     def _overview(self, visit: _RequestContext) -> _Page:
-        waiting, unread = inbox.Inbox(visit.record), None
+        waiting = inbox.Inbox(visit.record)
+        unread = None
         try:
             waiting = visit.inbox()
         except MythosError as error:  # grants can be revoked all the same
@@ -212,7 +214,8 @@ class Console:
         # The button that withdraws an approval must not need the log's inbox.
         inbox.keep(visit.party, request_bytes(waiting.requests[digest]))
 
-        reviewed, may = self._review(visit, digest, waiting), True
+        reviewed = self._review(visit, digest, waiting)
+        may = True
         try:
             grants.role_in(visit.party, reviewed)
         except MythosError:
@@ -277,7 +280,8 @@ class Console:
         return "revoked", {"revoked": revocation.revoke(visit.party, target, reason, releases=self.releases)}
 
     def _root(self, visit: _RequestContext, digest: Digest) -> _Page | str:
-        waiting, current = visit.inbox(), visit.record.root
+        waiting = visit.inbox()
+        current = visit.record.root
         if digest not in waiting.roots or current is None:
             return ""
         envelope = waiting.roots[digest]
@@ -325,7 +329,8 @@ def _crossed(visit: _RequestContext, listed: Iterable[grants.GrantSummary]) -> d
 
 
 def _described(visit: _RequestContext, request: GrantRequest, shown: list[Term]) -> dict[str, Any]:
-    last, changed = terms.last_granted(request, visit.record), None
+    last = terms.last_granted(request, visit.record)
+    changed = None
     if last:
         old, new = (terms.paragraphs(terms_in(visit.record, one), visit.language) for one in (last, request))
         changed = terms.differences(old, new)

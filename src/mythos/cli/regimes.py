@@ -125,7 +125,8 @@ def determine(
     from mythos.home.law import law_of
     from mythos.operations import regimes
 
-    pack, question = law_of(actor.home, folder), regimes.read_question(facts, route)
+    pack = law_of(actor.home, folder)
+    question = regimes.read_question(facts, route)
     if append:
         from mythos.operations.model_compute import about_weights_now
 
@@ -213,13 +214,14 @@ def sweep(facts: Path, on: date, out: Path | None, pack: Pack, **days: date | No
 
     between = days["from"] or date(2023, 10, 1), days["to"] or date(2028, 1, 1)
     rows = sweep_over(read_question(facts), on, between, pack, out)
-    table = {
-        row.instrument.id: {
+
+    table: dict[str, object] = {}
+    for row in rows:
+        table[row.instrument.id] = {
             "time": [{"from": span.says, "outcome": span.outcome} for span in row.time],
             "compute": [{"operations": span.says, "outcome": span.outcome} for span in row.compute],
         }
-        for row in rows
-    }
+
     lines = [
         f"{row.instrument.id}\n  "
         + "\n  ".join(f"{s.says:>14}  {s.outcome}" for s in (*row.time, *row.compute))

@@ -191,7 +191,8 @@ def impacts(name: str, model: str, at: Instant) -> Sequence[Impact]:
     persons: tuple[Person, ...] = tuple(read_persons(person_lines(at)))
     entities: Entities = read_entities(entity_lines())
     directive = Directive.parse(order(name, model, at), where="order")
-    none, law = Directives.of([]), Directives.of([directive])
+    none = Directives.of([])
+    law = Directives.of([directive])
     plans = [Plan(each, entities, Model.of([model]), "access", at, at) for each in (none, law)]
     companies = {entry["id"]: entry for entry in DATA["entities"]}
     return [

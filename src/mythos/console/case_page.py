@@ -45,7 +45,8 @@ def case_page(
         story: the two requests with which this hub's demonstration began, if it did.
         is_serving: whether the hub serves now.
     """
-    language, today = visitor.language, date.fromisoformat(str(now)[:10])
+    language = visitor.language
+    today = date.fromisoformat(str(now)[:10])
     case = replace(Case.read(query, today), pack=(law or shipped)())
     determination = case.determine()
     verdict, steps = judge(determination)
@@ -56,6 +57,12 @@ def case_page(
     days = sorted({*map(date.fromisoformat, DATA["days"]), today, case.on})
     by_day = {day: determination if day == case.on else replace(case, on=day).determine() for day in days}
     order = query["order"] if query.get("order") in DATA["orders"] else next(iter(DATA["orders"]))
+    laws = {day: law_on(day, case.pack).text(language) for day in days}
+    sites = {key: names[language] for key, names in DATA["sites"].items()}
+    operations = {number: power(Flop.parse(number)) for number in DATA["operations"]}
+    owners = {key: names[language] for key, names in DATA["owners"].items()}
+    verdicts = {day: (each.verdict().kind, verdict_words(each, language)) for day, each in by_day.items()}
+    others = [finding for finding in determination.findings if finding.instrument.id not in applicable]
     return render(
         "case",
         visitor,
@@ -65,21 +72,21 @@ def case_page(
         power=power,
         case=case,
         demands=demands(case, language),
-        laws={day: law_on(day, case.pack).text(language) for day in days},
+        laws=laws,
         choices={
-            "site": {key: names[language] for key, names in DATA["sites"].items()},
-            "operations": {number: power(Flop.parse(number)) for number in DATA["operations"]},
-            "owners": {key: names[language] for key, names in DATA["owners"].items()},
+            "site": sites,
+            "operations": operations,
+            "owners": owners,
         },
         today=today,
-        days={day: (each.verdict().kind, verdict_words(each, language)) for day, each in by_day.items()},
+        days=verdicts,
         verdict=verdict,
         steps=steps,
         tones={kind: _TONES.get(kind, kind) for kind in KINDS},
         review_words=partial(review_words, language=language),
         applicable=applicable,
         duties=list(duties.values()),
-        others=[finding for finding in determination.findings if finding.instrument.id not in applicable],
+        others=others,
         order=order,
         impacts=impacts(order, "the-model", now),
         assumed=[*DATA["facts"].items(), *DATA["hardware"].items(), ("site_tpp", DATA["site_tpp"])],
@@ -97,7 +104,8 @@ def _facts(names: Iterable[str], language: Language, pack: Pack) -> str:
 def _comparison(line: Line, language: Language, pack: Pack) -> str:
     """The case's value and, unless the two are equal, the value that the rule compares it with."""
     words = {"true": phrase("case", "yes").text(language), "false": phrase("case", "no").text(language)}
-    actual, value = words.get(line.saw, line.saw), words.get(line.value, line.value)
+    actual = words.get(line.saw, line.saw)
+    value = words.get(line.value, line.value)
     if line.clause == "status":  # its words are a state, as `not_enforced`
         return value.replace(" to open", " –") if line.words == "in_force" else line.words.replace("_", " ")
     if not line.fact:

@@ -71,7 +71,8 @@ class Snapshot:
         Raises:
             AccessError: the draft contradicts the existing directives.
         """
-        law, entities = self.held.law, self.people.entities
+        law = self.held.law
+        entities = self.people.entities
         people = (self._person(name) for name in self.people.persons)
         report = preview(
             draft, law, people, entities, self.names, self.now, sessions=sessions, named=MAX_LISTED
@@ -119,7 +120,8 @@ class Orders:
     """
 
     def __init__(self, service: str, *, signs: bool = False) -> None:
-        self.service, self.signs = service, signs
+        self.service = service
+        self.signs = signs
         self._enforcement: Enforcement | None = None
 
     def watched(self, make: EnforcementFactory) -> EnforcementFactory:
@@ -174,22 +176,26 @@ def sessions(admission: Admission) -> Counter[tuple[str, str]]:
 
 def compose(fields: Mapping[str, str], known: DirectiveSet, now: Instant) -> bytes:
     """Build a directive's text from form fields. Validation is left to `Directive.parse`."""
-    word, given = fields.get("who", ""), [part.strip() for part in fields.get("of", "").split(",")]
-    values, lists = [part for part in given if part], {}
+    word = fields.get("who", "")
+    given = [part.strip() for part in fields.get("of", "").split(",")]
+    values = [part for part in given if part]
+    lists = {}
     match word:
         case "any":
             who: Any = True
         case "foreign_person_of":
             who = ", ".join(values).upper()
         case "entity_in":
-            who, lists = "named", {"lists": {"named": values}}
+            who = "named"
+            lists = {"lists": {"named": values}}
         case _:
             who = [value.upper() for value in values]
     authority = fields.get("authority", "").strip()
     prefix = f"{authority or 'order'}-{str(now)[:10]}"
     names = (prefix, *(f"{prefix}-{n}" for n in range(2, len(known.law) + 3)))
+    unused_id = next(name for name in names if name not in known.law.by_id)
     document: dict[str, Any] = {
-        "id": next(name for name in names if name not in known.law.by_id),
+        "id": unused_id,
         "authority": authority,
         "kind": "order",
         # By default now, rounded up to a whole second.

@@ -33,8 +33,10 @@ class Record:
     """
 
     def __init__(self, log: str, policy: bytes, approvers: Collection[str] = ()) -> None:
-        self._address, self._approvers = log, approvers
-        self._log, self._policy = LogClient(log), Policy.parse(policy)
+        self._address = log
+        self._approvers = approvers
+        self._log = LogClient(log)
+        self._policy = Policy.parse(policy)
         self._monitor = Monitor(self._log, self._policy)
         self._cached: Dossier | None = None
         self._read_at = 0.0

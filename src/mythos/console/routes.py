@@ -101,9 +101,13 @@ class _Console:
         law: Callable[[], Pack] | None,
     ) -> None:
         self._law = law
-        self._parts, self._callers, self._policy = parts, callers, policy
-        self._record, self._live = record, live
-        self._orders, self._report = orders, served
+        self._parts = parts
+        self._callers = callers
+        self._policy = policy
+        self._record = record
+        self._live = live
+        self._orders = orders
+        self._report = served
         self._drawing = asyncio.Semaphore(1)
 
     def routes(self) -> list[Route]:
@@ -136,12 +140,14 @@ class _Console:
         operates = signed_in is not None and signed_in.scope == "operate"
         state = self._parts.keeper.state
         remote = isinstance(state, Serving) and not state.sealed
+        sees_record = operates and self._record is not None and not remote
+        sees_directives = operates or (signed_in is not None and self._orders is not None)
         shown = {
             "hub": self._live is None,
             "case": self._live is not None,
-            "life": operates and self._record is not None and not remote,
-            "audits": operates and self._record is not None and not remote and self._parts.seeds is not None,
-            "directives": operates or (signed_in is not None and self._orders is not None),
+            "life": sees_record,
+            "audits": sees_record and self._parts.seeds is not None,
+            "directives": sees_directives,
             "chat": True,
             "ask": self._parts.desk is not None,
             "served": operates and self._report is not None,
@@ -157,7 +163,8 @@ class _Console:
 
     async def _hub(self, request: Request) -> Response:
         """Show the front page. Its status is public, as at `/readyz`; digest and grant need a sign-in."""
-        visitor, state = await self._visitor(request), self._parts.keeper.state
+        visitor = await self._visitor(request)
+        state = self._parts.keeper.state
         serving = state if isinstance(state, Serving) else None
         problem = state.message if isinstance(state, Problem) else ""
         stopped = self._orders is not None and bool(self._orders.trouble)
@@ -190,7 +197,8 @@ class _Console:
         return JSONResponse(dict(self._live.keys), headers=HEADERS)
 
     async def _order(self, request: Request) -> Response:
-        caller, serving = await self._callers.find(request, "operate"), self._parts.keeper.state
+        caller = await self._callers.find(request, "operate")
+        serving = self._parts.keeper.state
         if self._live is None or not isinstance(caller, Caller):
             return Response(status_code=404 if self._live is None else 403, headers=HEADERS)
         if isinstance(serving, Problem):
@@ -288,7 +296,8 @@ class _Console:
         except MythosError as error:
             return page(request, visitor, unread(str(error), visitor), 503)
         if request.url.path == "/console/audits":
-            audits, incidents = dossier.passport.of("audit"), dossier.passport.of("incident")
+            audits = dossier.passport.of("audit")
+            incidents = dossier.passport.of("incident")
             return page(request, visitor, audits_page(audits, incidents, visitor))
         signs = self._orders is not None and self._orders.signs
         return page(request, visitor, life_page(dossier.passport, serving, visitor, signs=signs))
@@ -297,11 +306,14 @@ class _Console:
         """Have the owner's local service revoke the grant that the page showed. Only in a rehearsal."""
         from mythos.console.life_page import unread
 
-        visitor, orders = await self._visitor(request), self._orders
+        visitor = await self._visitor(request)
+        orders = self._orders
         if not visitor.operates or orders is None or not orders.signs:
             return sign_in_for("/console/life")
-        form, serving = await read_form(request), self._parts.keeper.state
-        grant, reason = form.get("grant", ""), form.get("reason", "").strip()
+        form = await read_form(request)
+        serving = self._parts.keeper.state
+        grant = form.get("grant", "")
+        reason = form.get("reason", "").strip()
         if reason and isinstance(serving, Serving) and grant == serving.lease["grant"]:
             try:
                 await run_in_threadpool(orders.revoke, grant, reason)
@@ -328,7 +340,8 @@ class _Console:
             return sign_in_for("/console/operation")
         from mythos.console.operation_page import Operation, operation_page
 
-        parts, now = self._parts, Instant.now()
+        parts = self._parts
+        now = Instant.now()
         used, keys = await self._callers.seen(now)
         opened = self._record.opened if self._record is not None else None
         if isinstance(parts.keeper.state, Serving):
@@ -356,7 +369,8 @@ class _Console:
             return sign_in_for("/console/served")
         if self._report is None:
             return Response("Start the hub with --site to see this page.", 404, HEADERS, "text/plain")
-        period, today = request.query_params.get("period", ""), Instant.now().datetime.date()
+        period = request.query_params.get("period", "")
+        today = Instant.now().datetime.date()
         return page(
             request, visitor, *await run_in_threadpool(served_page, self._report, period, today, visitor)
         )
@@ -388,7 +402,8 @@ def _examples(folder: Path, visitor: Visitor) -> list[str] | None:
 
 
 def _file(path: str, file: Path) -> Route:
-    body, kind = file.read_bytes(), KINDS[file.suffix]
+    body = file.read_bytes()
+    kind = KINDS[file.suffix]
 
     async def page(_request: Request) -> Response:
         return Response(body, media_type=kind, headers=HEADERS)

@@ -92,7 +92,8 @@ def read_pack(folder: Path, *, law: Law | None = None) -> Pack:
     Raises:
         DataError: no such pack, or one of its files is wrong; nothing is skipped.
     """
-    head_file, facts_file = folder / "pack.yaml", HERE / "facts.yaml"
+    head_file = folder / "pack.yaml"
+    facts_file = HERE / "facts.yaml"
     if not head_file.is_file():
         raise DataError(f"no data pack at {folder}", expected="a folder with pack.yaml and its instruments")
     try:

@@ -213,15 +213,15 @@ def decide(record: Record, purpose: Purpose, where: Place, pack: Pack, on: date)
             expected="one place",
             found=f"{where.from_} to {where.to}",
         )
-    rank = get_args(Outcome).index
-    choices = [
-        max(
-            (_decide_licence(record, name, purpose, where, pack, on) for name in group),
-            key=lambda d: rank(d.outcome),
-        )
-        for group in _alternatives(record.licence)
-    ]
-    return min(choices, key=lambda d: rank(d.outcome))
+
+    def strictness(decision: Decision) -> int:
+        return get_args(Outcome).index(decision.outcome)
+
+    choices: list[Decision] = []
+    for group in _alternatives(record.licence):
+        decisions = [_decide_licence(record, name, purpose, where, pack, on) for name in group]
+        choices.append(max(decisions, key=strictness))
+    return min(choices, key=strictness)
 
 
 def _alternatives(licence: str | None) -> list[list[str | None]]:
@@ -238,6 +238,8 @@ def _facts(
     residency = record.residency
     # Opt-outs that were checked after the date of the decision count as unknown.
     opt_out = OptOut() if record.copied_on and record.copied_on > on else record.opt_out
+    is_personal = None if record.subject is None else record.subject == "personal"
+    leaves_residency = None if residency is None else not {ANYWHERE, where.to} & set(residency)
     known: Mapping[str, object] = {
         "purpose": purpose,
         "licence": licence,
@@ -249,9 +251,9 @@ def _facts(
         "opt_out_tdmrep": opt_out.tdmrep,
         "opt_out_c2pa": opt_out.c2pa,
         "consent_covers": None if record.consent is None else purpose in record.consent,
-        "leaves_residency": None if residency is None else not {ANYWHERE, where.to} & set(residency),
-        "personal_subject": None if record.subject is None else record.subject == "personal",
-        "data_jp_personal": None if record.subject is None else record.subject == "personal",
+        "leaves_residency": leaves_residency,
+        "personal_subject": is_personal,
+        "data_jp_personal": is_personal,
         "foreign_third_party": False if where.to in {"JP", where.from_} else where.third_party,
         "appi28_gateway": record.gateway,
     }
@@ -273,17 +275,28 @@ def _decide_licence(
     first = grounds[0] if grounds else None
     review = _collect(grounds, "review") if outcome == "needs_review" else ()
     if outcome == "allow" and adoption is None:
-        outcome, review = "needs_review", (f"nobody has adopted the pack {pack.head.id} by {on}",)
+        outcome = "needs_review"
+        review = (f"nobody has adopted the pack {pack.head.id} by {on}",)
+
+    instrument = ""
+    if first and (outcome != "deny" or first.instrument.effect == "bars"):
+        instrument = first.instrument.id
+    cite = first.cite if first else ""
+    notes = first.notes if first else ()
+    needs = tuple(sorted(_collect(grounds, "needs"))) if outcome == "deny" else ()
+    duties = (
+        tuple(duty.en for finding in grounds for duty in finding.obligations) if outcome == "allow" else ()
+    )
     return Decision(
         outcome,
         purpose,
         where,
-        first.instrument.id if first and (outcome != "deny" or first.instrument.effect == "bars") else "",
-        first.cite if first else "",
-        tuple(sorted(_collect(grounds, "needs"))) if outcome == "deny" else (),
+        instrument,
+        cite,
+        needs,
         review,
-        first.notes if first else (),
-        tuple(duty.en for finding in grounds for duty in finding.obligations) if outcome == "allow" else (),
+        notes,
+        duties,
         record.digest,
         pack.head.id,
         pack.digest,

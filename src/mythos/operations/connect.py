@@ -146,7 +146,8 @@ async def connect(
         stack.callback(os.close, _lock(proofs.folder))
         sock = stack.enter_context(listen(host, port))
         await connection.peer()
-        checker, stop = ReceiptChecker(connection, demands, proofs, verified, _LOG), stop or _stop_event()
+        checker = ReceiptChecker(connection, demands, proofs, verified, _LOG)
+        stop = stop or _stop_event()
         proxy = Proxy(connection, Preflight(connection, demands, _LOG), checker, _LOG)
         async with serving(proxy, sock, stop):
             ready(f"http://{authority(host, sock.getsockname()[1])}")
@@ -168,7 +169,8 @@ def _lock(folder: Path) -> int:
 
 def _stop_event() -> asyncio.Event:
     """Return an event that the first signal sets. A second one ends the process without waiting."""
-    stop, loop = asyncio.Event(), asyncio.get_running_loop()
+    stop = asyncio.Event()
+    loop = asyncio.get_running_loop()
 
     def first() -> None:
         stop.set()

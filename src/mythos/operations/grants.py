@@ -110,6 +110,7 @@ def terms_of(old: GrantRequest) -> dict[str, Any]:
     An override and the reason for an older release are not passed on, because each was somebody's decision
     about one request.
     """
+    revoked_by = "approvers" if old.approvers_revoke or old.version == 1 else "owner"
     return {
         "purpose": old.purpose,
         "end_use": old.end_use,
@@ -121,7 +122,7 @@ def terms_of(old: GrantRequest) -> dict[str, Any]:
         "retention": old.retention_days,
         "organisations": old.organisations_required,
         "required": old.required_organisations,
-        "revoked_by": "approvers" if old.approvers_revoke or old.version == 1 else "owner",
+        "revoked_by": revoked_by,
         "head_age": old.head_seconds,
         "hardware": old.hardware,
         "software_only": old.software_only,
@@ -196,6 +197,8 @@ class GrantSummary:
     def to_dict(self) -> dict[str, object]:
         """Return its row in `mythos grant list`."""
         refused = self.verdict if isinstance(self.verdict, Refused) else None
+        not_after = self.verdict.not_after if isinstance(self.verdict, Granted) else self.request.not_after
+        readable_until = self.readable_until and str(self.readable_until)
         return {
             "grant": str(self.leaf),
             "model": self.request.model,
@@ -204,11 +207,9 @@ class GrantSummary:
             "purpose": self.request.purpose,
             "state": refused.code if refused else "granted",
             "reason": refused and refused.reason,
-            "notAfter": str(
-                self.verdict.not_after if isinstance(self.verdict, Granted) else self.request.not_after
-            ),
+            "notAfter": str(not_after),
             "opens": self.opens,
-            "readableUntil": self.readable_until and str(self.readable_until),
+            "readableUntil": readable_until,
         }
 
 
@@ -333,9 +334,8 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
     sealed = [entry.statement.subjects[0] for entry, _ in record.all(Seal)]
     root = seal_entry.statement.subjects[0].digest
     own = [subject for subject in sealed if (subject.name, subject.digest) == (terms.weights, root)]
-    weights = names.resolve(
-        terms.weights, "sealed models", lambda: [(s.digest, s.name) for s in own or sealed]
-    )
+    candidates = [(subject.digest, subject.name) for subject in own or sealed]
+    weights = names.resolve(terms.weights, "sealed models", lambda: candidates)
     law_leaf, law = _determination(record, str(terms.determination), weights)
     platforms = (record.root.platforms if record.root else None) or {}
     if bool(terms.hardware) == terms.software_only and (terms.hardware or platforms):
@@ -349,6 +349,8 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
     organisations = max(terms.organisations, len(required)) if veto else terms.organisations
 
     now = Instant.now()
+    end_use = terms.end_use or ("civil" if terms.tenant_uses else None)
+    tenant_uses = dict(terms.tenant_uses) if terms.tenant_uses else None
     return GrantRequest(
         version=3,
         model=terms.name,
@@ -375,8 +377,8 @@ def _draft(terms: Terms, record: Record) -> GrantRequest:
         head_seconds=terms.head_age,
         hardware=tuple(terms.hardware),
         software_only=not terms.hardware,
-        end_use=terms.end_use or ("civil" if terms.tenant_uses else None),
-        tenant_uses=dict(terms.tenant_uses) if terms.tenant_uses else None,
+        end_use=end_use,
+        tenant_uses=tenant_uses,
         recipe=terms.recipe,
         replicas=terms.replicas,
         withheld=tuple(sorted(set(terms.withhold))),
@@ -421,7 +423,8 @@ def _hub(record: Record, name: str) -> HubIdentity:
 
 def review(party: Party, file: Path) -> Review:
     """Describe the request in `file` from the exact bytes that an approval would sign."""
-    data, _ = file.read_bytes(), party.key  # a missing key fails before anything is shown
+    data = file.read_bytes()
+    _ = party.key  # a missing key fails before anything is shown
     return review_in(party, party.follower().update(), read_request(data))
 
 
@@ -463,10 +466,12 @@ def role_in(party: Party, reviewed: Review) -> str:
     """
     if reviewed.refused:
         raise refusal(reviewed.refused)
-    keyid, trust = party.key_in(reviewed.record).id, reviewed.record.trust
-    for name, role in trust.roles.items() if trust else ():
-        if keyid in role.keys and Approval.NAME in role.acts:
-            return name
+    keyid = party.key_in(reviewed.record).id
+    trust = reviewed.record.trust
+    if trust:
+        for name, role in trust.roles.items():
+            if keyid in role.keys and Approval.NAME in role.acts:
+                return name
     raise InputError(f"{keyid} is not an approver", expected="a key that has this role in the trust root")
 
 
@@ -475,8 +480,11 @@ def approve(
 ) -> LogPosition:
     """Sign and log an approval of a reviewed request, with an earlier end or a shorter lease if given."""
     decline_by_rule(party, reviewed)
-    wanted, record, role = reviewed.request, reviewed.record, role_in(party, reviewed)
-    key, client = party.key_in(record), party.client()
+    wanted = reviewed.request
+    record = reviewed.record
+    role = role_in(party, reviewed)
+    key = party.key_in(record)
+    client = party.client()
     # The log may hold more than its witnesses had cosigned, and a person takes a while to read.
     view = party.follower()
     latest = view.update(at_least=client.status()["acknowledged"])
@@ -487,6 +495,7 @@ def approve(
             advice="Nothing was signed. Read the request again.",
         )
     shown = tuple(sorted(Digest(entry.leaf) for entry, _ in record.revocations(wanted)))
+    root_version = record.root.version if wanted.hardware and record.root else None
     act = Approval(
         request=request_digest(wanted),
         role=role,
@@ -497,7 +506,7 @@ def approve(
         override=wanted.override,
         approved_at=Instant.now(),
         revocations=shown,
-        trust_root=record.root.version if wanted.hardware and record.root else None,
+        trust_root=root_version,
     )
     # The idempotency key changes only with a new signing key, another revocation or a newer trust root.
     basis = " ".join(map(str, [key.id, *shown, *filter(None, [act.trust_root])]))
@@ -511,7 +520,9 @@ def approve(
         raise LogError("the log acknowledged this approval, but no witnessed checkpoint has it")
 
     _, logged = witnessed
-    if (until and logged.not_after > until) or (max_lease and logged.max_lease_seconds > max_lease):
+    ends_later = until and logged.not_after > until
+    has_longer_lease = max_lease and logged.max_lease_seconds > max_lease
+    if ends_later or has_longer_lease:
         raise InputError(
             "you already approved this request with wider limits, and that approval stands",
             found=f"until {logged.not_after}, with leases of {logged.max_lease_seconds} s",
@@ -542,9 +553,12 @@ def issue(
         shares: a folder to write the wrapped shares to, instead of sending them.
         keys: the keys.json of an adapter that was encrypted inside a hub by `mythos sandbox`.
     """
-    wanted, view = read_request(file.read_bytes()), party.follower()
-    record, now = view.update(), Instant.now()
-    key, first = party.key_in(record), record.grant_of(wanted)
+    wanted = read_request(file.read_bytes())
+    view = party.follower()
+    record = view.update()
+    now = Instant.now()
+    key = party.key_in(record)
+    first = record.grant_of(wanted)
     names.warn_of_unknown_approvers(releases or {}, record)
     quorum = _quorum(wanted, record, now)
     reason = "this request was already granted, and that grant's key shares are not in this data directory"
@@ -555,10 +569,8 @@ def issue(
     if first is None:
         act = owner.grant_act(wanted, quorum, split, now).statement(_subject(wanted))
         place = party.act(f"grant:{request_digest(wanted)}", act, key=key)
-        logged, record = (
-            LogPosition(Digest(place.leaf_hash), place.index),
-            view.update(at_least=place.index + 1),
-        )
+        logged = LogPosition(Digest(place.leaf_hash), place.index)
+        record = view.update(at_least=place.index + 1)
     else:
         logged = LogPosition(Digest(first.leaf), first.index)
     granted = check(logged.leaf, record, now)
@@ -677,7 +689,8 @@ def show(party: Party, target: str, *, plain: bool = False) -> list[tuple[str, o
         declined = "; ".join(f"{name}: {no.reason!r}" for name, no in answers.declined.items())
         signed = [("approved", ", ".join(answers.signed) or "nobody"), ("declined", declined or "nobody")]
         return [*described(wanted), ("state", "waiting"), *signed]
-    logged, verdict = record.act(leaf, Grant), check_for_display(leaf, record, Instant.now())
+    logged = record.act(leaf, Grant)
+    verdict = check_for_display(leaf, record, Instant.now())
     shown = described(logged[1].request) if logged else []
     if isinstance(verdict, Refused):
         shown += [("state", verdict.code), ("reason", verdict.reason), ("cite", verdict.cite)]
@@ -718,7 +731,8 @@ def recent_limit_refusals(record: Record, now: Instant) -> list[predicates.Refus
 
 
 def _verdicts(record: Record) -> list[tuple[Digest, GrantRequest, Granted | Refused]]:
-    now, requests = Instant.now(), {Digest(entry.leaf): act.request for entry, act in record.all(Grant)}
+    now = Instant.now()
+    requests = {Digest(entry.leaf): act.request for entry, act in record.all(Grant)}
     return [(leaf, wanted, check_for_display(leaf, record, now)) for leaf, wanted in requests.items()]
 
 

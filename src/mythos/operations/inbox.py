@@ -138,7 +138,8 @@ class Inbox:
 
 def read(party: Party, record: Record) -> Inbox:
     """Fetch the inbox, and keep the messages that are authentic and still pending."""
-    inbox, now = Inbox(record), Instant.now()
+    inbox = Inbox(record)
+    now = Instant.now()
     for data in party.client().inbox():
         try:
             _add_message(inbox, data, now)
@@ -151,13 +152,15 @@ def read_and_warn(party: Party, record: Record) -> Inbox:
     """Read the inbox, and log a warning about ignored messages, which the web console shows by itself."""
     inbox = read(party, record)
     if inbox.rejected:
-        count, codes = len(inbox.rejected), ", ".join(sorted(set(inbox.rejected)))
+        count = len(inbox.rejected)
+        codes = ", ".join(sorted(set(inbox.rejected)))
         _LOG.warning("ignored %d altered or unauthorised messages in the inbox (%s)", count, codes)
     return inbox
 
 
 def _add_message(inbox: Inbox, data: bytes, now: Instant) -> None:
-    record, envelope = inbox.record, Envelope.parse(data)
+    record = inbox.record
+    envelope = Envelope.parse(data)
     if not (signers := envelope.verify(record.verify_keys)) or record.trust is None:
         if any(signer in former.keys for _, former in record.trusts for signer in envelope.signers):
             return  # signed by a key that has since been rotated
@@ -180,7 +183,8 @@ def _add_message(inbox: Inbox, data: bytes, now: Instant) -> None:
         and (root := TrustRoot.of(statement)).version == record.trust.version + 1
     ):
         joining = [VerifyKey.parse(key.vkey) for keyid, key in root.keys.items() if keyid not in record.keys]
-        valid, digest = envelope.verify([*joining, *record.verify_keys]), Digest.of(envelope.payload)
+        valid = envelope.verify([*joining, *record.verify_keys])
+        digest = Digest.of(envelope.payload)
         earlier = inbox.roots[digest].signatures if digest in inbox.roots else ()
         signatures = dict(earlier) | {keyid: value for keyid, value in envelope.signatures if keyid in valid}
         inbox.roots[digest] = Envelope(envelope.payload, tuple(sorted(signatures.items())))
@@ -203,8 +207,10 @@ def send_request(party: Party, file: Path) -> None:
     with _warn_if_unsent(file):
         # Read the log through the home's shared cache (`own=False`), which making the request has just
         # updated. The cache in the party's own folder is for approving, and a requester may not have one.
-        record, client = party.follower(own=False).update(), party.client()
-        key, logged = party.key_in(record), record.act(request.determination, Determination)
+        record = party.follower(own=False).update()
+        client = party.client()
+        key = party.key_in(record)
+        logged = record.act(request.determination, Determination)
         if logged and (facts := _local_facts(party, logged[1].facts)):
             client.send(sign_message(_encrypted(facts, record), logged[1].facts, key))
         else:
@@ -282,11 +288,13 @@ def request_file(party: Party, target: str, *, or_granted: bool = False) -> Path
     waiting_models = {name for _, name in known}
     now = Instant.now()
 
-    for entry, grant in record.all(Grant) if or_granted else ():
-        leaf, request = Digest(entry.leaf), grant.request
-        is_named = request.model not in waiting_models and isinstance(check(leaf, record, now), Granted)
-        requests |= {leaf: request, request_digest(request): request}
-        known += [(leaf, request.model if is_named else ""), (request_digest(request), "")]
+    if or_granted:
+        for entry, grant in record.all(Grant):
+            leaf = Digest(entry.leaf)
+            request = grant.request
+            is_named = request.model not in waiting_models and isinstance(check(leaf, record, now), Granted)
+            requests |= {leaf: request, request_digest(request): request}
+            known += [(leaf, request.model if is_named else ""), (request_digest(request), "")]
 
     hubs = {digest: f"for {request.hub.name}" for digest, request in requests.items()}
     digest = names.resolve(

@@ -96,22 +96,23 @@ def build(
             f"this pack would drop the amendments of the installed one, {edition.title!r}",
             advice="Copy them with `mythos regimes pack draft FOLDER`, and name that folder.",
         )
-    paths = sorted(
-        path for path in (folder.iterdir() if folder else ()) if path.suffix.lower() in {".yaml", ".yml"}
-    )
+    in_folder = folder.iterdir() if folder else ()
+    paths = sorted(path for path in in_folder if path.suffix.lower() in {".yaml", ".yml"})
     if not paths and reviewed_to is None:
         what = f"{folder} holds no instrument" if folder else "there is nothing to sign"
         raise RegimeError(what, expected="a folder with files named *.yaml, or --reviewed-to DATE")
     for path in paths:
         load(path)  # says which file is not text, or not YAML
     files = {path.name: path.read_text(encoding="utf-8-sig") for path in paths}
-    key, now = party.key, Instant.now()
+    key = party.key
+    now = Instant.now()
     signed = Signed.of(files, title, now, key, reviewed_to)
     pack, edition = _check_dates(signed.open([key.verify_key]), shipped(), now)
-    for path in sorted(folder.glob("cases/*.yaml")) if folder else ():
-        for failed in check_cases(load(path), pack, path.name)["failed"]:
-            what = f"{path.name}: the case {failed['case']} fails for {failed['instrument']}"
-            raise RegimeError(what, expected=failed["expected"], found=failed["got"])
+    if folder:
+        for path in sorted(folder.glob("cases/*.yaml")):
+            for failed in check_cases(load(path), pack, path.name)["failed"]:
+                what = f"{path.name}: the case {failed['case']} fails for {failed['instrument']}"
+                raise RegimeError(what, expected=failed["expected"], found=failed["got"])
     write_atomic(out, signed.to_bytes())
     return edition
 
@@ -123,8 +124,10 @@ def cosign(
 
     `confirm` is called with the digest and the signing key's ID before signing, and raises to refuse.
     """
-    signed, trust = _read(file), _record(party).trust
-    edition, digest = signed.edition(trust.keys.values() if trust else ()), Digest.of(signed.envelope.payload)
+    signed = _read(file)
+    trust = _record(party).trust
+    edition = signed.edition(trust.keys.values() if trust else ())
+    digest = Digest.of(signed.envelope.payload)
     files: dict[str, str] = read(dict[str, str], strict_json.loads(signed.body), "the pack")
     for name, text in files.items():
         _LOG.info("--- %s\n%s", name, text.rstrip())
@@ -143,7 +146,9 @@ def install(
     Raises:
         RegimeError: it is unsigned, altered, older, or of an unknown publisher. The installed law stays.
     """
-    signed, home, now = _read(file), party.home, Instant.now()
+    signed = _read(file)
+    home = party.home
+    now = Instant.now()
     record = _record(party)
     trust = record.trust
     signers = signed.edition(trust.keys.values() if trust else ()).publishers
@@ -199,7 +204,8 @@ def _law_to_replace(home: Home, edition: Edition, signed: Signed) -> Pack:
 
 def _check_dates(pack: Pack, old: Pack, now: Instant) -> tuple[Pack, Edition]:
     """Refuse dates in the future, and records that are older than those they would replace."""
-    edition, latest = pack.edition, now.plus(_CLOCK_SKEW)
+    edition = pack.edition
+    latest = now.plus(_CLOCK_SKEW)
     if edition is None or edition.issued_at > latest:
         raise RegimeError("the pack is dated in the future", advice="Check both clocks: mythos clock")
     if edition.reviewed_to and edition.reviewed_to > edition.issued_at.plus(_CLOCK_SKEW).datetime.date():
@@ -227,7 +233,8 @@ class _LiveCase:
 def _live_grants(home: Home, record: Record, now: Instant) -> Iterator[_LiveCase]:
     """Yield the grants that are valid or will be, with their facts where this home has them."""
     for entry, grant in record.all(Grant):
-        leaf, request = Digest(entry.leaf), grant.request
+        leaf = Digest(entry.leaf)
+        request = grant.request
         logged = record.act(request.determination, Determination)
         if logged and isinstance(check(leaf, record, max(now, request.not_before)), Granted):
             files = home.path.glob(f"*/documents/{logged[1].facts.hex}.json")
@@ -257,7 +264,8 @@ def _tenants(party: Party, now: Instant, pack: Pack) -> list[Customer]:
     from mythos.operations.site_report import SiteFiles  # an approver's installation has no tenants
 
     _, owners = SiteFiles(party.home, party.name, site).read(now)
-    listed, customers = set(pack.places["us-ear-d5-macau"].codes), list[Customer]()
+    listed = set(pack.places["us-ear-d5-macau"].codes)
+    customers = list[Customer]()
     for tenant in owners.lines:
         owner = owners.of_tenant(tenant, now.datetime.date())
         controlled = bool(listed.intersection(owner.control)) if owner.control else None

@@ -230,25 +230,27 @@ class Memo:
     def to_dict(self, language: Language) -> dict[str, Any]:
         """Return the verdicts, the state of the law and the questions as JSON."""
         whole = self.determination.verdict()
+        customers = [
+            {
+                "customer": customer.name,
+                "verdict": group.verdict.kind,
+                "by": [bar.instrument for bar in group.reasons],
+            }
+            for group in self.groups
+            for customer in group.customers
+        ]
+        questions = [
+            {"fact": fact, "words": self.wording(fact, language), "answers": self.choices(fact)}
+            for fact in self.questions
+        ]
         return {
             "verdict": self.groups[0].verdict.kind,
-            "customers": [
-                {
-                    "customer": customer.name,
-                    "verdict": group.verdict.kind,
-                    "by": [bar.instrument for bar in group.reasons],
-                }
-                for group in self.groups
-                for customer in group.customers
-            ],
+            "customers": customers,
             "gaps": whole.gaps(language),
             "law": {"line": whole.law_line(language), "warning": whole.law_warns},
             "unread_columns": list(self.table.unread),
             "valid_until": str(self.valid_until),
-            "questions": [
-                {"fact": fact, "words": self.wording(fact, language), "answers": self.choices(fact)}
-                for fact in self.questions
-            ],
+            "questions": questions,
         }
 
 
@@ -405,7 +407,8 @@ def _lacking(verdict: Verdict) -> set[str]:
 
 def _groups(determination: Determination, served: Mapping[int, Sequence[Customer]]) -> tuple[Group, ...]:
     """Judge each customer's leg together with the arrival of the weights, and group those that are alike."""
-    arrival, blocking = [n for n in range(len(determination.legs)) if n not in served], bars(determination)
+    arrival = [n for n in range(len(determination.legs)) if n not in served]
+    blocking = bars(determination)
 
     def judge(legs: Sequence[int]) -> Group:
         verdict = determination.verdict({*arrival, *legs})

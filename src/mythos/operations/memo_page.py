@@ -41,7 +41,8 @@ def write(
     party: Party, memo: Memo, language: Language, out: Path, *, author: str = "", signed: bool = False
 ) -> LoggedDetermination | None:
     """Write the memo. If `signed`, log its determination first, because the page says that it is logged."""
-    page, filed = render(memo, language, author=author, signed=signed), None
+    page = render(memo, language, author=author, signed=signed)
+    filed = None
     if signed:
         body = document(memo.determination, Digest.of(canonical(dict(memo.question.facts))))
         filed = append(party, memo.question, body, Subject("memo", Digest.of(page)))
@@ -52,13 +53,13 @@ def write(
 def render(memo: Memo, language: Language, *, author: str = "", signed: bool = False) -> bytes:
     """Return the memo as HTML. Without an author it has a line on which to write one."""
     warn_of_unknown(memo.determination.strangers)
-    duties, rules = _duties(memo), {rule.id: rule for rule in memo.pack.instruments}
+    duties = _duties(memo)
+    rules = {rule.id: rule for rule in memo.pack.instruments}
     decisive = [bar.instrument for group in memo.groups for bar in group.reasons if bar.instrument in rules]
     whole = memo.determination.verdict()
+    coverage = whole.coverage or ()
     examined = dict.fromkeys(
-        (entry.country, entry.subject)
-        for entry in whole.coverage or ()
-        if entry.country and entry.examined_to
+        (entry.country, entry.subject) for entry in coverage if entry.country and entry.examined_to
     )
     columns = {name for group in memo.groups for customer in group.customers for name in customer.facts}
     page = environment("mythos.operations").get_template("memo.html")
@@ -95,10 +96,11 @@ def _duties(memo: Memo) -> list[Duty]:
     """List the duties by country, the binding ones first."""
     duties: dict[tuple[str, str], Duty] = {}
     for leg, finding in _findings(memo):
-        for obligation in finding.obligations if _imposes_duties(finding) else ():
-            new = Duty(finding.instrument, obligation, finding.outcome == "voluntary", [])
-            duty = duties.setdefault((finding.instrument.id, obligation.en), new)
-            duty.customers.extend(memo.served.get(leg, ()))
+        if _imposes_duties(finding):
+            for obligation in finding.obligations:
+                new = Duty(finding.instrument, obligation, finding.outcome == "voluntary", [])
+                duty = duties.setdefault((finding.instrument.id, obligation.en), new)
+                duty.customers.extend(memo.served.get(leg, ()))
     return sorted(duties.values(), key=lambda duty: (duty.rule.jurisdiction, duty.voluntary))
 
 
@@ -110,7 +112,8 @@ def _unasked(memo: Memo, asked: set[str]) -> dict[str, list[str]]:
     """Map each fact that the memo does not ask for to the prohibitions that depend on it."""
     unasked: defaultdict[str, dict[str, None]] = defaultdict(dict)
     for _, finding in _findings(memo):
-        if finding.outcome == "not_examined" and finding.instrument.bars_when:
-            for name in () if asked.intersection(finding.needs) else finding.needs:
+        may_bar = finding.outcome == "not_examined" and finding.instrument.bars_when
+        if may_bar and not asked.intersection(finding.needs):
+            for name in finding.needs:
                 unasked[name][finding.instrument.id] = None
     return {name: list(ids) for name, ids in unasked.items()}

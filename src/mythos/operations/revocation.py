@@ -70,10 +70,11 @@ class RevocationResult:
 
     def to_dict(self) -> dict[str, Any]:
         """Return the document that the command and the directive service answer with."""
+        kind = "binding" if self.binding else "advisory"
         return {
             "grant": str(self.grant),
             "index": self.index,
-            "kind": "binding" if self.binding else "advisory",
+            "kind": kind,
             "readableUntil": str(self.readable_until),
             "told": list(self.told),
             "ended": [str(leaf) for leaf in self.ended],
@@ -432,7 +433,8 @@ def _signed(key: SigningKey, leaf: Digest, request: GrantRequest, reason: str, r
     """Sign the revocation, or find the one that this key has signed before."""
     if not record.may_end([key.id], request):
         others = ", or an organisation that approved it" * request.approvers_revoke
-        others += "".join(f", or {name}" for name in (record.trust.veto if record.trust else ()))
+        if record.trust:
+            others += "".join(f", or {name}" for name in record.trust.veto)
         raise GrantError(
             f"{key.id} may not revoke this grant", expected=f"the owner{others}", code="other_role"
         )

@@ -121,7 +121,8 @@ def _losses(old: Trust, new: Trust, name: str) -> Iterator[str]:
 
     if _must_sign_roots(old, name) and not _must_sign_roots(new, name):
         yield "is no longer needed for a change of the trust root that leaves its own keys and rights alone."
-    if name in old.organisations.values() and (new.notice or 0) < (old.notice or 0):
+    has_shorter_notice = (new.notice or 0) < (old.notice or 0)
+    if name in old.organisations.values() and has_shorter_notice:
         yield f"can have its keys replaced after {new.notice} s of notice, instead of {old.notice} s."
 
     if name in old.counted and name not in new.counted:

@@ -34,7 +34,8 @@ async def until_revoked(follower: Follower, grants: Sequence[Digest]) -> Ended:
 
     Where the log does not answer, its mirrors are read, if there are any, and it is asked again.
     """
-    peer, failures = FollowingPeer(follower.address), 0
+    peer = FollowingPeer(follower.address)
+    failures = 0
     try:
         while True:
             try:

@@ -472,10 +472,11 @@ class Receipts:
 
     def _statement(self, number: int, rows: list[ReceiptRow]) -> bytes:
         now = Instant.now()
+        batch_root = Digest(root(leaf_hash(row.leaf or b"") for row in rows))
         logged = ReceiptBatch(
             hub=self._signer.verify_key.id,
             batch=number,
-            root=Digest(root(leaf_hash(row.leaf or b"") for row in rows)),
+            root=batch_root,
             count=len(rows),
             from_=Instant(min(row.opened for row in rows)),
             until=now,

@@ -78,8 +78,12 @@ def enforcement_factories(
         NoTrustError: the home has no policy to verify directives with.
         AccessError: the persons or entities file is invalid.
     """
-    address, persons, entities = settings.directives, settings.persons, settings.entities
-    transmitter, scim, replica = settings.signals, settings.scim, settings.replica
+    address = settings.directives
+    persons = settings.persons
+    entities = settings.entities
+    transmitter = settings.signals
+    scim = settings.scim
+    replica = settings.replica
     directory = directory_file(home, party)
     received = directory.with_name("signals.jsonl")
     copies = PeopleReplica(directory, received, replica) if replica else None

@@ -69,7 +69,8 @@ def _ask_hub(report: Status, survey: Survey, url: str | None, local: str | None)
         return
     # The certificate is not issued for the local address, and the readiness probe sends no secret.
     unchecked = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    unchecked.check_hostname, unchecked.verify_mode = False, ssl.CERT_NONE
+    unchecked.check_hostname = False
+    unchecked.verify_mode = ssl.CERT_NONE
     try:
         with Peer(
             local or url or "", timeout=ANSWER_SECONDS, direct=True, tls=unchecked if local else None
@@ -77,7 +78,8 @@ def _ask_hub(report: Status, survey: Survey, url: str | None, local: str | None)
             reply = peer.request("GET", "/readyz")
         document = strict_json.loads(reply.body)
         if "error" not in document:
-            report.hub["state"], report.model = "serving", {"name": document["model"], "weights": None}
+            report.hub["state"] = "serving"
+            report.model = {"name": document["model"], "weights": None}
             report.lease = {"until": document["lease_until"]} if document["lease_until"] else None
             _warn_of_refusals(report, survey, document.get("not_renewing", ()))
             return
