@@ -12,7 +12,13 @@ import textwrap
 
 import pytest
 from tests.console import browser as browsers
-from tests.e2e.test_production import booted_with, eventually, serve_as_in_the_pilot
+from tests.e2e.test_production import (
+    agree_and_serve,
+    booted_with,
+    eventually,
+    install_as_in_the_pilot,
+    serve_as_in_the_pilot,
+)
 from tests.manual import ROOT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.long]
@@ -153,11 +159,14 @@ def test_a_ministry_needs_no_inbound_port_and_no_shell(dist, smollm2, tmp_path, 
         pytest.skip(f"program missing: {', '.join(missing)}")
 
     with booted_with(dist, "relay", "proxy") as deployment:
-        serve_as_in_the_pilot(deployment, smollm2)
+        install_as_in_the_pilot(deployment, smollm2)
         install_programs(deployment)
 
         follow_with_files(deployment, "Dial out")
         deployment.type("ministry", _ONLY_TO_THE_PROXY, "root")
+        deployment.ministry_host = "relay.example"
+        agree_and_serve(deployment)
+
         direct = "curl --silent --insecure --connect-timeout 2 https://ministry.example:7002"
         assert deployment.machines["hub"].shell("mythos").attempt(direct)[0] == 28  # it timed out
         deployment.wait_until_well()

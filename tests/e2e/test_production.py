@@ -59,8 +59,10 @@ def eventually(check):
 class Deployment:
     def __init__(self, booted):
         self.machines = booted
+        self.ministry_host = "ministry.example"
 
     def type(self, machine, command, user="mythos"):
+        command = command.replace("--host ministry.example", f"--host {self.ministry_host}")
         if machine != "ministry":  # only the ministry installs a wheel
             command = command.replace("/opt/mythos/bin/mythos ", "mythos ")
 
@@ -163,6 +165,11 @@ def booted_with(dist, *more_machines):
 
 
 def serve_as_in_the_pilot(deployment, model):
+    install_as_in_the_pilot(deployment, model)
+    agree_and_serve(deployment)
+
+
+def install_as_in_the_pilot(deployment, model):
     installed = deployment.pilot("Install")
     assert installed.count("made the user mythos") == installed.count("no service was started") == 3
     check_small_wheel(deployment.machines["ministry"].shell("mythos"))
@@ -170,6 +177,8 @@ def serve_as_in_the_pilot(deployment, model):
     prepare_model(deployment.folder("developer"), model, PILOT)
     deployment.type("developer", "chown -R mythos: /var/lib/mythos", "root")
 
+
+def agree_and_serve(deployment):
     words = re.findall(r"compare by telephone: ((?:[a-z]+\s+){16})", deployment.pilot("2."))
     assert len(words) == 3
     assert len({" ".join(sixteen.split()) for sixteen in words}) == 1
