@@ -141,7 +141,9 @@ class Organisations:
 
             program = [sys.executable, "-m", "mythos.drills.later", str(self.days_ahead * 86_400)]
             print(f"{machine}$ {line} &")
-            self.processes[name] = subprocess.Popen([*program, *shlex.split(line), "--home", machine])
+            # Each gets a session, as under systemd, since an engine yields to all else in its own.
+            command = [*program, *shlex.split(line), "--home", machine]
+            self.processes[name] = subprocess.Popen(command, start_new_session=True)
 
         for name in set(names) - {"hub"}:  # a hub does not listen until it has read the log
             wait_until(partial(self.listens, name))
