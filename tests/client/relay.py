@@ -75,12 +75,14 @@ def relay(hub, **behaviour):
     state = SimpleNamespace(
         **usual
         | {"breaks": False, "down": False, "opens": True, "obeys": True, "prompts": 0, "headers": {}}
+        | {"paths": []}
         | behaviour
     )
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
             body = state.request(self.rfile.read(int(self.headers.get("content-length", 0))))
+            state.paths.append(self.path)
             state.prompts += self.command == "POST"
             if state.down:
                 self.connection.shutdown(socket.SHUT_RDWR)
@@ -98,7 +100,7 @@ def relay(hub, **behaviour):
                 headers["x-mythos-receipt"] = state.name(reply.headers["x-mythos-receipt"])
                 headers |= state.headers
                 content, missing = state.response(content), state.breaks
-            elif self.path == "/v1/models":
+            elif self.path.partition("?")[0] == "/v1/models":
                 content = state.models(content)
             elif self.path.startswith("/v1/receipts/") and self.command == "GET":
                 status, content = state.receipt((status, content))

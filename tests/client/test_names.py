@@ -73,6 +73,22 @@ def test_one_bound_model_is_used_whatever_else_the_hub_lists(hub, proxied, small
     assert (len(proxy.verified), "WEAKER" in caplog.text) == (1, False)
 
 
+@pytest.mark.parametrize("is_pinned", [False, True])
+def test_a_known_model_is_asked_about_alone(hub, proxied, small, is_pinned):
+    with relay(hub) as between, proxied(between.url, weights=() if is_pinned else (f"m={small}",)) as proxy:
+        for _ in range(2):
+            post(proxy, hub)
+
+    assert [path for path in between.paths if "models" in path] == ["/v1/models", "/v1/models?model=m"]
+
+
+def test_a_model_in_another_country_does_not_stop_the_one_that_is_asked(hub, proxied, small):
+    models = listing(large=OTHER, m=small)(b"").replace(b"JP", b"SG", 1)
+    with relay(hub, models=lambda _: models) as between, proxied(between.url, countries=("JP",)) as proxy:
+        assert post(proxy, hub).status_code == 200
+        assert post(proxy, hub, model="large").json()["error"]["code"] == "other_country"
+
+
 def test_bare_digests_may_answer_under_any_name_with_one_warning(hub, proxied, small, caplog):
     with (
         relay(hub, models=listing(large=OTHER, m=small)) as between,
@@ -87,7 +103,31 @@ def test_bare_digests_may_answer_under_any_name_with_one_warning(hub, proxied, s
 def test_a_hub_with_one_model_still_answers_to_its_former_name(hub, proxied, small, caplog, is_pinned):
     with proxied(hub.url, weights=() if is_pinned else (OTHER, small)) as proxy:
         post(proxy, hub, model="large")
-    assert (len(proxy.verified), "WEAKER" in caplog.text) == (1, False)
+    assert (len(proxy.verified), "WEAKER" in caplog.text) == (1, is_pinned)
+
+
+def test_a_model_that_was_listed_once_never_becomes_a_former_name(hub, proxied, small):
+    with relay(hub, models=listing(m=small)) as between, proxied(between.url) as proxy:
+        assert post(proxy, hub).status_code == 200
+
+        for models in (listing(m=small, large=OTHER), listing(m=small)):
+            between.models = models
+            assert post(proxy, hub, model="large").json()["error"]["code"] == "other_model"
+    assert between.prompts == 1
+
+
+def test_a_model_that_is_down_at_the_first_contact_is_pinned_when_its_weights_are_stated(hub, proxied, small):
+    during_outage = listing(m=small)(b"").replace(b"]", b', {"id": "large"}]')
+    with relay(hub, models=lambda _: during_outage) as between, proxied(between.url) as proxy:
+        assert post(proxy, hub).status_code == 200
+        assert post(proxy, hub, model="large").json()["error"]["code"] == "other_model"
+        assert between.prompts == 1
+
+        # The second list contradicts the first, so only one more prompt is sent.
+        for weights in (OTHER, small):
+            between.models = listing(m=small, large=weights)
+            post(proxy, hub, model="large")
+    assert (between.prompts, len(proxy.verified)) == (2, 1)
 
 
 def test_a_gateway_that_hides_the_weights_gets_the_advice_on_where_to_put_the_proxy(hub, proxied):

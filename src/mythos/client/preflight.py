@@ -8,12 +8,14 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, cast
+from urllib.parse import quote
 
 from mythos._base.http_async import Response
 from mythos.client.connection import HubConnection, Requirements, retry_after
 from mythos.client.receipts import GATEWAY_ADVICE, json_object
 from mythos.client.weights import AllowedWeights
 from mythos.errors import InputError
+from mythos.hub.asking.requests import ASK
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import Json
 from mythos.units import Digest
@@ -37,7 +39,7 @@ class Terms:
 
 @dataclass(frozen=True, slots=True)
 class _Model:
-    """An entry of `/v1/models`."""
+    """An entry of `/v1/models`. Its `weights` are empty if a front has not yet heard from its hub."""
 
     name: str
     weights: str
@@ -54,8 +56,9 @@ class Preflight:
         self._demanded = AllowedWeights.parse(requirements.weights)
         self._countries = requirements.countries
         self._first_listed: dict[bool, list[_Model]] = {}  # by whether they make embeddings
-        self._fetches: dict[str, _ModelFetches] = {}
-        self._has_warned = False
+        self._had_several: dict[bool, bool] = {}  # whether it ever listed a second model of that kind
+        self._fetches: dict[tuple[str, str], _ModelFetches] = {}  # by caller and path
+        self._warnings: set[str] = set()
 
     async def check(
         self, caller: str, key: Mapping[str, str], name: str | None, *, embeddings: bool
@@ -66,27 +69,35 @@ class Preflight:
             ApiError: the hub refuses the key or serves nothing now, or it states other weights or another
                 country than are demanded.
         """
-        models = await self._fetch_models(caller, key)
-        listed = [model for model in models if model.embeds == embeddings]
-        if not listed and embeddings:
-            raise _not_sent("The hub names no weights for embeddings.", "embeddings_not_available", 501)
-        if not listed:
-            message = f"The hub names no weights for answers, or a gateway hides them. {GATEWAY_ADVICE}"
-            raise _not_sent(message, "other_model")
+        first_listed = self._first_listed.get(embeddings, [])
+        if name is None and first_listed:
+            name = first_listed[0].name
 
-        countries = self._check_countries(models)
-        first_listed = self._first_listed.get(embeddings, listed)
-        allowed = self._demanded if self._demanded.digests else _pinned(first_listed, listed)
-        weights = _check_weights(allowed, first_listed[0].name if name is None else name, listed)
+        # A front passes a question about one model on to its hub, which knows why it does not serve.
+        is_known = name is not None and _named(name, first_listed)
+        models = await self._fetch_models(caller, key, name if is_known else None)
+        listed = _models_of_kind(models, embeddings=embeddings)
+        if name is None:
+            name = listed[0].name
+        if any(not model.weights for model in _named(name, models)):
+            await self._fetch_models(caller, key, name)  # it raises that cause
 
-        self._first_listed[embeddings] = first_listed
+        first_listed = _fill_in_weights(self._first_listed.get(embeddings, listed), listed)
+        allowed = self._demanded if self._demanded.digests else self._pinned(first_listed, listed)
+        countries = self._check_countries(name, _with_stated_weights(models))
+        weights = _check_weights(allowed, name, _with_stated_weights(listed))
+
         self._countries = countries
-        self._warn_of_bare_digests(listed)
+        self._first_listed[embeddings] = first_listed
+        self._warn_if_unbound(name, listed, first_listed)
         return Terms(weights, countries)
 
-    def _check_countries(self, models: list[_Model]) -> tuple[str, ...]:
-        """Return the countries to demand, unless the hub states another one for any of its models."""
-        stated_countries = [model.country for model in models if not model.embeds] or [None]
+    def _check_countries(self, name: str, models: list[_Model]) -> tuple[str, ...]:
+        """Return the countries to demand, unless the hub states another one for a model that may answer."""
+        chat_models = [model for model in models if not model.embeds]  # a hub states its country with these
+        candidates = _named(name, chat_models) or chat_models or models
+        stated_countries = [model.country for model in candidates]
+
         if not self._countries:
             first_country = str(stated_countries[0])
             return (first_country,) if re.fullmatch("[A-Z]{2}", first_country) else ()
@@ -98,18 +109,39 @@ class Preflight:
                 raise _not_sent(message, "other_country")
         return self._countries
 
-    def _warn_of_bare_digests(self, listed: list[_Model]) -> None:
-        unbound = {model.name for model in listed if not self._demanded.binds(model.name)}
-        if self._demanded.bare and len(unbound) > 1 and not self._has_warned:
-            self._has_warned = True
-            self._log.warning(
-                "WEAKER: the hub lists several models, and any of your digests may answer for any of them. "
-                "Bind each to its model with --weights NAME=DIGEST."
-            )
+    def _pinned(self, first_listed: list[_Model], listed: list[_Model]) -> AllowedWeights:
+        """Bind each name to the weights that the hub first stated for it."""
+        weights_by_name = {model.name: model.weights for model in reversed(first_listed) if model.weights}
 
-    async def _fetch_models(self, caller: str, key: Mapping[str, str]) -> list[_Model]:
-        """Return the hub's models, from a fetch that began after this call did."""
-        fetches = self._fetches.setdefault(caller, _ModelFetches())
+        first = first_listed[0]
+        if any(model.name != first.name for model in (*first_listed, *listed)):
+            self._had_several[first.embeds] = True
+
+        # A hub with one model also answers to the names of its earlier versions, which it does not list.
+        bare = () if self._had_several.get(first.embeds) else (first.weights,)
+        return AllowedWeights(bare, tuple(weights_by_name.items()))
+
+    def _warn_if_unbound(self, name: str, listed: list[_Model], first_listed: list[_Model]) -> None:
+        """Warn, once for each cause, if one model could answer for another unnoticed."""
+        unbound = {model.name for model in listed if not self._demanded.binds(model.name)}
+        if self._demanded.bare and len(unbound) > 1:
+            cause = "the hub lists several models, and any of your digests may answer for any of them"
+        elif not self._demanded.digests and not _named(name, first_listed):
+            cause = "a request names a model that the hub does not list, so its listed one may answer"
+        else:
+            return
+
+        if cause not in self._warnings:
+            self._warnings.add(cause)
+            self._log.warning("WEAKER: %s. Bind each name to its weights with --weights NAME=DIGEST.", cause)
+
+    async def _fetch_models(self, caller: str, key: Mapping[str, str], name: str | None) -> list[_Model]:
+        """Return all models, or those of the hub of `name`, from a fetch that began after this call did."""
+        path = "/v1/models"
+        if name is not None:
+            path += "?model=" + quote(name, safe="", errors="replace")
+
+        fetches = self._fetches.setdefault((caller, path), _ModelFetches())
         needed = fetches.begun + 1
 
         fetches.waiting += 1
@@ -117,14 +149,14 @@ class Preflight:
             async with fetches.lock:
                 if fetches.done < needed:
                     fetches.begun += 1
-                    response, body = await self._connection.get("/v1/models", key)
+                    response, body = await self._connection.get(path, key)
                     fetches.models = _parse_models(response, body)
                     fetches.done = fetches.begun
                 return fetches.models
         finally:
             fetches.waiting -= 1
             if not fetches.waiting:
-                del self._fetches[caller]
+                del self._fetches[caller, path]
 
 
 class _ModelFetches:
@@ -138,14 +170,31 @@ class _ModelFetches:
         self.models: list[_Model] = []
 
 
-def _pinned(first_listed: list[_Model], listed: list[_Model]) -> AllowedWeights:
-    """Bind each name to the weights that the hub first stated for it."""
-    weights_by_name = {model.name: model.weights for model in reversed(first_listed)}
+def _models_of_kind(models: list[_Model], *, embeddings: bool) -> list[_Model]:
+    """Select the models that make embeddings, or those that answer. Without any, refuse the request."""
+    selected = [model for model in models if model.embeds == embeddings]
+    if _with_stated_weights(selected):
+        return selected
 
-    # A hub with one model also answers to the names of its earlier versions, which it does not list.
-    has_one_model = len({model.name for model in (*first_listed, *listed)}) == 1
-    bare = (first_listed[0].weights,) if has_one_model else ()
-    return AllowedWeights(bare, tuple(weights_by_name.items()))
+    if embeddings:
+        raise _not_sent("The hub names no weights for embeddings.", "embeddings_not_available", 501)
+    message = f"The hub names no weights for answers, or a gateway hides them. {GATEWAY_ADVICE}"
+    raise _not_sent(message, "other_model")
+
+
+def _with_stated_weights(models: list[_Model]) -> list[_Model]:
+    return [model for model in models if model.weights]
+
+
+def _fill_in_weights(first_listed: list[_Model], listed: list[_Model]) -> list[_Model]:
+    """Give the models that were listed without weights those that are stated now."""
+    current = {model.name: model for model in listed}
+    return [model if model.weights else current.get(model.name, model) for model in first_listed]
+
+
+def _named(name: str, models: list[_Model]) -> list[_Model]:
+    """Select the models that have this name or this digest."""
+    return [model for model in models if name in {model.name, model.weights}]
 
 
 def _check_weights(allowed: AllowedWeights, name: str, listed: list[_Model]) -> tuple[str, ...]:
@@ -160,7 +209,7 @@ def _check_weights(allowed: AllowedWeights, name: str, listed: list[_Model]) -> 
         raise _not_sent(message, "other_model")
 
     # A name that the hub does not list may stand for any of its models.
-    named = [model for model in listed if name in {model.name, model.weights}]
+    named = _named(name, listed)
     unbound = [model for model in listed if not allowed.binds(model.name)]
     for model in named or unbound or listed:
         if model.weights not in weights:
@@ -173,7 +222,7 @@ def _check_weights(allowed: AllowedWeights, name: str, listed: list[_Model]) -> 
 
 
 def _parse_models(response: Response, body: bytes) -> list[_Model]:
-    """Return each model that names its weights, or pass on the hub's refusal."""
+    """Return each model of a list, or pass on the hub's refusal."""
     match response.status, json_object(body):
         case 200, {"data": list()} as listed:
             return [model for model in map(_parse_model, listed["data"]) if model is not None]
@@ -189,10 +238,17 @@ def _parse_models(response: Response, body: bytes) -> list[_Model]:
 
 
 def _parse_model(entry: Any) -> _Model | None:
+    """Read an entry of the list. A catalogue of data, which is listed too, is no model."""
     try:
+        name = str(entry.get("id"))
+        if name.startswith(ASK):
+            return None
+        if "mythos" not in entry:
+            return _Model(name, weights="", embeds=False, country=None)
+
         about = entry["mythos"]
         weights = str(Digest.parse(about["weights"]))
-        return _Model(str(entry.get("id")), weights, bool(about.get("embeddings")), about.get("country"))
+        return _Model(name, weights, bool(about.get("embeddings")), about.get("country"))
     except (TypeError, KeyError, AttributeError, InputError):
         return None
 
