@@ -30,13 +30,13 @@ from mythos.home.party import Party
 from mythos.operations.audits import Auditor
 from mythos.units import Digest
 from mythos.watch.acceptance import Exact, Rule, Tolerance
-from mythos.watch.answers import CheckedAnswer, Checker
 from mythos.watch.audit import judge
+from mythos.watch.audit_folder import seed_key
 from mythos.watch.claims import ClaimChecker
-from mythos.watch.folder import seed_key
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled
 from mythos.watch.reference import open_reference
+from mythos.watch.replay import CheckedAnswer, Checker
 from mythos.watch.scorers import open_scorer
 
 TOPICS = "rivers,Tokyo,bread,volcanoes,chess,trains,bees,jazz,glaciers,tea,bridges,Mars,東京の天気".split(",")

@@ -24,13 +24,13 @@ from mythos.hub.backends.seeds import SeedKeys, epoch_of
 from mythos.hub.http.audit import OPENED, ReceiptOpening
 from mythos.units import Digest
 from mythos.watch.acceptance import Exact
-from mythos.watch.answers import CheckedAnswer
 from mythos.watch.audit import Result, Scope, conclude, draw, recheck, scope_of
 from mythos.watch.history import History
 from mythos.watch.hub_client import read_transcript
 from mythos.watch.incidents import standing
 from mythos.watch.leak import Assumptions, estimate
 from mythos.watch.margins import pooled, score
+from mythos.watch.replay import CheckedAnswer
 
 HUB = KEYS["host"].id
 

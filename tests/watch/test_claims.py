@@ -123,10 +123,10 @@ def test_what_vllm_claimed_is_what_vllm_scores():
     prompt, claims = claims_of(frames)
 
     class Recorded(ServerScorer):
-        def _ask(self, method, _path, _body):
+        def _fetch_json(self, method, _path, _body):
             return RECORDED["scores"] if method == "POST" else {"data": [{"id": "model"}]}
 
-        def _field(self, path, *_):
+        def _fetch_field(self, path, *_):
             return {"/tokenize": [1, 2], "/detokenize": "text"}[path] if tokenises else None
 
     def scorer():

@@ -23,7 +23,7 @@ def repeatable(monkeypatch):
     """The same seed keys and receipt ids in every run."""
     numbers = itertools.count()
     monkeypatch.setattr(Dialect, "new_id", lambda dialect: f"{dialect.prefix}{next(numbers)}")
-    for module in ("folder", "watcher"):
+    for module in ("audit_folder", "watcher"):
         monkeypatch.setattr(f"mythos.watch.{module}.seed_key", lambda *_: bytes(32))
 
 

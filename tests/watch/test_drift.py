@@ -17,6 +17,7 @@ from mythos.operations.request_files import read_texts
 from mythos.operations.serve.embeddings import embedding_model
 from mythos.texts import TEXTS
 from mythos.units import Digest
+from mythos.watch.audit_folder import AuditFolder
 from mythos.watch.drift.check import State
 from mythos.watch.drift.classifier import ELEVATED, SHIPPED, Classifier
 from mythos.watch.drift.detector import ScoredRequest, rank_ratio
@@ -25,7 +26,6 @@ from mythos.watch.drift.evidence import Alarm, clusters_in
 from mythos.watch.drift.monitor import Monitor, Scorer
 from mythos.watch.drift.texts import text_of
 from mythos.watch.drift.topics import COVERED, OTHER, TOPICS
-from mythos.watch.folder import AuditFolder
 
 
 def traffic(shares, tenants=1, seed=0):

@@ -20,7 +20,7 @@ from mythos.hub.serving.answer import Answer
 from mythos.hub.storage.receipts import Receipts
 from mythos.watch import hub_client
 from mythos.watch.hub_client import Transcript
-from mythos.watch.responses import response_problem
+from mythos.watch.response_check import response_problem
 
 ALARMS = {"hidden-message", "missing-transcript"}
 

@@ -13,9 +13,9 @@ from mythos.hub.backends.seeds import SeededAnswer
 from mythos.hub.protocol.dialects import fitted_to
 from mythos.hub.serving.accumulator import Accumulator
 from mythos.units import Instant
-from mythos.watch.answers import Checker, request_of
-from mythos.watch.folder import seed_key
+from mythos.watch.audit_folder import seed_key
 from mythos.watch.hub_client import Transcript
+from mythos.watch.replay import Checker, request_of
 
 EPOCH = 5
 

@@ -28,8 +28,8 @@ from mythos.units import Digest, Instant
 from mythos.watch import incidents as follow_up
 from mythos.watch.acceptance import Calibration, Exact, Rule, Tolerance
 from mythos.watch.audit import Report
+from mythos.watch.audit_folder import AuditFolder
 from mythos.watch.drift.check import State, open_request
-from mythos.watch.folder import AuditFolder
 from mythos.watch.history import History, Logged
 from mythos.watch.hub_client import HubClient
 from mythos.watch.incidents import Deadline

@@ -24,8 +24,8 @@ _SUM_ALARMS: Final = FALSE_ALARMS / 10
 EVIDENCE: Final = -math.log(FALSE_ALARMS - 2 * _SUM_ALARMS)
 """The alarm threshold in nats. By Ville's inequality, an honest hub reaches it with the remaining chance."""
 
-_WIDER: Final = 2.5
-_TAIL: Final = 10
+_OTHER_LOGITS_WIDTH: Final = 2.5
+_TAIL_EXPONENT: Final = 10
 _SCALE: Final = 0.67
 """The scale of `log_likelihood`, as a fraction of a wrong token's mean margin; it then predicts that mean."""
 
@@ -40,8 +40,8 @@ _DEFAULT_LIMIT: Final = 0.2
 """In nats: above the deviation of every honest setup in `bench/README.md`, below that of 4-bit weights."""
 
 _HEADROOM: Final = 1.5  # for traffic that differs from the calibration's
-_TIGHTEST: Final = 0.02
-_LOOSEST: Final = 0.5
+_TIGHTEST_LIMIT: Final = 0.02
+_LOOSEST_LIMIT: Final = 0.5
 _CAP: Final = 4
 _CORRELATED_TOKENS: Final = 4
 """This many tokens count as one independent sample, since rounding errors within an answer are correlated."""
@@ -90,26 +90,41 @@ class Calibration(Record):
         if self.version != 1:
             raise InputError("the calibration has an unknown version", expected="1", found=str(self.version))
         _require_tokens(self.tokens)
-        if (drift := self.margin_micros / _MICRO / self.tokens) > _MAX_DRIFT:
+
+        drift = self.margin_micros / _MICRO / self.tokens
+        if drift > _MAX_DRIFT:
             raise _beyond_rounding(f"a mean margin of at most {_MAX_DRIFT}", drift)
 
     @classmethod
     def measure(cls, weights: Digest, honest: Scores) -> Self:
         """Calibrate on answers that are known to be honest."""
-        margins = honest.mismatches
-        return cls(1, weights, len(honest.margins), len(margins), round(float(margins.sum()) * _MICRO))
+        return cls(
+            version=1,
+            weights=weights,
+            tokens=len(honest.margins),
+            mismatches=len(honest.mismatches),
+            margin_micros=_sum_in_micros(honest.mismatches),
+        )
 
     def limit(self, tokens: int, chance: float) -> float:
         """The sum of margins that so many honest tokens exceed with at most this chance (Chernoff bound)."""
-        rate = min(1.0, (math.sqrt(max(self.mismatches, 1)) + 1) ** 2 / self.tokens)
-        tilt = np.geomspace(1e-3, 0.99, 200)
-        bounds = (tokens * np.log1p(rate * tilt / (1 - tilt)) - math.log(chance)) / tilt
-        return self._mean * float(bounds.min())
+        # The square root of a count has a standard error of one half.
+        most_mismatches = (math.sqrt(max(self.mismatches, 1)) + 1) ** 2
+        mismatch_rate = min(1.0, most_mismatches / self.tokens)
+
+        # Every tilt gives a valid bound, in units of the mean margin.
+        tilts = np.geomspace(1e-3, 0.99, 200)
+        log_moments = tokens * np.log1p(mismatch_rate * tilts / (1 - tilts))
+        bounds = (log_moments - math.log(chance)) / tilts
+        return self._mean_margin * float(bounds.min())
 
     def log_likelihood(self, contests: Logits, wider: float = 1) -> Floats:
         """Return each token's log likelihood, if rounding favours candidates with smaller margins."""
-        weights = (1 + contests.astype(np.float64) / (_TAIL * _SCALE * wider * self._mean)) ** -_TAIL
-        return np.log(weights[..., 0] / weights.sum(axis=-1))
+        scale = _TAIL_EXPONENT * _SCALE * wider * self._mean_margin
+        candidate_odds = (1 + contests.astype(np.float64) / scale) ** -_TAIL_EXPONENT
+
+        chosen_odds = candidate_odds[..., 0]
+        return np.log(chosen_odds / candidate_odds.sum(axis=-1))
 
     def log_ratios(self, scores: Scores) -> Floats:
         """Log likelihood ratios against an honest hub, summed up to each token.
@@ -117,9 +132,13 @@ class Calibration(Record):
         There is a column for each of `ALTERNATIVES`, and a last one for logits that differ more than honest
         ones. Another setting shifts near ties in a known direction, which the sum of margins ignores.
         """
-        settings = self.log_likelihood(scores.contests)
-        others = np.column_stack([settings[:, 1:], self.log_likelihood(scores.contests[:, 0], _WIDER)])
-        return np.cumsum(others - settings[:, :1], axis=0)
+        by_setting = self.log_likelihood(scores.contests)
+        honest = by_setting[:, :1]
+        other_settings = by_setting[:, 1:]
+        other_logits = self.log_likelihood(scores.contests[:, 0], _OTHER_LOGITS_WIDTH)
+
+        dishonest = np.column_stack([other_settings, other_logits])
+        return np.cumsum(dishonest - honest, axis=0)
 
     def evidence(self, scores: Scores) -> Floats:
         """The log of the mean likelihood ratio, up to each token."""
@@ -128,16 +147,24 @@ class Calibration(Record):
 
     def accepts(self, answers: Sequence[Scores]) -> bool:
         """Test the whole sample, and each answer alone so that honest ones cannot dilute it."""
-        total = pooled(answers)
-        tests = [(total, _SUM_ALARMS), *((one, _SUM_ALARMS / len(answers)) for one in answers)]
-        return self.evidence(total).max(initial=0) < EVIDENCE and all(
-            one.mismatches.sum() <= self.limit(len(one.margins), chance) for one, chance in tests
-        )
+        sample = pooled(answers)
+        is_plausible = self.evidence(sample).max(initial=0) < EVIDENCE
+        if not is_plausible or not self._is_within_limit(sample, _SUM_ALARMS):
+            return False
+
+        return all(self._is_within_limit(answer, _SUM_ALARMS / len(answers)) for answer in answers)
+
+    def _is_within_limit(self, scores: Scores, chance: float) -> bool:
+        return float(scores.mismatches.sum()) <= self.limit(len(scores.margins), chance)
 
     def setting(self, scores: Scores) -> str | None:
         """Return the one of `ALTERNATIVES` that explains the tokens best, if it alone reaches `EVIDENCE`."""
-        ratios = self.log_ratios(scores).max(axis=0, initial=0)
-        return (*ALTERNATIVES, None)[int(ratios.argmax())] if ratios.max() >= EVIDENCE else None
+        peak_ratios = self.log_ratios(scores).max(axis=0, initial=0)
+        best = int(peak_ratios.argmax())
+
+        if peak_ratios[best] >= EVIDENCE and best < len(ALTERNATIVES):
+            return list(ALTERNATIVES)[best]
+        return None
 
     def bits(self, scores: Scores) -> float:
         """Log2 of the number of ways to choose tokens at these positions within the accepted sum of margins.
@@ -147,13 +174,16 @@ class Calibration(Record):
         """
         if not len(scores.margins):
             return 0.0
+
         limit = self.limit(len(scores.margins), _SUM_ALARMS)
         return float(np.min(scores.partition + SLOPES * limit)) / math.log(2)
 
     @property
-    def _mean(self) -> float:
+    def _mean_margin(self) -> float:
+        """The mean margin of an honest mismatch, plus two standard errors."""
         count = max(self.mismatches, 1)
-        return max(self.margin_micros / _MICRO / count, _MIN_MARGIN) * (1 + 2 / math.sqrt(count))
+        measured = max(self.margin_micros / _MICRO / count, _MIN_MARGIN)
+        return measured * (1 + 2 / math.sqrt(count))
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,44 +206,57 @@ class Tolerance(Record):
     def __post_init__(self) -> None:
         if self.version != 1:
             raise InputError("the calibration has an unknown version", expected="1", found=str(self.version))
-        if self.limit > _LOOSEST:
-            raise _beyond_rounding(f"a limit of at most {_LOOSEST} nats", self.limit)
+        if self.limit > _LOOSEST_LIMIT:
+            raise _beyond_rounding(f"a limit of at most {_LOOSEST_LIMIT} nats", self.limit)
 
     @classmethod
     def measure(cls, weights: Digest, honest: Scores) -> Self:
         """Calibrate on answers that are known to be honest."""
-        _require_tokens(len(honest.margins))
-        return cls(1, weights, len(honest.margins), round(float(honest.margins.sum()) * _MICRO))
+        tokens = len(honest.margins)
+        _require_tokens(tokens)
+        return cls(version=1, weights=weights, tokens=tokens, deviation_micros=_sum_in_micros(honest.margins))
 
     @property
     def limit(self) -> float:
         """The mean deviation, in nats, that an honest hub stays below."""
         if not self.tokens:
             return _DEFAULT_LIMIT
-        return max(_HEADROOM * self.deviation_micros / _MICRO / self.tokens, _TIGHTEST)
+        return max(_HEADROOM * self.deviation_micros / _MICRO / self.tokens, _TIGHTEST_LIMIT)
 
     def deviation(self, scores: Scores) -> float:
         """Return the mean capped deviation, which is compared with the limit."""
-        return float(np.minimum(scores.margins, _CAP * self.limit).sum()) / max(len(scores.margins), 1)
+        capped = np.minimum(scores.margins, _CAP * self.limit)
+        return float(capped.sum()) / max(len(capped), 1)
 
     def accepts(self, answers: Sequence[Scores]) -> bool:
         """Test the whole sample, and each answer against twice the limit, so that honest ones hide none."""
-        return self._surprise(pooled(answers), 1 / _CAP) < -math.log(FALSE_ALARMS / 2) and all(
-            self._surprise(answer, 2 / _CAP) < -math.log(FALSE_ALARMS / 2 / len(answers))
-            for answer in answers
+        chance = FALSE_ALARMS / 2  # for each of the two tests
+        if not self._is_plausible(pooled(answers), times_limit=1, chance=chance):
+            return False
+
+        return all(
+            self._is_plausible(answer, times_limit=2, chance=chance / len(answers)) for answer in answers
         )
 
-    def _surprise(self, scores: Scores, honest: float) -> float:
-        """Return -log of the Chernoff bound on a mean this high. `honest` is a fraction of the cap."""
+    def _is_plausible(self, scores: Scores, *, times_limit: int, chance: float) -> bool:
+        """Tell whether a hub whose true mean is `times_limit` limits may deviate this much by `chance`."""
+        # Chernoff's bound needs both means as fractions of the cap.
+        honest = times_limit / _CAP
         mean = min(self.deviation(scores) / (_CAP * self.limit), 1 - 1e-9)
         if mean <= honest:
-            return 0.0
+            return True
+
         divergence = mean * math.log(mean / honest) + (1 - mean) * math.log((1 - mean) / (1 - honest))
-        return len(scores.margins) / _CORRELATED_TOKENS * divergence
+        independent_samples = len(scores.margins) / _CORRELATED_TOKENS
+        return independent_samples * divergence < -math.log(chance)
 
     def bits(self, _scores: Scores) -> float:
         """Return 0: this audit does not limit the choice of tokens, so their text is counted in full."""
         return 0.0
+
+
+def _sum_in_micros(margins: Floats) -> int:
+    return round(float(margins.sum()) * _MICRO)
 
 
 def _require_tokens(tokens: int) -> None:

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from hashlib import shake_256
+from itertools import takewhile
 from typing import Final, get_args
 
 import numpy as np
@@ -19,12 +20,12 @@ from mythos.evidence.statement import Statement, Subject
 from mythos.hub.backends.seeds import CONTRACT, epoch_of
 from mythos.units import Digest, Instant
 from mythos.watch.acceptance import Rule, Tolerance
-from mythos.watch.answers import EMPTY, NOT_SEEDED, CheckedAnswer, Checker, Verdict
 from mythos.watch.claims import ClaimChecker
 from mythos.watch.history import History, Logged
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import Scores, pooled
-from mythos.watch.responses import response_problem
+from mythos.watch.replay import EMPTY, NOT_SEEDED, CheckedAnswer, Checker, Problem, Verdict
+from mythos.watch.response_check import response_problem
 
 Batch = Logged[ReceiptBatch]
 
@@ -38,12 +39,12 @@ VERDICTS: Final[dict[Verdict, str]] = {
 
 STOCK_SUITE: Final = "mythos-claims-v1"
 
-_MAX_BATCH: Final = 16_384
+_MAX_BATCH_SIZE: Final = 16_384
 _MAX_LISTED: Final = 2000
 """Batches that an audit statement names, so that it fits a log entry. The report covers all."""
 
 _MAX_STATED: Final = 20
-_GREEDY: Final = 0.9
+_GREEDY_SHARE: Final = 0.9
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +97,11 @@ class Report(Record):
     limit: str | None = None
     unexplained: tuple[str, ...] = ()
 
+    @property
+    def is_alarm(self) -> bool:
+        """Whether the verdict counts against the hub."""
+        return self.verdict not in {"licensed-model", "incomplete"}
+
     def to_bytes(self) -> bytes:
         """Canonical JSON."""
         return canonical(self.to_dict())
@@ -119,6 +125,22 @@ class Result:
     size: int | None
     checked: CheckedAnswer
 
+    @property
+    def batch_number(self) -> int:
+        """The number that the hub gave to its batch."""
+        return self.batch.predicate.batch
+
+    @property
+    def is_rechecked(self) -> bool:
+        """Whether it was re-checked. An answer that a grammar dictates was, although it has no scores."""
+        return not self.checked.problem and not self.checked.skipped
+
+    @property
+    def unchecked_bits(self) -> int:
+        """The bits that its answer could carry without any check."""
+        text_bits = 8 * (self.size or 0)
+        return math.ceil(max(text_bits, sum(self.checked.bits.values())))
+
 
 def scope_of(history: History, weights: Digest, start: int | Instant, now: Instant) -> Scope:
     """The batches from a log index or a time on.
@@ -126,37 +148,48 @@ def scope_of(history: History, weights: Digest, start: int | Instant, now: Insta
     Only batches of another granted model are left out: naming unknown weights does not avoid an audit.
     """
     expiry = now.plus(-history.grant(weights).retention_days * 86_400)
-    batches = list[Batch]()
-    findings = list[Finding]()
-    roots = set[Digest]()
-    highest = 0
-    started = False
-    for logged in history.batches:
+    other_models = history.grants.keys() - {weights}
+
+    earlier = list(takewhile(lambda logged: _is_before(logged, start), history.batches))
+    seen_roots = {logged.predicate.root for logged in earlier}
+    highest_number = max((logged.predicate.batch for logged in earlier), default=0)
+
+    batches: list[Batch] = []
+    findings: list[Finding] = []
+    for logged in history.batches[len(earlier) :]:
         batch = logged.predicate
-        subject = logged.subject.digest
-        started |= batch.until >= start if isinstance(start, Instant) else logged.index >= start
-        if started and batch.batch > highest + 1:
-            findings.append(
-                Finding("missing-transcript", "the batch before it is not in the log", batch.batch)
-            )
-        if started and (subject == weights or subject not in history.grants):
-            if batch.root in roots or not 0 < batch.count <= _MAX_BATCH:
-                findings.append(
-                    Finding(
-                        "missing-transcript",
-                        "the batch repeats another or has an impossible size",
-                        batch.batch,
-                    )
-                )
-            elif batch.from_ < expiry:
-                findings.append(
-                    Finding("incomplete", "the batch is older than the grant's retention", batch.batch)
-                )
+        if batch.batch > highest_number + 1:
+            reason = "the batch before it is not in the log"
+            findings.append(Finding("missing-transcript", reason, batch.batch))
+
+        if logged.subject.digest not in other_models:
+            if finding := _why_not_auditable(batch, seen_roots, expiry):
+                findings.append(finding)
             else:
                 batches.append(logged)
-        roots.add(batch.root)
-        highest = max(highest, batch.batch)
-    return Scope(batches, findings, history.batches[-1].index + 1 if history.batches else 0)
+
+        seen_roots.add(batch.root)
+        highest_number = max(highest_number, batch.batch)
+
+    next_entry = history.batches[-1].index + 1 if history.batches else 0
+    return Scope(batches, findings, next_entry)
+
+
+def _is_before(batch: Batch, start: int | Instant) -> bool:
+    """Tell whether a batch lies before a log index or a time."""
+    if isinstance(start, Instant):
+        return batch.predicate.until < start
+    return batch.index < start
+
+
+def _why_not_auditable(batch: ReceiptBatch, seen_roots: set[Digest], expiry: Instant) -> Finding | None:
+    if batch.root in seen_roots or not 0 < batch.count <= _MAX_BATCH_SIZE:
+        reason = "the batch repeats another or has an impossible size"
+        return Finding("missing-transcript", reason, batch.batch)
+
+    if batch.from_ < expiry:
+        return Finding("incomplete", "the batch is older than the grant's retention", batch.batch)
+    return None
 
 
 def draw(batches: Sequence[Batch], secret: bytes, percent: float, at_least: int) -> list[tuple[Batch, int]]:
@@ -165,17 +198,27 @@ def draw(batches: Sequence[Batch], secret: bytes, percent: float, at_least: int)
     Each receipt's random number derives from the auditor's secret and its logged batch. So the hub cannot
     predict the sample, and interrupting an audit does not lead to a new one.
     """
+    random_bytes = b"".join(_random_bytes(batch, secret) for batch in batches)
+    lots = np.frombuffer(random_bytes, "<u8")
+
+    sample_size = max(at_least, math.ceil(len(lots) * percent / 100))
+    lowest_lots = np.argsort(lots)[:sample_size]
+
     counts = [batch.predicate.count for batch in batches]
-    keys = (hmac.digest(secret, canonical(["draw", one.index, str(one.leaf)]), "sha256") for one in batches)
-    lots = np.frombuffer(
-        b"".join(shake_256(key).digest(8 * n) for key, n in zip(keys, counts, strict=True)), "<u8"
-    )
-    chosen = np.sort(np.argsort(lots)[: max(at_least, math.ceil(len(lots) * percent / 100))])
-    starts = np.cumsum([0, *counts])
-    owners = np.searchsorted(starts, chosen, side="right") - 1
-    return [
-        (batches[int(owner)], int(lot - starts[owner])) for owner, lot in zip(owners, chosen, strict=True)
-    ]
+    batch_starts = np.cumsum([0, *counts])
+
+    drawn: list[tuple[Batch, int]] = []
+    for position in np.sort(lowest_lots):
+        index = int(np.searchsorted(batch_starts, position, side="right")) - 1
+        place = int(position) - int(batch_starts[index])
+        drawn.append((batches[index], place))
+    return drawn
+
+
+def _random_bytes(batch: Batch, secret: bytes) -> bytes:
+    """Derive eight bytes for each receipt of a batch."""
+    key = hmac.digest(secret, canonical(["draw", batch.index, str(batch.leaf)]), "sha256")
+    return shake_256(key).digest(8 * batch.predicate.count)
 
 
 def recheck(
@@ -185,22 +228,35 @@ def recheck(
     first_key: Instant | None = None,
 ) -> Iterator[Result]:
     """Open and check receipts one at a time. Batches begun before `first_key` may hold unseeded answers."""
-    seen: set[str] = set()
+    seen_ids: set[str] = set()
+
     for logged, place in drawn:
         batch = logged.predicate
         transcript = open_receipt(batch, place)
         if isinstance(transcript, str):
-            yield Result(logged, place, None, CheckedAnswer(problem=("missing-transcript", transcript)))
+            yield Result(logged, place, None, _missing_transcript(reason=transcript))
             continue
-        checked = checker.check(transcript, range(epoch_of(batch.from_), epoch_of(batch.until) + 1))
-        if transcript.id in seen:
-            checked = CheckedAnswer(problem=("missing-transcript", "the same receipt is logged twice"))
-        elif checked.problem == ("incomplete", NOT_SEEDED) and first_key and batch.from_ <= first_key:
+
+        checked = checker.check(transcript, hours_of(batch))
+        may_be_unseeded = first_key is not None and batch.from_ <= first_key
+        if transcript.id in seen_ids:
+            checked = _missing_transcript("the same receipt is logged twice")
+        elif may_be_unseeded and checked.problem == Problem("incomplete", NOT_SEEDED):
             checked = replace(checked, problem=None, skipped="before the first seed key")
-        if not checked.problem or checked.problem[0] == "incomplete":  # which raises no alarm
+        seen_ids.add(transcript.id)
+
+        if not checked.raises_alarm:
             checked = replace(checked, problem=response_problem(transcript) or checked.problem)
-        seen.add(transcript.id)
         yield Result(logged, place, len(transcript.answer), checked)
+
+
+def hours_of(batch: ReceiptBatch) -> range:
+    """Return the hours that a batch spans, numbered as their seed keys are."""
+    return range(epoch_of(batch.from_), epoch_of(batch.until) + 1)
+
+
+def _missing_transcript(reason: str) -> CheckedAnswer:
+    return CheckedAnswer(problem=Problem("missing-transcript", reason))
 
 
 def judge(answers: Sequence[Scores], rule: Rule) -> Verdict:
@@ -212,60 +268,98 @@ def judge(answers: Sequence[Scores], rule: Rule) -> Verdict:
     """
     if rule.accepts(answers):
         return "licensed-model"
-    total = pooled(answers)
-    if isinstance(rule, Tolerance) or rule.setting(total) or not len(total.mismatches):
+    if isinstance(rule, Tolerance):  # a stock engine has no seed to ignore
         return "changed-model"
-    seeded = np.average(total.noise, weights=np.minimum(total.margins, 1)) > np.euler_gamma
-    return "changed-model" if seeded or total.likeliest > _GREEDY * len(total.margins) else "hidden-message"
+
+    sample = pooled(answers)
+    if rule.setting(sample) or not len(sample.mismatches):
+        return "changed-model"
+
+    noise_of_wrong_tokens = np.average(sample.noise, weights=np.minimum(sample.margins, 1))
+    follows_seed = noise_of_wrong_tokens > np.euler_gamma
+    is_greedy = sample.likeliest > _GREEDY_SHARE * len(sample.margins)
+    return "changed-model" if follows_seed or is_greedy else "hidden-message"
 
 
 def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Digest, now: Instant) -> Report:
     """Sum up an audit; the worst finding is its verdict."""
-    findings = list(scope.findings)
-    bits = Counter[str]()
-    for result in results:
-        bits.update({channel: math.ceil(value) for channel, value in result.checked.bits.items()})
-        if result.checked.problem:
-            findings.append(Finding(*result.checked.problem, result.batch.predicate.batch, result.place))
-    scored = [one for one in results if len(one.checked.scores.margins)]
-    answers = [one.checked.scores for one in scored]
-    total = pooled(answers)
-    if (verdict := judge(answers, rule)) != "licensed-model":
-        worst = max(scored, key=lambda one: float(one.checked.scores.margins.sum()))
-        reason = _difference(total, worst.checked.scores, rule)
-        findings.append(Finding(verdict, reason, worst.batch.predicate.batch, worst.place))
-    # An answer that a grammar dictates was re-checked too, although it has no scores.
-    rechecked = [result for result in results if not (result.checked.problem or result.checked.skipped)]
-    if not findings:
-        findings += _evidence_gaps(results, len(rechecked), total, rule)
-    findings.sort(key=lambda finding: get_args(Verdict).index(finding.verdict))
-    bits["tokens"] = math.ceil(rule.bits(total))
-    sizes = (max(8 * (one.size or 0), sum(one.checked.bits.values())) for one in results)
-    return Report(
+    sample = pooled([result.checked.scores for result in results])
+    findings = _findings(scope, results, sample, rule)
+    verdict = findings[0].verdict if findings else "licensed-model"
+
+    entries = tuple(batch.index for batch in scope.batches)
+    answer_count = sum(batch.predicate.count for batch in scope.batches)
+    opened_count = sum(result.size is not None for result in results)
+    rechecked_sizes = [result.size or 0 for result in results if result.is_rechecked]
+    skipped = Counter(result.checked.skipped for result in results if result.checked.skipped)
+    largest_answer = max((result.unchecked_bits for result in results), default=0)
+
+    report = Report(
         version=1,
         weights=weights,
         mode=rule.MODE,
         audited_at=now,
-        verdict=findings[0].verdict if findings else "licensed-model",
+        verdict=verdict,
         findings=tuple(findings),
-        entries=tuple(batch.index for batch in scope.batches),
+        entries=entries,
         next_entry=scope.next_entry,
-        answers=sum(batch.predicate.count for batch in scope.batches),
+        answers=answer_count,
         sampled=len(results),
-        opened=sum(one.size is not None for one in results),
-        rechecked=len(rechecked),
-        skipped=dict(Counter(one.checked.skipped for one in results if one.checked.skipped)),
-        tokens=len(total.margins),
-        mismatches=len(total.mismatches),
-        largest_margin=f"{abs(total.margins.max(initial=0)):.4f}",
-        largest_rank=max(total.ranks, default=0),
-        bits={channel: Count(value) for channel, value in bits.items()},
-        largest_answer=Count(math.ceil(max(sizes, default=0))),
-        rechecked_bytes=sum(result.size or 0 for result in rechecked),
-        deviation=f"{rule.deviation(total):.3f}" if isinstance(rule, Tolerance) else None,
-        limit=f"{rule.limit:.3f}" if isinstance(rule, Tolerance) else None,
+        opened=opened_count,
+        rechecked=len(rechecked_sizes),
+        skipped=dict(skipped),
+        tokens=len(sample.margins),
+        mismatches=len(sample.mismatches),
+        largest_margin=f"{abs(sample.margins.max(initial=0)):.4f}",
+        largest_rank=max(sample.ranks, default=0),
+        bits=_bits_by_channel(results, token_bits=rule.bits(sample)),
+        largest_answer=Count(largest_answer),
+        rechecked_bytes=sum(rechecked_sizes),
         unexplained=_commonest_passages(results),
     )
+
+    if isinstance(rule, Tolerance):
+        return replace(report, deviation=f"{rule.deviation(sample):.3f}", limit=f"{rule.limit:.3f}")
+    return report
+
+
+def _findings(scope: Scope, results: Sequence[Result], sample: Scores, rule: Rule) -> list[Finding]:
+    """List all that speaks against a pass, worst first."""
+    findings = list(scope.findings)
+    for result in results:
+        if problem := result.checked.problem:
+            findings.append(Finding(problem.verdict, problem.reason, result.batch_number, result.place))
+
+    if finding := _finding_on_tokens(results, sample, rule):
+        findings.append(finding)
+    if not findings:
+        findings += _evidence_gaps(results, sample, rule)
+
+    worst_first = get_args(Verdict)
+    return sorted(findings, key=lambda finding: worst_first.index(finding.verdict))
+
+
+def _finding_on_tokens(results: Sequence[Result], sample: Scores, rule: Rule) -> Finding | None:
+    """If the rule rejects the tokens, return a finding that points to the answer that differs most."""
+    scored = [result for result in results if len(result.checked.scores.margins)]
+    verdict = judge([result.checked.scores for result in scored], rule)
+    if verdict == "licensed-model":
+        return None
+
+    worst = max(scored, key=lambda result: float(result.checked.scores.margins.sum()))
+    reason = _describe_difference(sample, worst.checked.scores, rule)
+    return Finding(verdict, reason, worst.batch_number, worst.place)
+
+
+def _bits_by_channel(results: Sequence[Result], token_bits: float) -> dict[str, Count]:
+    """Add up the bits that the sampled answers could leak."""
+    totals: Counter[str] = Counter()
+    for result in results:
+        for channel, bits in result.checked.bits.items():
+            totals[channel] += math.ceil(bits)
+
+    totals["tokens"] = math.ceil(token_bits)
+    return {channel: Count(bits) for channel, bits in totals.items()}
 
 
 def _commonest_passages(results: Sequence[Result]) -> tuple[str, ...]:
@@ -273,64 +367,89 @@ def _commonest_passages(results: Sequence[Result]) -> tuple[str, ...]:
     return tuple(passage for passage, _ in counts.most_common(_MAX_STATED))
 
 
-def _difference(total: Scores, worst: Scores, rule: Rule) -> str:
+def _describe_difference(sample: Scores, worst: Scores, rule: Rule) -> str:
     if isinstance(rule, Tolerance):
         return (
-            f"log probabilities differ from the original model's by {rule.deviation(total):.3f} on average, "
+            f"log probabilities differ from the original model's by {rule.deviation(sample):.3f} on average, "
             f"in one answer by {rule.deviation(worst):.3f}; rounding explains {rule.limit:.3f}"
         )
-    reason = f"{len(total.mismatches)} of {len(total.margins)} tokens differ from the original model's"
-    return f"{reason}, as with {setting}" if (setting := rule.setting(total)) else reason
+
+    reason = f"{len(sample.mismatches)} of {len(sample.margins)} tokens differ from the original model's"
+    setting = rule.setting(sample)
+    return f"{reason}, as with {setting}" if setting else reason
 
 
-def _evidence_gaps(results: Sequence[Result], answers: int, total: Scores, rule: Rule) -> Iterator[Finding]:
+def _evidence_gaps(results: Sequence[Result], sample: Scores, rule: Rule) -> Iterator[Finding]:
     """Yield a finding for each way in which the evidence is too little for a pass."""
     drawn = sum(result.checked.skipped != EMPTY for result in results)
-    if 2 * answers < drawn:
-        yield Finding(
-            "incomplete", f"only {answers} of {drawn} drawn answers can be re-checked; a pass needs half"
-        )
-    if isinstance(rule, Tolerance) and rule.deviation(total) > rule.limit:
+    rechecked = sum(result.is_rechecked for result in results)
+    if 2 * rechecked < drawn:
+        reason = f"only {rechecked} of {drawn} drawn answers can be re-checked; a pass needs half"
+        yield Finding("incomplete", reason)
+
+    if isinstance(rule, Tolerance) and rule.deviation(sample) > rule.limit:
         yield Finding("incomplete", "the deviation is over the limit, but too little for an alarm: draw more")
-    if (tokens := len(total.margins)) < rule.FEWEST_TOKENS:
+
+    tokens = len(sample.margins)
+    if tokens < rule.FEWEST_TOKENS:
         needed = f"a pass needs {rule.FEWEST_TOKENS}: draw more, with --at-least or --since"
         yield Finding("incomplete", f"only {tokens} tokens were re-checked; {needed}")
 
 
 def statements(report: Report, results: Sequence[Result], hub: str, subject: Subject) -> list[Statement]:
     """Build the statements for the log: unopened receipts, an incident after an alarm, and the audit."""
-    now = report.audited_at
-    acts: list[Unopened | Incident | Audit] = [
-        Unopened(hub, one.batch.predicate.batch, f"place {one.place}", one.checked.problem[1], now, now)
-        for one in results
-        if one.size is None and one.checked.problem
-    ]
-    del acts[_MAX_STATED:]
-    if report.verdict not in {"licensed-model", "incomplete"}:
-        numbers = {finding.batch for finding in report.findings}
-        batches = {
-            one.batch.leaf: one.batch.predicate.from_
-            for one in results
-            if one.batch.predicate.batch in numbers
-        }
-        severity = "warning" if report.verdict == "missing-transcript" else "critical"
-        began = min([now, *batches.values()])
-        acts.append(
-            Incident(
-                report.verdict,
-                severity,
-                hub,
-                report.findings[0].reason,
-                tuple(batches)[:_MAX_STATED],
-                began,
-                now,
-            )
-        )
-    drawn = tuple(sorted({one.batch.predicate.batch for one in results})[:_MAX_LISTED])
-    suite = f"{STOCK_SUITE if report.limit else CONTRACT}/{report.mode}"
-    digest = Digest.of(report.to_bytes())
-    evidence = {"answers": report.answers, "rechecked": report.rechecked, "tokens": report.tokens}
-    acts.append(
-        Audit(hub, suite, drawn, report.sampled, report.opened, report.verdict, digest, now, **evidence)
-    )
+    acts: list[Unopened | Incident | Audit] = []
+    acts += _unopened_receipts(results, hub, report.audited_at)
+    if report.is_alarm:
+        acts.append(_incident_of(report, results, hub))
+    acts.append(_audit_of(report, results, hub))
+
     return [act.statement(subject) for act in acts]
+
+
+def _unopened_receipts(results: Sequence[Result], hub: str, now: Instant) -> list[Unopened]:
+    unopened: list[Unopened] = []
+    for result in results:
+        problem = result.checked.problem
+        if result.size is None and problem:
+            receipt = f"place {result.place}"
+            unopened.append(Unopened(hub, result.batch_number, receipt, problem.reason, now, now))
+
+    return unopened[:_MAX_STATED]
+
+
+def _incident_of(report: Report, results: Sequence[Result], hub: str) -> Incident:
+    """Describe an alarm by its worst finding. It dates from the first drawn batch that has a finding."""
+    faulty_numbers = {finding.batch for finding in report.findings}
+    batches = [result.batch for result in results if result.batch_number in faulty_numbers]
+    leaves = tuple(dict.fromkeys(batch.leaf for batch in batches))
+    batch_starts = [batch.predicate.from_ for batch in batches]
+
+    return Incident(
+        kind=report.verdict,
+        severity="warning" if report.verdict == "missing-transcript" else "critical",
+        hub=hub,
+        description=report.findings[0].reason,
+        acts=leaves[:_MAX_STATED],
+        occurred_at=min([report.audited_at, *batch_starts]),
+        reported_at=report.audited_at,
+    )
+
+
+def _audit_of(report: Report, results: Sequence[Result], hub: str) -> Audit:
+    suite = STOCK_SUITE if report.limit else CONTRACT
+    batch_numbers = sorted({result.batch_number for result in results})
+
+    return Audit(
+        hub,
+        f"{suite}/{report.mode}",
+        tuple(batch_numbers[:_MAX_LISTED]),
+        report.sampled,
+        report.opened,
+        report.verdict,
+        Digest.of(report.to_bytes()),
+        report.audited_at,
+        answers=report.answers,
+        rechecked=report.rechecked,
+        tokens=report.tokens,
+    )

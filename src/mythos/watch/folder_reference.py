@@ -30,21 +30,23 @@ class _PlainFiles:
         return (self.folder / file).read_bytes().decode("utf-8-sig")
 
     def read_json(self, file: str, *, optional: bool = False) -> dict[str, Any]:
-        return (
-            {} if optional and file not in self else strict_json.loads(self.read_text(file), duplicates=True)
-        )
+        if optional and file not in self:
+            return {}
+        return strict_json.loads(self.read_text(file), duplicates=True)
 
 
 def vocabulary_of(folder: Path) -> Vocabulary:
     """Load a folder's tokenizer alone, whatever the architecture and quantisation."""
     files = _PlainFiles(folder)
     config = files.read_json("config.json")
-    if not isinstance(size := config.get("text_config", config).get("vocab_size"), int):
+
+    size = config.get("text_config", config).get("vocab_size")
+    if not isinstance(size, int):
         raise WeightsError("config.json states no vocab_size")
     return Vocabulary(files, size, [0])  # nothing is generated, so no end token matters
 
 
-def _load(folder: Path, threads: int) -> Any:
+def _load_model(folder: Path, threads: int) -> Any:
     torch.set_num_threads(threads)
     config, model_class = architecture(_PlainFiles(folder).read_json("config.json"))
     return model_class.from_pretrained(
@@ -56,7 +58,7 @@ class FolderModel:
     """An unencrypted model that scores an answer in one pass: much faster than the hub, but not exact."""
 
     def __init__(self, folder: Path, threads: int) -> None:
-        self._model = _load(folder, threads)
+        self._model = _load_model(folder, threads)
 
     def logits(self, prompt: Sequence[int], answer: Sequence[int]) -> Iterator[Logits]:
         """Yield the logits from which each token of `answer` was chosen."""
@@ -70,12 +72,13 @@ class FolderReference:
     """An unencrypted Hugging Face folder as a `Reference`, computed with the hub's own decoding loop."""
 
     def __init__(self, folder: Path, context: int, threads: int) -> None:
-        model = _load(folder, threads)
+        model = _load_model(folder, threads)
         self.model = TransformersEngine(model, _PlainFiles(folder), LoadOptions(context))
         self.context = context
         self.defaults = self.model.defaults
         self.vocabulary = self.model.vocabulary
         self.template = self.model.vocabulary.template
+
         # In 16 bits, another processor or number of threads rounds by more than an exact audit allows.
         self.exact: bool = model.dtype == torch.float32
 

@@ -26,7 +26,7 @@ from mythos.evidence.statement import Subject
 from mythos.units import Digest
 
 _P = TypeVar("_P")
-_ACTS: Final = {ReceiptBatch.NAME, Usage.NAME, Audit.NAME, Incident.NAME}
+_WATCHED_ACTS: Final = {ReceiptBatch.NAME, Usage.NAME, Audit.NAME, Incident.NAME}
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,27 +61,41 @@ class History:
         Raises:
             EvidenceError: the entries are not those that the head covers, or a signature does not verify.
         """
-        frontier = self._frontier.copy()
-        wanted = list[tuple[int, bytes]]()
-        while frontier.size < record.size and (
-            page := log.entries(frontier.size, min(record.size, frontier.size + PAGE))
-        ):
-            for data in page:
-                if act_of(data) in _ACTS:
-                    wanted.append((frontier.size, data))
-                frontier.append(leaf_hash(data))
-        if frontier.root() != record.frontier.root():
-            raise InconsistentError("the log's entries are not those that its witnessed head covers")
-        for index, data in wanted:
+        frontier, entries = self._read_new_entries(log, record)
+        for index, data in entries.items():
             # A hub must not stop all audits with one unreadable statement. A skipped batch leaves a gap.
             with contextlib.suppress(EvidenceError):
                 self._add(record, index, data)
         self._frontier = frontier
+
         self.determinations = {
-            entry.statement.subjects[0].digest: one for entry, one in record.all(Determination)
+            entry.statement.subjects[0].digest: determination
+            for entry, determination in record.all(Determination)
         }
+
         requests = (grant.request for _, grant in record.all(Grant))
-        self.grants = {one.weights: one for one in requests if key_name(one.hub.key) == self.hub}
+        self.grants = {
+            request.weights: request for request in requests if key_name(request.hub.key) == self.hub
+        }
+
+    def _read_new_entries(self, log: LogClient, record: Record) -> tuple[Frontier, dict[int, bytes]]:
+        """Return the tree at the head of `record`, and the new entries that concern audits, by index."""
+        frontier = self._frontier.copy()
+        entries: dict[int, bytes] = {}
+
+        while frontier.size < record.size:
+            page = log.entries(frontier.size, min(record.size, frontier.size + PAGE))
+            if not page:
+                break
+
+            for data in page:
+                if act_of(data) in _WATCHED_ACTS:
+                    entries[frontier.size] = data
+                frontier.append(leaf_hash(data))
+
+        if frontier.root() != record.frontier.root():
+            raise InconsistentError("the log's entries are not those that its witnessed head covers")
+        return frontier, entries
 
     def grant(self, weights: Digest) -> GrantRequest:
         """The latest grant of these weights to the hub.
@@ -92,28 +106,33 @@ class History:
         if weights not in self.grants:
             raise InputError(
                 f"this log has no grant of these weights to the hub {self.hub!r}",
-                expected=" or ".join(f"{one.model} ({one.weights})" for one in self.grants.values()),
+                expected=" or ".join(f"{grant.model} ({grant.weights})" for grant in self.grants.values()),
                 found=str(weights),
                 advice="Check --original, --log and --hub-key. For a marked copy, see `mythos mark copy`.",
             )
         return self.grants[weights]
 
     def _add(self, record: Record, index: int, data: bytes) -> None:
+        """Verify an entry, and keep it if the hub signed it, or if an auditor signed it about the hub."""
         entry, trust = admit(record.policy, record.trust_at(index), index, data)
-        leaf = Digest(entry.leaf)
-        statement = entry.statement
         if not self._repeats.judge(entry).trusted:  # a hub sends an entry again when it missed the reply
             return
-        where = (index, leaf, len(data), tuple(map(key_name, entry.signers)), statement.subjects[0])
-        own = self.hub in map(key_name, entry.signers)
-        about = key_name(str(statement.predicate.get("hub"))) == self.hub and trust.may(
-            entry.signers, Audit.NAME
-        )
-        if about and entry.act == Audit.NAME:
-            self.audits.append(Logged(*where, Audit.of(statement)))
-        elif about and entry.act == Incident.NAME:
-            self.incidents.append(Logged(*where, Incident.of(statement)))
-        elif own and entry.act == ReceiptBatch.NAME:
-            self.batches.append(Logged(*where, ReceiptBatch.of(statement)))
-        elif own and entry.act == Usage.NAME:
-            self.usage.append(Logged(*where, Usage.of(statement)))
+
+        statement = entry.statement
+        signers = tuple(key_name(signer) for signer in entry.signers)
+
+        def logged(predicate: _P) -> Logged[_P]:
+            return Logged(index, Digest(entry.leaf), len(data), signers, statement.subjects[0], predicate)
+
+        if self.hub in signers:
+            if entry.act == ReceiptBatch.NAME:
+                self.batches.append(logged(ReceiptBatch.of(statement)))
+            elif entry.act == Usage.NAME:
+                self.usage.append(logged(Usage.of(statement)))
+
+        is_about_hub = key_name(str(statement.predicate.get("hub"))) == self.hub
+        if is_about_hub and trust.may(entry.signers, Audit.NAME):
+            if entry.act == Audit.NAME:
+                self.audits.append(logged(Audit.of(statement)))
+            elif entry.act == Incident.NAME:
+                self.incidents.append(logged(Incident.of(statement)))

@@ -8,6 +8,7 @@ import re
 import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import Final
 
 from mythos._base import strict_json
@@ -39,7 +40,7 @@ class Transcript:
     weights: bytes
     engine: bytes
     tenant: str = ""  # a pseudonym; the receipt does not prove it
-    closed: bytes = b""  # auditor-only data; `answers.screen` checks it against its digest in `engine`
+    closed: bytes = b""  # auditor-only data; `screen` checks it against its digest in `engine`
     response: bytes | None = None  # as the hub sent it; None if the hub does not open it
 
 
@@ -55,21 +56,32 @@ def read_transcript(data: bytes, batch: ReceiptBatch, place: int) -> Transcript:
     Raises:
         EvidenceError, InputError: it is malformed, another receipt, or was changed after it was logged.
     """
-    opened = ReceiptOpening.from_dict(parse_canonical(data, MAX_ANSWER))
-    encoded = decode64(opened.leaf)
-    path = [decode64(one) for one in opened.path]
-    verify_inclusion(leaf_hash(encoded), place, batch.count, path, bytes.fromhex(batch.root.hex))
-    leaf = _Leaf.from_dict(parse_canonical(encoded))
-    values = {label: decode64(opened.data.get(label, "")) for label in OPENED}
-    if RESPONSE in opened.data:
-        values[RESPONSE] = _decompress(decode64(opened.data[RESPONSE]))
+    opening = ReceiptOpening.from_dict(parse_canonical(data, MAX_ANSWER))
+    leaf = _verified_leaf(opening, batch, place)
+
+    values = {label: decode64(opening.data.get(label, "")) for label in OPENED}
+    if RESPONSE in opening.data:
+        values[RESPONSE] = _decompress(decode64(opening.data[RESPONSE]))
+
     for label, value in values.items():
-        if Digest(commit(decode64(opened.salts.get(label, "")), label, value)) != leaf.commitments.get(label):
+        salt = decode64(opening.salts.get(label, ""))
+        if Digest(commit(salt, label, value)) != leaf.commitments.get(label):
             raise NotIncludedError(f"the {label} is not the one that the receipt commits to")
-    if not re.fullmatch("(t-[0-9a-f]{16})?", opened.tenant):
+
+    if not re.fullmatch("(t-[0-9a-f]{16})?", opening.tenant):
         raise InputError("the tenant's pseudonym is malformed")
-    closed = decode64(opened.data.get(CLOSED, ""))
-    return Transcript(leaf.id, **values, tenant=opened.tenant, closed=closed)
+
+    closed = decode64(opening.data.get(CLOSED, ""))
+    return Transcript(leaf.id, **values, tenant=opening.tenant, closed=closed)
+
+
+def _verified_leaf(opening: ReceiptOpening, batch: ReceiptBatch, place: int) -> _Leaf:
+    """Parse an opening's leaf, once its Merkle path shows that it is at this place of the batch."""
+    encoded = decode64(opening.leaf)
+    path = [decode64(node) for node in opening.path]
+    verify_inclusion(leaf_hash(encoded), place, batch.count, path, bytes.fromhex(batch.root.hex))
+
+    return _Leaf.from_dict(parse_canonical(encoded))
 
 
 def _decompress(compressed: bytes) -> bytes:
@@ -95,10 +107,11 @@ class HubClient:
 
     def deliver(self, epoch: int, keys: Sequence[bytes]) -> None:
         """Hand over the seed keys for the hours from `epoch` on."""
+        encoded_keys = tuple(encode64(key) for key in keys)
         for peer in self.peers:
-            reply = self._post(peer, AuditRequest(self.hub, Instant.now(), epoch, tuple(map(encode64, keys))))
-            if reply.status != 204:
-                raise _refused(peer, reply)
+            reply = self._post(peer, AuditRequest(self.hub, Instant.now(), epoch, encoded_keys))
+            if reply.status != HTTPStatus.NO_CONTENT:
+                raise _refusal_error(peer, reply)
 
     def open(self, batch: ReceiptBatch, place: int, *, tenant: bool = False) -> Transcript | str:
         """The transcript of a receipt, with its tenant's pseudonym if asked for, or why there is none.
@@ -110,10 +123,11 @@ class HubClient:
         for peer in self.peers:
             request = AuditRequest(self.hub, Instant.now(), batch=batch.batch, place=place, tenant=tenant)
             reply = self._post(peer, request)
-            if reply.status in {410, 500}:
-                continue
-            if reply.status != 200:
-                raise _refused(peer, reply)
+            if reply.status in {HTTPStatus.GONE, HTTPStatus.INTERNAL_SERVER_ERROR}:
+                continue  # another instance may have it
+            if reply.status != HTTPStatus.OK:
+                raise _refusal_error(peer, reply)
+
             try:
                 return read_transcript(self.decryption.open(reply.body, DOMAIN), batch, place)
             except (EvidenceError, InputError, CustodyError):
@@ -122,24 +136,28 @@ class HubClient:
 
     def _post(self, peer: Peer, request: AuditRequest) -> Reply:
         body = canonical(request.to_dict())
+        signature = encode64(self.signer.sign(DOMAIN + body))
+
         try:
-            return peer.request(
-                "POST", PATH, body, headers={SIGNATURE: encode64(self.signer.sign(DOMAIN + body))}
-            )
+            return peer.request("POST", PATH, body, headers={SIGNATURE: signature})
         except NetworkError as error:  # so that callers can tell the hub from the log
             raise HubError(error.message, found=error.found, advice=error.advice) from error
 
 
-def _refused(peer: Peer, reply: Reply) -> HubError:
+def _refusal_error(peer: Peer, reply: Reply) -> HubError:
     try:
-        message = str(strict_json.loads(reply.body)["error"]["message"])[:200].rstrip(".")
+        error = strict_json.loads(reply.body)["error"]
+        message = str(error["message"])[:200].rstrip(".")
     except (ValueError, LookupError, TypeError):
         message = "no reason given"
+
+    advice = ""
+    if reply.status in {HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND}:
+        advice = "Check that the hub runs with --auditor and the name of your key."
+
     return HubError(
         f"{peer.address} refused the auditor's request",
         found=f"HTTP {reply.status}: {message}",
-        advice="Check that the hub runs with --auditor and the name of your key."
-        if reply.status in {403, 404}
-        else "",
+        advice=advice,
         code="audit_refused",
     )

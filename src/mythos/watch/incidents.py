@@ -48,7 +48,7 @@ _DRIFT_STEPS: Final = (
 
 
 @dataclass(frozen=True, slots=True)
-class _Row:
+class _ReportingPeriod:
     instrument: str
     hours: int | None = None
     urgent_hours: int | None = None
@@ -90,82 +90,93 @@ def alarms(history: History) -> list[Logged[Incident]]:
 def withdrawals(history: History) -> dict[Digest, str]:
     """For each incident that its own auditor has withdrawn, by leaf hash: what the withdrawal says."""
     reviewed = reviews(history)
-    signers = {logged.leaf: set(logged.signers) for logged in alarms(history)}
-    return {
-        leaf: logged.predicate.description
-        for logged in history.incidents
-        if logged.predicate.kind == WITHDRAWAL
-        for leaf in logged.predicate.acts
-        if reviewed.get(leaf) == "withdrawn" and signers[leaf].intersection(logged.signers)
-    }
+    auditors = {alarm.leaf: set(alarm.signers) for alarm in alarms(history)}
+
+    reasons: dict[Digest, str] = {}
+    for logged in history.incidents:
+        if logged.predicate.kind != WITHDRAWAL:
+            continue
+
+        for leaf in logged.predicate.acts:
+            if reviewed.get(leaf) == "withdrawn" and auditors[leaf].intersection(logged.signers):
+                reasons[leaf] = logged.predicate.description
+    return reasons
 
 
 def standing(report: Report, history: History) -> Report:
     """Return a report as it counts today: if its incident was withdrawn, the verdict is `incomplete`."""
     withdrawn = withdrawals(history)
-    for logged in alarms(history):
-        incident = logged.predicate
-        if logged.leaf in withdrawn and (incident.kind, incident.reported_at) == (
-            report.verdict,
-            report.audited_at,
-        ):
-            return replace(
-                report, verdict="incomplete", findings=(Finding("incomplete", withdrawn[logged.leaf]),)
-            )
+
+    for alarm in alarms(history):
+        incident = alarm.predicate
+        is_of_report = incident.kind == report.verdict and incident.reported_at == report.audited_at
+        if is_of_report and alarm.leaf in withdrawn:
+            finding = Finding("incomplete", withdrawn[alarm.leaf])
+            return replace(report, verdict="incomplete", findings=(finding,))
+
     return report
 
 
 def checklist(logged: Logged[Incident]) -> list[str]:
     """The steps that follow an incident."""
     kind = logged.predicate.kind
-    first = [_FIRST_STEP[kind]] if kind in _FIRST_STEP else []
-    return [
-        "[ ] " + step.replace("NUMBER", str(logged.index)).replace("TIME", str(logged.predicate.occurred_at))
-        for step in (_DRIFT_STEPS if kind == DRIFT else (*first, *_STEPS))
-    ]
+    steps = _DRIFT_STEPS if kind == DRIFT else _STEPS
+    if kind in _FIRST_STEP:
+        steps = (_FIRST_STEP[kind], *steps)
+
+    number = str(logged.index)
+    time = str(logged.predicate.occurred_at)
+    return ["[ ] " + step.replace("NUMBER", number).replace("TIME", time) for step in steps]
 
 
 def minute(time: Instant) -> str:
     """A time for people, rounded down to the minute."""
-    return f"{str(time)[:16].replace('T', ' ')} UTC"
+    return f"{time.datetime:%Y-%m-%d %H:%M} UTC"
 
 
 def deadlines(discovered: Instant, determination: Determination | None, pack: Pack) -> list[Deadline]:
     """The deadlines of all instruments in force on that day. An old determination rules none of them out."""
-    data = strict_yaml.loads(
-        files("mythos.watch").joinpath("deadlines.yaml").read_bytes(), where="deadlines.yaml"
-    )
-    rows: Sequence[_Row] = Reader({str: str, int: int}, RegimeError).read(
-        tuple[_Row, ...], data, "deadlines.yaml"
-    )
-    in_force = {one.id: one for one in pack.instruments if one.in_force(discovered.datetime.date())}
-    outcomes = (
-        {one.id: f"{one.outcome} on {determination.on}" for one in determination.instruments}
-        if determination
-        else {}
-    )
+    day = discovered.datetime.date()
+    in_force = {law.id: law for law in pack.instruments if law.in_force(day)}
 
-    def after(hours: int | None) -> Instant | None:
-        return None if hours is None else discovered.plus(3600 * hours)
+    outcomes: dict[str, str] = {}
+    if determination:
+        outcomes = {law.id: f"{law.outcome} on {determination.on}" for law in determination.instruments}
 
-    return [
-        Deadline(
-            law.id,
-            law.cite,
-            str(law.verified_to),
-            outcomes.get(law.id, "not determined"),
-            after(row.hours),
-            after(row.urgent_hours),
+    running: list[Deadline] = []
+    for period in _reporting_periods():
+        law = in_force.get(period.instrument)
+        if law is None:
+            continue
+
+        deadline = Deadline(
+            instrument=law.id,
+            cite=law.cite,
+            verified_to=str(law.verified_to),
+            outcome=outcomes.get(law.id, "not determined"),
+            due=_hours_after(discovered, period.hours),
+            due_if_life_at_risk=_hours_after(discovered, period.urgent_hours),
         )
-        for row in rows
-        if (law := in_force.get(row.instrument))
-    ]
+        running.append(deadline)
+    return running
 
 
-def report_lines(logged: Logged[Incident], clocks: Sequence[Deadline], note: str) -> list[str]:
+def _reporting_periods() -> Sequence[_ReportingPeriod]:
+    file = files("mythos.watch") / "deadlines.yaml"
+    rows = strict_yaml.loads(file.read_bytes(), where=file.name)
+
+    reader = Reader({str: str, int: int}, RegimeError)
+    return reader.read(tuple[_ReportingPeriod, ...], rows, file.name)
+
+
+def _hours_after(time: Instant, hours: int | None) -> Instant | None:
+    return None if hours is None else time.plus(3600 * hours)
+
+
+def report_lines(logged: Logged[Incident], running_deadlines: Sequence[Deadline], note: str) -> list[str]:
     """The report on an incident, as plain text."""
     incident = logged.predicate
-    return [
+    lines = [
         f"Incident {logged.index}: {incident.kind} ({incident.severity})",
         f"Finding:     {incident.description}",
         f"Model:       {logged.subject.name} ({logged.subject.digest})",
@@ -173,11 +184,14 @@ def report_lines(logged: Logged[Incident], clocks: Sequence[Deadline], note: str
         f"Occurred:    {minute(incident.occurred_at)}",
         f"Discovered:  {minute(incident.reported_at)}",
         f"Log entry:   {logged.leaf}",
-        *(f"Note:        {line}" for line in note.splitlines()),
-        "",
-        "Deadlines from discovery, if the law covers this model and incident (not legal advice):",
-        *(line for one in clocks for line in (f"  {one}", f"    {one.cite}; verified to {one.verified_to}")),
-        "",
-        "Checklist:",
-        *(f"  {step}" for step in checklist(logged)),
     ]
+    lines += [f"Note:        {line}" for line in note.splitlines()]
+
+    lines += ["", "Deadlines from discovery, if the law covers this model and incident (not legal advice):"]
+    for deadline in running_deadlines:
+        lines.append(f"  {deadline}")
+        lines.append(f"    {deadline.cite}; verified to {deadline.verified_to}")
+
+    lines += ["", "Checklist:"]
+    lines += [f"  {step}" for step in checklist(logged)]
+    return lines

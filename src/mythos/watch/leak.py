@@ -8,14 +8,14 @@ bytes of audited hours by what the sampled answers could carry, scaled to all an
 from __future__ import annotations
 
 import math
-from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from mythos.hub.backends.seeds import epoch_of
 from mythos.units import Digest, Instant
-from mythos.watch.audit import Batch, Report
+from mythos.watch.audit import Batch, Report, hours_of
 from mythos.watch.history import History
 
 CHANNELS: Final = {
@@ -31,7 +31,7 @@ CHANNELS: Final = {
 }
 
 _DAYS_A_YEAR: Final = 365.25
-_UNCHECKED: Final = ("unchecked-text", "logprobs-and-errors", "embeddings")
+_UNCHECKED_CHANNELS: Final = ("unchecked-text", "logprobs-and-errors", "embeddings")
 _FEWEST_ANSWERS: Final = 200
 _FEWEST_DAYS: Final = 7
 """With fewer answers or days an estimate is `thin`: it misses rare large answers, or the peaks of a week."""
@@ -110,121 +110,203 @@ def estimate(
     now: Instant,
 ) -> Leak:
     """Add up what could have leaked of the model with this digest and `size` in bytes."""
-    granted = history.grant(weights).egress_bytes_per_day
-    others = history.grants.keys() - {weights}
-    batches = [one for one in history.batches if one.subject.digest not in others]
-    usage = [one for one in history.usage if one.subject.digest not in others]
-    sent: defaultdict[int, int] = defaultdict(int)
-    for one in usage:
-        sent[epoch_of(one.predicate.from_)] += one.predicate.bytes_out
-    passed = _passed(reports)
-    audited = {hour for one in batches for hour in _hours(one)}
-    audited -= {hour for one in batches if one.index not in passed for hour in _hours(one)}
-    pending = [one for one in batches if not any(hour in sent for hour in _hours(one))]
+    granted_limit = history.grant(weights).egress_bytes_per_day
+    traffic = _Traffic(history, reports, weights)
 
-    channels = _audited_bits(batches, passed, assumed)
-    channels["log"] = _STATEMENT_BITS * (len(batches) + len(usage))
-    channels["unaudited"] = 8 * sum(count for hour, count in sent.items() if hour not in audited)
-    total = sum(channels.values())
-    copy = math.ceil(8 * size / assumed.compression)
-    began = min((one.predicate.from_ for one in batches or usage), default=now)
-    days = max(now.since(began), 3600) / 86_400
-    bits_a_day = copy / (assumed.years * _DAYS_A_YEAR)
-    bytes_a_bit = max(sum(sent.values()) / max(total, 1), 1 / 8)
-    safe = int(bits_a_day / 8)
-    with_audits = int(bits_a_day * bytes_a_bit) if audited & sent.keys() else None
-    rechecked = sum({report.entries: report.rechecked for report in passed.values()}.values())
+    channels = traffic.bits_by_channel(assumed)
+    leaked_bits = sum(channels.values())
+    copy_bits = math.ceil(8 * size / assumed.compression)
+
+    days = traffic.days_until(now)
+    years = copy_bits / leaked_bits * days / _DAYS_A_YEAR if leaked_bits else None
+    granted_years = copy_bits / 8 / granted_limit / _DAYS_A_YEAR if granted_limit else None
+
+    tolerable_bits_a_day = copy_bits / (assumed.years * _DAYS_A_YEAR)
+    safe_limit = int(tolerable_bits_a_day / 8)
+    audited_limit = traffic.audited_limit(tolerable_bits_a_day, leaked_bits)
+    needed_limit = max(_LEAST_LIMIT, traffic.busiest_day_bytes())
+
+    rechecked = traffic.rechecked_answers()
     thin = rechecked < _FEWEST_ANSWERS or days < _FEWEST_DAYS
-    by_day: defaultdict[int, int] = defaultdict(int)
-    for hour, count in sent.items():
-        by_day[hour // 24] += count
-    needed = max([_LEAST_LIMIT, *by_day.values()])
-    livable = (limit for limit in (safe, None if thin else with_audits) if limit and limit >= needed)
+    advised_limit = _first_sufficient([safe_limit] if thin else [safe_limit, audited_limit], needed_limit)
+
+    pending = traffic.batches_without_usage()
+    uncounted = [batch for batch in pending if batch.index not in traffic.passed]
+
     return Leak(
-        copy_bits=copy,
-        ceiling_bits=8 * (sum(sent.values()) + sum(one.size for one in (*batches, *usage))),
-        estimate_bits=total,
+        copy_bits=copy_bits,
+        ceiling_bits=traffic.ceiling_bits(),
+        estimate_bits=leaked_bits,
         channels=channels,
         days=days,
-        answers=sum(one.predicate.count for one in batches),
-        pending=sum(one.predicate.count for one in pending),
-        uncounted=sum(one.predicate.count for one in pending if one.index not in passed),
-        years=copy / total * days / _DAYS_A_YEAR if total else None,
-        granted_limit=granted,
-        granted_years=copy / 8 / granted / _DAYS_A_YEAR if granted else None,
-        safe_limit=safe,
-        audited_limit=with_audits,
-        covered_share=_covered_share(batches, passed, sent),
+        answers=_count_answers(traffic.batches),
+        pending=_count_answers(pending),
+        uncounted=_count_answers(uncounted),
+        years=years,
+        granted_limit=granted_limit,
+        granted_years=granted_years,
+        safe_limit=safe_limit,
+        audited_limit=audited_limit,
+        covered_share=traffic.covered_share(),
         rechecked=rechecked,
         thin=thin,
-        needed_limit=needed,
-        advised_limit=next(livable, None),
+        needed_limit=needed_limit,
+        advised_limit=advised_limit,
     )
 
 
-def _covered_share(batches: Sequence[Batch], passed: dict[int, Report], sent: Mapping[int, int]) -> float:
-    """Average the hours' shares of re-checkable bytes, weighted by logged usage or else by answers."""
-    answers: defaultdict[int, int] = defaultdict(int)
-    covered: defaultdict[int, float] = defaultdict(float)
+class _Traffic:
+    """What a hub has logged for one model, and the audit that each of its batches passed, by log index."""
+
+    def __init__(self, history: History, reports: Sequence[Report], weights: Digest) -> None:
+        other_models = history.grants.keys() - {weights}
+        self.batches = [batch for batch in history.batches if batch.subject.digest not in other_models]
+        self._usage = [usage for usage in history.usage if usage.subject.digest not in other_models]
+
+        self._bytes_by_hour: Counter[int] = Counter()
+        for usage in self._usage:
+            self._bytes_by_hour[epoch_of(usage.predicate.from_)] += usage.predicate.bytes_out
+
+        self.passed = _passed_audits(reports)
+        not_passed = [batch for batch in self.batches if batch.index not in self.passed]
+        self._audited_hours = _hours_spanned(self.batches) - _hours_spanned(not_passed)
+
+    def bits_by_channel(self, assumed: Assumptions) -> dict[str, int]:
+        """Estimate the bits that could have leaked through each of `CHANNELS`."""
+        channels = _audited_bits(self.batches, self.passed, assumed)
+        channels["log"] = _STATEMENT_BITS * (len(self.batches) + len(self._usage))
+
+        unaudited_hours = self._bytes_by_hour.keys() - self._audited_hours
+        channels["unaudited"] = 8 * sum(self._bytes_by_hour[hour] for hour in unaudited_hours)
+        return channels
+
+    def ceiling_bits(self) -> int:
+        """Count every bit that the hub has sent or logged."""
+        logged_bytes = sum(statement.size for statement in (*self.batches, *self._usage))
+        return 8 * (self._bytes_by_hour.total() + logged_bytes)
+
+    def days_until(self, now: Instant) -> float:
+        """Count the days since the first answer, and at least one hour."""
+        statements = self.batches or self._usage
+        began = min((statement.predicate.from_ for statement in statements), default=now)
+        return max(now.since(began), 3600) / 86_400
+
+    def audited_limit(self, tolerable_bits: float, leaked_bits: int) -> int | None:
+        """Return the bytes that leak `tolerable_bits` at the rate so far; None without audited usage."""
+        if self._audited_hours.isdisjoint(self._bytes_by_hour):
+            return None
+
+        bytes_per_leaked_bit = self._bytes_by_hour.total() / max(leaked_bits, 1)
+        return int(tolerable_bits * max(bytes_per_leaked_bit, 1 / 8))
+
+    def busiest_day_bytes(self) -> int:
+        bytes_by_day: Counter[int] = Counter()
+        for hour, size in self._bytes_by_hour.items():
+            bytes_by_day[hour // 24] += size
+        return max(bytes_by_day.values(), default=0)
+
+    def rechecked_answers(self) -> int:
+        """Count the re-checked answers. An audit counts once, however many batches it covers."""
+        by_audit = {report.entries: report.rechecked for report in self.passed.values()}
+        return sum(by_audit.values())
+
+    def batches_without_usage(self) -> list[Batch]:
+        hours_with_usage = set(self._bytes_by_hour)
+        return [batch for batch in self.batches if hours_with_usage.isdisjoint(_hours_spanned([batch]))]
+
+    def covered_share(self) -> float:
+        """Average the hours' shares of re-checkable bytes, weighted by the bytes sent in each."""
+        answers: Counter[int] = Counter()
+        covered_answers: defaultdict[int, float] = defaultdict(float)
+        for batch in self.batches:
+            hour = epoch_of(batch.predicate.from_)
+            answers[hour] += batch.predicate.count
+            if report := self.passed.get(batch.index):
+                covered_answers[hour] += batch.predicate.count * _recheckable_share(report)
+
+        sizes = self._estimate_bytes_by_hour(answers)
+        covered_bytes = 0.0
+        for hour, covered in covered_answers.items():
+            covered_bytes += sizes[hour] * covered / max(answers[hour], 1)
+        return covered_bytes / max(sum(sizes.values()), 1)
+
+    def _estimate_bytes_by_hour(self, answers: Counter[int]) -> dict[int, float]:
+        """Return each hour's logged bytes. Where none are logged yet, assume answers of the mean size."""
+        answers_with_usage = sum(answers[hour] for hour in self._bytes_by_hour)
+        mean_size = self._bytes_by_hour.total() / answers_with_usage if answers_with_usage else 1.0
+
+        sizes = {hour: count * mean_size for hour, count in answers.items()}
+        sizes.update(self._bytes_by_hour)
+        return sizes
+
+
+def _recheckable_share(report: Report) -> float:
+    checked_bytes = report.rechecked_bytes or report.tokens  # a token has a byte at least
+    unchecked_bytes = sum(report.bits.get(channel, 0) for channel in _UNCHECKED_CHANNELS) / 8
+    return checked_bytes / max(checked_bytes + unchecked_bytes, 1)
+
+
+def _first_sufficient(limits: Sequence[int | None], needed: int) -> int | None:
+    for limit in limits:
+        if limit is not None and limit >= needed:
+            return limit
+    return None
+
+
+def _count_answers(batches: Sequence[Batch]) -> int:
+    return sum(batch.predicate.count for batch in batches)
+
+
+def _hours_spanned(batches: Sequence[Batch]) -> set[int]:
+    """Return the hours of these batches; at most a month for each, since the hub chose the times."""
+    hours: set[int] = set()
     for batch in batches:
-        hour = epoch_of(batch.predicate.from_)
-        count = batch.predicate.count
-        answers[hour] += count
-        if (report := passed.get(batch.index)) is not None:
-            checked = report.rechecked_bytes or report.tokens  # a token has a byte at least
-            unchecked = sum(report.bits.get(channel, 0) for channel in _UNCHECKED) / 8
-            covered[hour] += count * checked / max(checked + unchecked, 1)
-    stated = sum(count for hour, count in answers.items() if hour in sent)
-    mean = sum(sent.values()) / stated if stated else 1
-    sizes = {hour: count * mean for hour, count in answers.items()} | dict(sent)
-    return sum(sizes[hour] * count / max(answers[hour], 1) for hour, count in covered.items()) / max(
-        sum(sizes.values()), 1
-    )
+        hours.update(hours_of(batch.predicate)[: 24 * 31])
+    return hours
 
 
-def _hours(batch: Batch) -> range:
-    """The hours that a batch spans; at most a month, since the hub chose the times."""
-    return range(epoch_of(batch.predicate.from_), epoch_of(batch.predicate.until) + 1)[: 24 * 31]
-
-
-def _passed(reports: Sequence[Report]) -> dict[int, Report]:
+def _passed_audits(reports: Sequence[Report]) -> dict[int, Report]:
     """The latest passed audit of each batch, by log index. A later pass does not undo an alarm.
 
     The audit of a stock engine does not count: it says nothing of how tokens were chosen.
     """
-    alarms = {
-        index
-        for one in reports
-        if one.verdict not in {"licensed-model", "incomplete"}
-        for index in one.entries
-    }
-    return {
-        index: one
-        for one in reports
-        if one.verdict == "licensed-model" and one.limit is None
-        for index in one.entries
-        if index not in alarms
-    }
+    passed: dict[int, Report] = {}
+    with_alarm: set[int] = set()
+
+    for report in reports:
+        is_of_stock_engine = report.limit is not None
+        if report.is_alarm:
+            with_alarm.update(report.entries)
+        elif report.verdict == "licensed-model" and not is_of_stock_engine:
+            passed |= dict.fromkeys(report.entries, report)
+
+    return {index: report for index, report in passed.items() if index not in with_alarm}
 
 
 def _audited_bits(
     batches: Sequence[Batch], passed: dict[int, Report], assumed: Assumptions
 ) -> dict[str, int]:
-    bits = dict.fromkeys(CHANNELS, 0.0)
-    not_drawn = 0.0
-    rate = 1.0
-    largest = 0
+    """Scale what the sampled answers could leak to all answers of the batches that passed."""
+    totals = dict.fromkeys(CHANNELS, 0.0)
+    answers_not_drawn = 0.0
+    lowest_rate = 1.0
+    largest_answer = 0
+
     for batch in batches:
-        if (report := passed.get(batch.index)) is None:
+        report = passed.get(batch.index)
+        if report is None:
             continue
+
         count = batch.predicate.count
-        share = report.sampled / report.answers
-        for channel, value in report.bits.items():
-            bits[channel] += value * count / report.sampled
-        bits["retries"] += math.log2(assumed.tries) * report.rechecked * count / report.sampled
-        not_drawn += count * (1 - share)
-        rate = min(rate, share)
-        largest = max(largest, report.largest_answer)
+        for channel, bits in report.bits.items():
+            totals[channel] += bits * count / report.sampled
+        totals["retries"] += math.log2(assumed.tries) * report.rechecked * count / report.sampled
+
+        sampling_rate = report.sampled / report.answers
+        answers_not_drawn += count * (1 - sampling_rate)
+        lowest_rate = min(lowest_rate, sampling_rate)
+        largest_answer = max(largest_answer, report.largest_answer)
+
     # With 95 % probability one of 3 / rate altered answers is drawn, across any number of audits.
-    bits["not-drawn"] = min(not_drawn, 3 / rate) * largest
-    return {channel: math.ceil(value) for channel, value in bits.items()}
+    totals["not-drawn"] = min(answers_not_drawn, 3 / lowest_rate) * largest_answer
+    return {channel: math.ceil(bits) for channel, bits in totals.items()}

@@ -35,7 +35,7 @@ ALTERNATIVES: Final[dict[str, Callable[[Sampling], Sampling]]] = {
 """Settings that a hub might use in place of those of the request."""
 
 _BEYOND_TOP_K: Final = 64
-_NEAREST: Final = 4
+_CONTEST_SIZE: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,23 +69,28 @@ class Scores:
 
 def pooled(parts: Sequence[Scores]) -> Scores:
     """Several sequences as one."""
+    margins = [part.margins for part in parts]
+    ranks = tuple(rank for part in parts for rank in part.ranks)
+    noise = tuple(value for part in parts for value in part.noise)
+    contests = [part.contests for part in parts]
+
+    likeliest = sum(part.likeliest for part in parts)
+    tie_bits = sum(part.tie_bits for part in parts)
+    partition = sum((part.partition for part in parts), np.zeros_like(SLOPES))
+
+    # NumPy cannot concatenate an empty list.
+    margins.append(np.empty(0))
+    contests.append(np.empty((0, 1 + len(ALTERNATIVES), _CONTEST_SIZE), np.float32))
     return Scores(
-        np.concatenate([np.empty(0), *(part.margins for part in parts)]),
-        tuple(rank for part in parts for rank in part.ranks),
-        tuple(value for part in parts for value in part.noise),
-        sum(part.likeliest for part in parts),
-        sum(part.tie_bits for part in parts),
-        sum((part.partition for part in parts), np.zeros_like(SLOPES)),
-        np.concatenate(
-            [np.empty((0, 1 + len(ALTERNATIVES), _NEAREST), np.float32), *(part.contests for part in parts)]
-        ),
+        np.concatenate(margins), ranks, noise, likeliest, tie_bits, partition, np.concatenate(contests)
     )
 
 
 def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampling, seed: bytes) -> Scores:
     """Measure the tokens of one answer, given the reference's logits for each that was a choice."""
     noise = GumbelNoise(seed)
-    parts = list[Scores]()
+    parts: list[Scores] = []
+
     for logits, token in zip(rows, tokens, strict=True):
         if logits is not None:
             parts.append(score_token(logits, token, sampling, noise))
@@ -95,71 +100,122 @@ def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampli
 
 def score_token(logits: Logits, token: int, sampling: Sampling, noise: GumbelNoise) -> Scores:
     """Measure one token at the noise's current position."""
-    ids = ranked(logits, sampling.top_k + _BEYOND_TOP_K if sampling.top_k > 0 else 0)
-    ids = ids if token in ids else np.append(ids, token)
-    ids = ids[np.isfinite(logits[ids])]
-    gumbel = noise.at(ids)
-    table = _margins(logits[ids], gumbel, [sampling, *(change(sampling) for change in ALTERNATIVES.values())])
-    contest = np.full((len(table), _NEAREST), np.inf, np.float32)
-    contest[:, 0] = table[:, ids == token].min(axis=1, initial=MAX_MARGIN)
-    others = np.sort(table[:, ids != token])[:, : _NEAREST - 1]
-    contest[:, 1 : 1 + others.shape[1]] = others
-    margins = table[0]
-    own = margins[ids == token].min(initial=MAX_MARGIN)
-    near = margins[margins < MAX_MARGIN]
-    partition = np.log(np.exp(-np.outer(SLOPES, np.where(near > TOLERANCE, near, 0))).sum(axis=1))
-    ties = math.log2((margins <= TOLERANCE).sum())
+    candidates = _candidates(logits, token, sampling.top_k)
+    is_chosen = candidates == token
+    gumbel = noise.at(candidates)
+
+    other_settings = [change(sampling) for change in ALTERNATIVES.values()]
+    margins_by_setting = _margins(logits[candidates], gumbel, [sampling, *other_settings])
+    margins = margins_by_setting[0]
+    chosen_margin = margins[is_chosen].min(initial=MAX_MARGIN)
+
     return Scores(
-        margins=np.array([own]),
-        ranks=(int((margins < own).sum()),),
-        noise=(float(gumbel[ids == token].sum()),),
-        likeliest=int(token == ids[0]),
-        tie_bits=ties,
-        partition=partition,
-        contests=contest[None],
+        margins=np.array([chosen_margin]),
+        ranks=(int((margins < chosen_margin).sum()),),
+        noise=(float(gumbel[is_chosen].sum()),),
+        likeliest=int(token == candidates[0]),
+        tie_bits=math.log2((margins <= TOLERANCE).sum()),
+        partition=_log_partition(margins),
+        contests=_contest(margins_by_setting, is_chosen)[np.newaxis],
     )
+
+
+def _candidates(logits: Logits, chosen: int, top_k: int) -> NDArray[np.intp]:
+    """List the tokens in or near the top k, likeliest first, and the chosen one. Banned ones are left out."""
+    candidates = ranked(logits, top_k + _BEYOND_TOP_K if top_k > 0 else 0)
+    if chosen not in candidates:
+        candidates = np.append(candidates, chosen)
+
+    return candidates[np.isfinite(logits[candidates])]
+
+
+def _log_partition(margins: Floats) -> Floats:
+    """Return log(sum(exp(-slope * margin))) for each of `SLOPES`. A tolerated margin counts as zero."""
+    near = margins[margins < MAX_MARGIN]
+    costs = np.where(near > TOLERANCE, near, 0)
+
+    terms = np.exp(-np.outer(SLOPES, costs))
+    return np.log(terms.sum(axis=1))
+
+
+def _contest(margins_by_setting: Floats, is_chosen: NDArray[np.bool_]) -> Logits:
+    """Return a row for each setting: the chosen token's margin, and then those of its nearest rivals."""
+    contest = np.full((len(margins_by_setting), _CONTEST_SIZE), np.inf, np.float32)
+    contest[:, 0] = margins_by_setting[:, is_chosen].min(axis=1, initial=MAX_MARGIN)
+
+    rivals = np.sort(margins_by_setting[:, ~is_chosen])
+    nearest = rivals[:, : _CONTEST_SIZE - 1]
+    contest[:, 1 : 1 + nearest.shape[1]] = nearest
+    return contest
 
 
 def _margins(descending: Logits, noise: Logits, settings: Sequence[Sampling]) -> Floats:
     """The margin of every candidate, in a row for each of `settings`, whose top-k and min-p are the same."""
-    temperatures = np.array([[one.temperature] for one in settings], np.float32)
+    temperatures = np.array([[setting.temperature] for setting in settings], np.float32)
     scores = (descending + temperatures * noise).astype(np.float64)
     depth = _depths(descending, settings)
+
     # Depth falls with rank, so a rival matters only if it outscores every likelier token.
-    rivals = ((depth > 0) & (scores == np.maximum.accumulate(scores, axis=1))).any(axis=0)
-    to_win = np.minimum(scores[:, rivals, None] - scores[:, None], depth[:, rivals, None])
-    return np.maximum(to_win.max(axis=1, initial=0), -depth)
+    is_best_so_far = scores == np.maximum.accumulate(scores, axis=1)
+    is_rival = ((depth > 0) & is_best_so_far).any(axis=0)
+
+    # The axes are setting, rival and candidate.
+    to_outscore = scores[:, is_rival, np.newaxis] - scores[:, np.newaxis]
+    to_push_out = depth[:, is_rival, np.newaxis]
+    to_beat_all_rivals = np.minimum(to_outscore, to_push_out).max(axis=1, initial=0)
+
+    to_get_inside = -depth
+    return np.maximum(to_beat_all_rivals, to_get_inside)
 
 
 def _depths(descending: Logits, settings: Sequence[Sampling]) -> Floats:
     """How far each candidate is inside the filters (positive) or outside them (negative)."""
     logits = descending.astype(np.float64)
-    sampling = settings[0]
-    top = descending[: sampling.top_k] if sampling.top_k > 0 else descending
-    depth = _depth_by_rank(logits, len(top))
-    if sampling.min_p > 0:
-        best_other = np.full_like(logits, logits[0])
-        best_other[0] = logits[1:].max(initial=-np.inf)
-        depth = np.minimum(depth, logits - best_other - math.log(sampling.min_p))
-    mass = mass_before(top)
+    top_k = settings[0].top_k
+    min_p = settings[0].min_p
+
+    within_top_k = descending[:top_k] if top_k > 0 else descending
+    depth = _depth_by_rank(logits, len(within_top_k))
+    if min_p > 0:
+        depth = np.minimum(depth, _depth_in_min_p(logits, min_p))
+
+    mass = mass_before(within_top_k)
+    top_ps = [setting.top_p for setting in settings]
+    by_top_p = {top_p: np.minimum(depth, _depth_in_top_p(logits, mass, top_p)) for top_p in set(top_ps)}
+    return np.array([by_top_p[top_p] for top_p in top_ps])
+
+
+def _depth_in_min_p(logits: Floats, min_p: float) -> Floats:
+    """The distance to being `min_p` times as likely as the best of the other tokens."""
+    best_other = np.full_like(logits, logits[0])
+    best_other[0] = logits[1:].max(initial=-np.inf)
+    return logits - best_other - math.log(min_p)
+
+
+def _depth_in_top_p(logits: Floats, mass: Floats, top_p: float) -> Floats:
+    """The distance to the edge of top-p. `mass` is the probability of all likelier tokens, within top-k."""
+    if top_p >= 1:
+        return np.full_like(logits, np.inf)
+
     odds = np.full_like(logits, np.inf)
-    odds[: len(top)] = _log_odds(mass)
-    odds[0] = -np.inf
+    odds[: len(mass)] = _log_odds(mass)
+    odds[0] = -np.inf  # the likeliest token is always inside
 
-    def within(top_p: float) -> Floats:
-        by_mass = _log_odds(np.array(top_p)) - odds
-        by_rank = _depth_by_rank(logits, max(1, int((mass < top_p).sum())))
-        return np.minimum(depth, np.where(abs(by_mass) < abs(by_rank), by_mass, by_rank))
-
-    depths = {top_p: within(top_p) if top_p < 1 else depth for top_p in {one.top_p for one in settings}}
-    return np.array([depths[one.top_p] for one in settings])
+    # A token crosses the edge when the mass before it shifts, or when it changes places with another.
+    by_mass = _log_odds(np.array(top_p)) - odds
+    inside_count = max(1, int((mass < top_p).sum()))
+    by_rank = _depth_by_rank(logits, inside_count)
+    return np.where(abs(by_mass) < abs(by_rank), by_mass, by_rank)
 
 
 def _depth_by_rank(logits: Floats, count: int) -> Floats:
     """The distance to changing places with a token on the other side of the first `count`."""
     if count >= len(logits):
         return np.full_like(logits, np.inf)
-    return np.concatenate([logits[:count] - logits[count], logits[count:] - logits[count - 1]])
+
+    inside = logits[:count]
+    outside = logits[count:]
+    return np.concatenate([inside - outside[0], outside - inside[-1]])
 
 
 def _log_odds(probability: Floats) -> Floats:

@@ -56,7 +56,7 @@ class Reference(Protocol):
         ...
 
 
-class _FileReference:
+class _GgufReference:
     def __init__(self, path: Path, model: native.Model, context: int) -> None:
         self.model = model
         self.context = context
@@ -71,9 +71,11 @@ class _FileReference:
     @property
     def exact(self) -> bool:
         """Whether logits are the same in a batch as one by one. That depends on the weights' quantisation."""
-        tokens = [self.model.size * step // 17 for step in range(17)]
-        together, alone = (list(self.model.logits(tokens[:1], tokens[1:], batch)) for batch in (16, 1))
-        return np.array_equal(together, alone)
+        first, *answer = [self.model.size * step // 17 for step in range(17)]  # spread over the vocabulary
+
+        in_one_batch = list(self.model.logits([first], answer, len(answer)))
+        one_by_one = list(self.model.logits([first], answer, 1))
+        return np.array_equal(in_one_batch, one_by_one)
 
 
 @contextlib.contextmanager
@@ -84,14 +86,19 @@ def open_reference(original: Path, *, context: int = 4096, threads: int = 0) -> 
         WeightsError, MachineError: as `library_for`.
     """
     files = dict(model_files(original))
-    formats = {name: "gguf" if name.endswith(".gguf") or original.is_file() else "" for name in files}
+    ggufs = [name for name in files if name.endswith(".gguf") or original.is_file()]
+    formats = {name: "gguf" if name in ggufs else "" for name in files}
+
     if library_for(formats) == TRANSFORMERS:
         from mythos.watch.folder_reference import FolderReference  # an extra
 
         yield FolderReference(original, context, threads or cores())
         return
-    [path] = (files[name] for name, form in formats.items() if form)
+
+    [gguf] = ggufs
+    path = files[gguf]
     read_gguf(path)  # explains what is wrong with a file, which llama.cpp does not
+
     context += -context % 256  # as the library rounds it at the hub
     with contextlib.closing(native.Model(path, context, threads or cores())) as model:
-        yield _FileReference(path, model, context)
+        yield _GgufReference(path, model, context)

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from mythos._base import strict_json
 from mythos._base.http import Peer
@@ -28,7 +28,7 @@ from mythos.weights.gguf import read_gguf
 from mythos.weights.manifest import model_files
 
 _ALTERNATIVES: Final = 20  # the most that vLLM returns by default
-_SECONDS: Final = 3600.0
+_TIMEOUT_SECONDS: Final = 3600.0
 _PROBE: Final = "The capital of Japan is Tokyo."
 _TEMPLATE_FIELDS: Final = (
     "messages",
@@ -75,7 +75,9 @@ def _spell(vocabulary: Vocabulary, tokens: Sequence[int]) -> str:
     """Spell tokens. A control token has no bytes, and becomes a space so that it still separates words."""
     if max(tokens, default=0) >= vocabulary.size:
         raise UnknownTokenError
-    return b"".join(vocabulary.token_bytes(token) or b" " for token in tokens).decode(errors="replace")
+
+    pieces = [vocabulary.token_bytes(token) or b" " for token in tokens]
+    return b"".join(pieces).decode(errors="replace")
 
 
 def spelling(text: str) -> str:
@@ -91,10 +93,12 @@ class LocalScorer(Scorer):
         self._model = model
         self.vocabulary = vocabulary
         self._context = context
-        self._spelt: defaultdict[str, list[int]] = defaultdict(list)
+
+        self._tokens_by_spelling: defaultdict[str, list[int]] = defaultdict(list)
         for token in range(vocabulary.size):
-            if word := spelling(vocabulary.token_bytes(token).decode(errors="replace")):
-                self._spelt[word].append(token)
+            text = vocabulary.token_bytes(token).decode(errors="replace")
+            if word := spelling(text):
+                self._tokens_by_spelling[word].append(token)
 
     def text(self, tokens: Sequence[int]) -> str:
         """Spell tokens, as `Scorer.text` describes."""
@@ -106,9 +110,26 @@ class LocalScorer(Scorer):
         """Yield the leads, as `Scorer.leads` describes."""
         if len(prompt) + len(answer) > self._context + 1:
             raise TooLongError
+
         for logits, token, rival in zip(self._model.logits(prompt, answer), answer, rivals, strict=True):
-            others = (other for other in self._spelt.get(rival, ()) if other != token)
+            others = (other for other in self._tokens_by_spelling.get(rival, ()) if other != token)
             yield [float(logits[token] - logits[other]) for other in others]
+
+
+class _ScoredToken(NamedTuple):
+    """A token as a server scores it, with the log probabilities of the likeliest tokens at its position."""
+
+    text: str
+    logprob: float
+    likeliest: dict[str, float]
+
+    def leads_over(self, rival: str) -> list[float]:
+        """Return its lead over each other token that is spelt as `rival`."""
+        leads: list[float] = []
+        for text, logprob in self.likeliest.items():
+            if text != self.text and spelling(text) == rival:
+                leads.append(self.logprob - logprob)
+        return leads
 
 
 class ServerScorer(Scorer):
@@ -141,10 +162,14 @@ class ServerScorer(Scorer):
             self._headers["authorization"] = f"Bearer {key}"
 
         try:
-            self._model = self._ask("GET", "/v1/models", None)["data"][0]["id"]
+            models = self._fetch_json("GET", "/v1/models", None)
+            self._model = models["data"][0]["id"]
+
             tokens = self._tokenise({"prompt": _PROBE})
-            self._vocabulary = None if tokens and self._detokenise(tokens) else own_vocabulary()
-            scores = self._scores(self._vocabulary.encode(_PROBE) if self._vocabulary else tokens)
+            server_can_spell = tokens and self._detokenise(tokens)
+            self._vocabulary = None if server_can_spell else own_vocabulary()
+
+            scores = self._score_tokens(self._vocabulary.encode(_PROBE) if self._vocabulary else tokens)
         except (TooLongError, LookupError, TypeError):
             raise InputError(
                 f"{peer.address} does not return the log probabilities of a prompt",
@@ -152,7 +177,7 @@ class ServerScorer(Scorer):
                 advice="Leave out --scorer to compute on this machine.",
             ) from None
 
-        if self._vocabulary and "Japan" not in "".join(word for word, _, _ in scores):
+        if self._vocabulary and "Japan" not in "".join(token.text for token in scores):
             raise InputError(f"{peer.address} has another tokenizer than --original")
 
     def text(self, tokens: Sequence[int]) -> str:
@@ -182,18 +207,19 @@ class ServerScorer(Scorer):
         return text or ""
 
     def _tokenise(self, fields: dict[str, Any]) -> list[int]:
-        return self._field("/tokenize", fields, "tokens") or []
+        return self._fetch_field("/tokenize", fields, "tokens") or []
 
     def _detokenise(self, tokens: Sequence[int]) -> str | None:
         fields = {"tokens": list(tokens), "skip_special_tokens": False}
-        return self._field("/detokenize", fields, "prompt", "text")  # vLLM's name, and SGLang's
+        return self._fetch_field("/detokenize", fields, "prompt", "text")  # vLLM's name, and SGLang's
 
-    def _field(self, path: str, fields: dict[str, Any], *names: str) -> Any:
+    def _fetch_field(self, path: str, fields: dict[str, Any], *names: str) -> Any:
         """Return the first of these fields of a reply, or None if the server does not take the request."""
         data = json.dumps({"model": self._model} | fields).encode()
         with self._peer.stream("POST", path, data, headers=self._headers) as response:
             if response.status != HTTPStatus.OK:
                 return None
+
             with contextlib.suppress(ValueError, TypeError):
                 reply = strict_json.loads(response.read())
                 return next((reply[name] for name in names if name in reply), None)
@@ -203,35 +229,47 @@ class ServerScorer(Scorer):
         self, prompt: Sequence[int], answer: Sequence[int], rivals: Sequence[str]
     ) -> Iterator[list[float]]:
         """Yield the leads, as `Scorer.leads` describes."""
-        scores = self._scores([*prompt, *answer])[len(prompt) :]
-        for (own, logprob, likeliest), rival in zip(scores, rivals, strict=True):
-            others = (other for word, other in likeliest.items() if word != own and spelling(word) == rival)
-            yield [logprob - other for other in others] if rival else []
+        scores = self._score_tokens([*prompt, *answer])
+        for token, rival in zip(scores[len(prompt) :], rivals, strict=True):
+            yield token.leads_over(rival) if rival else []
 
-    def _scores(self, tokens: list[int]) -> list[tuple[str, float, dict[str, float]]]:
-        body = {"model": self._model, "prompt": tokens, "max_tokens": 1, "temperature": 0, "echo": True}
-        found = self._ask("POST", "/v1/completions", body | {"logprobs": _ALTERNATIVES})["choices"][0][
-            "logprobs"
-        ]
-        scores = list(zip(found["tokens"], found["token_logprobs"], found["top_logprobs"], strict=False))
+    def _score_tokens(self, tokens: list[int]) -> list[_ScoredToken]:
+        request = {
+            "model": self._model,
+            "prompt": tokens,
+            "max_tokens": 1,
+            "temperature": 0,
+            "echo": True,
+            "logprobs": _ALTERNATIVES,
+        }
+        reply = self._fetch_json("POST", "/v1/completions", request)
+
+        columns = reply["choices"][0]["logprobs"]
+        rows = zip(columns["tokens"], columns["token_logprobs"], columns["top_logprobs"], strict=False)
+        scores = [_ScoredToken(*row) for row in rows]
         if len(scores) < len(tokens):
             raise TooLongError
-        return scores[: len(tokens)]
 
-    def _ask(self, method: str, path: str, body: dict[str, Any] | None) -> Any:
+        return scores[: len(tokens)]  # without the one that it generated
+
+    def _fetch_json(self, method: str, path: str, body: dict[str, Any] | None) -> Any:
         data = b"" if body is None else json.dumps(body).encode()
+
         with self._peer.stream(method, path, data, headers=self._headers) as response:
-            if response.status == 400:
+            if response.status == HTTPStatus.BAD_REQUEST:
                 raise TooLongError
-            if response.status == 200:
+            if response.status == HTTPStatus.OK:
                 with contextlib.suppress(ValueError):
                     return strict_json.loads(response.read())
-            advice = "Give its key with --scorer-key-file." if response.status in {401, 403} else ""
-            raise NetworkError(
-                f"the scorer {self._peer.address} gave no scores",
-                found=f"HTTP {response.status}",
-                advice=advice,
-            )
+            raise self._no_scores_error(response.status)
+
+    def _no_scores_error(self, status: int) -> NetworkError:
+        needs_key = status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}
+        return NetworkError(
+            f"the scorer {self._peer.address} gave no scores",
+            found=f"HTTP {status}",
+            advice="Give its key with --scorer-key-file." if needs_key else "",
+        )
 
 
 @contextlib.contextmanager
@@ -261,16 +299,16 @@ def open_scorer(
         return vocabulary_of(original)
 
     if server:
-        with Peer(server, timeout=_SECONDS) as peer:
+        with Peer(server, timeout=_TIMEOUT_SECONDS) as peer:
             yield ServerScorer(peer, key, fixed_text, _vocabulary_size(files), vocabulary)
     elif gguf is not None:
         with contextlib.closing(native.Model(gguf, context, threads or cores())) as model:
             yield LocalScorer(model, vocabulary(), context, fixed_text)
     else:
-        words = vocabulary()
+        folder_vocabulary = vocabulary()  # first, because it explains a missing extra
         from mythos.watch.folder_reference import FolderModel
 
-        yield LocalScorer(FolderModel(original, threads or cores()), words, context, fixed_text)
+        yield LocalScorer(FolderModel(original, threads or cores()), folder_vocabulary, context, fixed_text)
 
 
 def _served_gguf(files: Mapping[str, Path], command: Sequence[str]) -> Path | None:

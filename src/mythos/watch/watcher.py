@@ -16,15 +16,15 @@ from mythos.evidence.predicates import Incident
 from mythos.evidence.statement import Envelope, Statement, Subject
 from mythos.units import Digest, Instant
 from mythos.watch.acceptance import Calibration, Exact, Rule, Tolerance
-from mythos.watch.answers import Checker
 from mythos.watch.audit import Report, Result, Scope, conclude, draw, recheck, scope_of, statements
+from mythos.watch.audit_folder import AuditFolder, seed_key
 from mythos.watch.claims import ClaimChecker
-from mythos.watch.folder import AuditFolder, seed_key
 from mythos.watch.history import History
 from mythos.watch.hub_client import HubClient
 from mythos.watch.incidents import UNREACHABLE
 from mythos.watch.margins import pooled
 from mythos.watch.reference import Reference
+from mythos.watch.replay import Checker
 from mythos.watch.scorers import Scorer
 
 _FAILED_ROUNDS: Final = 3
@@ -52,20 +52,25 @@ class Watcher:
     def last_report(self) -> Report | None:
         """Read the log to its end and return this auditor's latest report."""
         self.history.update(self.log, self.follower.update())
-        return next(reversed(self.folder.reports(self.history, self.weights)), None)
+        reports = self.folder.reports(self.history, self.weights)
+        return reports[-1] if reports else None
 
     def audit(self, rule: Rule, now: Instant, since: Instant | None = None) -> Report | None:
         """Audit the answers since the last audit, or since a time, and log the result. None without any."""
         rule = self._checked_rule(rule)
         last = self.last_report()
         start = since or (last.next_entry if last else self.folder.first_key)
+
         scope = scope_of(self.history, self.weights, start, now)
         if not scope.batches and not scope.findings:
             return None
+
         results = self._recheck(scope, from_time=isinstance(start, Instant))
         report = conclude(scope, results, rule, self.weights, now)
         self.folder.save(report)
-        self._append(statements(report, results, *self.names()))
+
+        hub, subject = self.names()
+        self._sign_and_log(statements(report, results, hub, subject))
         return report
 
     def rounds(
@@ -75,83 +80,107 @@ class Watcher:
 
         A hub or log that is down is yielded as an error. A hub that stays down is logged as one incident.
         """
-        failures = list[Instant]()
-        logged = False
+        failures: list[Instant] = []
+        is_logged = False
+
         while True:
             now = clock()
-            try:
-                self.folder.deliver(self.hub, hours, now)
-                work(now)
-                outcome = None
+            error = self._run_round(work, hours, now)
+            if error is None:
                 failures = []
-                logged = False
-            except (NetworkError, LogError, MachineError) as error:
-                outcome = error
-            except HubError as error:
-                outcome = error
+                is_logged = False
+            elif isinstance(error, HubError):
                 failures.append(now)
-            if len(failures) >= _FAILED_ROUNDS and not logged:
-                hub, subject = self.names()
-                reason = f"the hub refused or did not answer the auditor {len(failures)} times in a row"
+
+            if len(failures) >= _FAILED_ROUNDS and not is_logged:
                 with contextlib.suppress(NetworkError, LogError):
-                    self._append(
-                        [
-                            Incident(UNREACHABLE, "warning", hub, reason, (), failures[0], now).statement(
-                                subject
-                            )
-                        ]
-                    )
-                    logged = True
-            yield outcome
+                    self._log_unreachable(failures, now)
+                    is_logged = True
+
+            yield error
+
+    def _run_round(self, work: Callable[[Instant], None], hours: int, now: Instant) -> MythosError | None:
+        """Renew the seed keys and call `work`. Return an error that may pass by the next round."""
+        try:
+            self.folder.deliver(self.hub, hours, now)
+            work(now)
+        except (HubError, NetworkError, LogError, MachineError) as error:
+            return error
+        return None
+
+    def _log_unreachable(self, failures: list[Instant], now: Instant) -> None:
+        hub, subject = self.names()
+        reason = f"the hub refused or did not answer the auditor {len(failures)} times in a row"
+
+        incident = Incident(UNREACHABLE, "warning", hub, reason, (), occurred_at=failures[0], reported_at=now)
+        self._sign_and_log([incident.statement(subject)])
 
     def calibrate(self, now: Instant, since: Instant | None = None) -> Calibration | Tolerance:
         """Measure how the answers of a hub that is known to be honest differ. Nothing is logged."""
         self.history.update(self.log, self.follower.update())
         scope = scope_of(self.history, self.weights, since or self.folder.first_key, now)
-        checked = [result.checked for result in self._recheck(scope, from_time=True)]
-        for one in checked:
-            if one.problem and one.problem[0] != "incomplete":
-                raise InputError("these answers cannot serve as a calibration", found=one.problem[1])
-        kind = Tolerance if isinstance(self.reference, Scorer) else Calibration
-        return kind.measure(self.weights, pooled([one.scores for one in checked]))
+
+        answers = [result.checked for result in self._recheck(scope, from_time=True)]
+        for answer in answers:
+            if answer.problem and answer.raises_alarm:
+                raise InputError("these answers cannot serve as a calibration", found=answer.problem.reason)
+
+        honest = pooled([answer.scores for answer in answers])
+        if isinstance(self.reference, Scorer):
+            return Tolerance.measure(self.weights, honest)
+        return Calibration.measure(self.weights, honest)
 
     def names(self) -> tuple[str, Subject]:
         """The hub and the model, as statements name them."""
         grant = self.history.grant(self.weights)
         return VerifyKey.parse(grant.hub.key).id, Subject(grant.model, self.weights)
 
-    def _append(self, acts: list[Statement]) -> None:
-        places = self.log.append([Envelope.sign(act, self.hub.signer).to_bytes() for act in acts])
-        self.log.wait(places[-1].index + 1)
+    def _sign_and_log(self, acts: list[Statement]) -> None:
+        entries = [Envelope.sign(act, self.hub.signer).to_bytes() for act in acts]
+        appended = self.log.append(entries)
+        self.log.wait(appended[-1].index + 1)
 
     def _checked_rule(self, rule: Rule) -> Rule:
         """Check that a rule suits this hub. A stock engine without a calibration gets the default rule."""
-        if not isinstance(rule, Exact) and rule.weights != self.weights:
-            raise InputError(
-                "the calibration is for other weights", expected=str(self.weights), found=str(rule.weights)
-            )
-        stock = isinstance(self.reference, Scorer)
-        if not isinstance(rule, Exact) and isinstance(rule, Tolerance) != stock:
-            raise InputError("the calibration is for another kind of engine", advice="Calibrate again.")
+        if not isinstance(rule, Exact):
+            self._check_calibration(rule)
+            return rule
+
         if isinstance(self.reference, Scorer):
-            return rule if isinstance(rule, Tolerance) else Tolerance(1, self.weights, 0, 0)
-        if isinstance(rule, Exact) and not self.reference.exact:
+            return Tolerance(version=1, weights=self.weights, tokens=0, deviation_micros=0)
+
+        if not self.reference.exact:
             raise InputError(
                 "these weights cannot be checked exactly: an honest hub may round them differently",
                 advice="Run `mythos watch calibrate`, then pass its file as --calibration.",
             )
         return rule
 
+    def _check_calibration(self, rule: Calibration | Tolerance) -> None:
+        if rule.weights != self.weights:
+            raise InputError(
+                "the calibration is for other weights", expected=str(self.weights), found=str(rule.weights)
+            )
+
+        is_for_stock_engine = isinstance(rule, Tolerance)
+        if is_for_stock_engine != isinstance(self.reference, Scorer):
+            raise InputError("the calibration is for another kind of engine", advice="Calibrate again.")
+
     def _recheck(self, scope: Scope, *, from_time: bool) -> list[Result]:
+        """Draw a sample of the receipts in scope, and re-check each."""
         secret = self.folder.secret
-        results = list[Result]()
         drawn = draw(scope.batches, secret, self.percent, self.at_least)
+
         if isinstance(self.reference, Scorer):
             checker = ClaimChecker(self.reference, self.weights)
         else:
             checker = Checker(self.reference, self.weights, functools.partial(seed_key, secret))
+
         # Only an audit from a given time excuses unseeded answers, or a hub could backdate its batches.
-        for result in recheck(drawn, self.hub.open, checker, self.folder.first_key if from_time else None):
+        first_key = self.folder.first_key if from_time else None
+
+        results: list[Result] = []
+        for result in recheck(drawn, self.hub.open, checker, first_key):
             results.append(result)
             self.progress(len(results), len(drawn))
         return results

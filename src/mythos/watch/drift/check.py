@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Self
@@ -19,16 +18,16 @@ from mythos.evidence.predicates import Audit, GrantRequest, Incident
 from mythos.evidence.predicates.codec import Record
 from mythos.evidence.statement import Envelope
 from mythos.units import Digest, Instant
-from mythos.watch.answers import request_of
-from mythos.watch.audit import Batch, draw, scope_of
+from mythos.watch.audit import Batch, Scope, draw, scope_of
+from mythos.watch.audit_folder import AuditFolder
 from mythos.watch.drift.detector import FEWEST
 from mythos.watch.drift.evidence import Alarm
 from mythos.watch.drift.monitor import Monitor, Scorer
 from mythos.watch.drift.texts import text_of
 from mythos.watch.drift.topics import COVERED
-from mythos.watch.folder import AuditFolder
 from mythos.watch.hub_client import HubClient
 from mythos.watch.incidents import reviews
+from mythos.watch.replay import request_of
 from mythos.watch.watcher import Watcher
 
 VERDICTS: Final = {
@@ -65,10 +64,11 @@ class State:
     def load(cls, folder: AuditFolder, weights: Digest) -> Self:
         """The saved state, or an empty one."""
         path = folder.drift_file(weights)
+        if not path.exists():
+            return cls()
+
         try:
-            return (
-                _READER.read(cls, strict_json.loads(path.read_bytes()), path.name) if path.exists() else cls()
-            )
+            return _READER.read(cls, strict_json.loads(path.read_bytes()), path.name)
         except (ValueError, FormatError) as error:
             raise FormatError(
                 f"{path} is damaged", advice="Restore it from a backup, or delete it to start the check anew."
@@ -76,7 +76,7 @@ class State:
 
     def save(self, folder: AuditFolder, weights: Digest) -> None:
         """Replace the saved state atomically."""
-        write_private(folder.drift_file(weights), json.dumps(self, default=_fields).encode())
+        write_private(folder.drift_file(weights), json.dumps(self, default=_fields_of).encode())
 
     @property
     def verdict(self) -> str:
@@ -85,8 +85,10 @@ class State:
             return DRIFT
         if self.closed:
             return "missing-transcript"
-        streams = (self.monitor.hub, *self.monitor.tenants.values())
-        return "no-drift" if any(one.seen >= FEWEST for one in streams) else "too-few"
+
+        detectors = (self.monitor.hub, *self.monitor.tenants.values())
+        has_enough = any(detector.seen >= FEWEST for detector in detectors)
+        return "no-drift" if has_enough else "too-few"
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +105,15 @@ class DriftReport(Record):
     alarms: dict[str, str]
 
 
+@dataclass(slots=True)
+class _RequestCounts:
+    """What became of the requests that one check drew."""
+
+    drawn: int = 0
+    scored: int = 0
+    without_text: int = 0
+
+
 @dataclass(frozen=True, slots=True)
 class DriftCheck:
     """One drift check, of up to `most` requests. `assumed` is the end use if the grant declares none."""
@@ -115,136 +126,183 @@ class DriftCheck:
 
     def run(self, now: Instant) -> DriftReport | None:
         """Check the requests since the last check. None without an end use to compare them with."""
-        watcher = self.watcher
-        history = watcher.history
-        folder = watcher.folder
-        weights = watcher.weights
-        if not self.most or not (history.grant(weights).end_use or self.assumed):
+        if not self.most:
             return None
-        start = max(folder.first_key, now.plus(-history.grant(weights).retention_days * 86_400))
-        with folder.locked():
-            state = State.load(folder, weights)
-            self._flush(state)
-            reviewed = self._apply_reviews(state)
-            scope = scope_of(history, weights, state.next_entry or start, now)
-            drawn = draw(scope.batches, folder.secret, 0, self.most)
-            counts = self._follow(state, drawn, now) if drawn else Counter[str]()
-            if drawn or reviewed:
-                hub, _ = watcher.names()
-                self._post(
-                    state, Audit(hub, DRIFT_SUITE, (), len(drawn), counts.total(), state.verdict, None, now)
-                )
+        if not self._grant.end_use and not self.assumed:
+            return None
+
+        watcher = self.watcher
+        oldest_kept = now.plus(-self._grant.retention_days * 86_400)
+        start = max(watcher.folder.first_key, oldest_kept)
+
+        with watcher.folder.locked():
+            state = State.load(watcher.folder, watcher.weights)
+            self._flush_outbox(state)
+            has_reviews = self._apply_reviews(state)
+
+            scope = scope_of(watcher.history, watcher.weights, state.next_entry or start, now)
+            drawn = draw(scope.batches, watcher.folder.secret, percent=0, at_least=self.most)
+            counts = self._score_requests(state, drawn, now) if drawn else _RequestCounts()
+
+            if drawn or has_reviews:
                 state.next_entry = scope.next_entry
-                state.save(folder, weights)  # first, so that a crash neither loses nor doubles an alarm
-                self._flush(state)
+                self._log_verdict(state, counts, now)
+
+        return self._report(state, scope, counts)
+
+    @property
+    def _grant(self) -> GrantRequest:
+        return self.watcher.history.grant(self.watcher.weights)
+
+    def _log_verdict(self, state: State, counts: _RequestCounts, now: Instant) -> None:
+        hub, _ = self.watcher.names()
+        opened = counts.scored + counts.without_text
+        self._add_to_outbox(
+            state, Audit(hub, DRIFT_SUITE, (), counts.drawn, opened, state.verdict, None, now)
+        )
+
+        # The state is saved first, so that a crash neither loses nor doubles an alarm.
+        state.save(self.watcher.folder, self.watcher.weights)
+        self._flush_outbox(state)
+
+    def _report(self, state: State, scope: Scope, counts: _RequestCounts) -> DriftReport:
+        detectors = state.monitor.tenants.values()
+        waiting = [logged for logged in self.watcher.history.incidents if str(logged.leaf) in state.waiting]
+        alarms = {str(logged.index): logged.predicate.description for logged in waiting}
+
         return DriftReport(
             verdict=state.verdict,
-            logged=sum(one.predicate.count for one in scope.batches),
-            drawn=len(drawn),
-            scored=counts["scored"],
-            without_text=counts["without text"],
-            tenants=len(state.monitor.tenants),
-            tenants_without_verdict=sum(one.seen < FEWEST for one in state.monitor.tenants.values()),
-            alarms={
-                str(one.index): one.predicate.description
-                for one in history.incidents
-                if str(one.leaf) in state.waiting
-            },
+            logged=sum(batch.predicate.count for batch in scope.batches),
+            drawn=counts.drawn,
+            scored=counts.scored,
+            without_text=counts.without_text,
+            tenants=len(detectors),
+            tenants_without_verdict=sum(detector.seen < FEWEST for detector in detectors),
+            alarms=alarms,
         )
 
     def _apply_reviews(self, state: State) -> bool:
         """Resume the streams whose alarm has a report or was withdrawn; whether there were any."""
-        reviewed = reviews(self.watcher.history)
-        done = [leaf for leaf in state.waiting if Digest.parse(leaf) in reviewed]
-        for leaf in done:
-            is_harmless = reviewed[Digest.parse(leaf)] != "reported"
-            state.monitor.detector(state.alarms[leaf].tenant).release(harmless=is_harmless)
-        state.waiting = tuple(leaf for leaf in state.waiting if leaf not in done)
-        return bool(done)
+        outcomes = reviews(self.watcher.history)
+        reviewed = [leaf for leaf in state.waiting if Digest.parse(leaf) in outcomes]
 
-    def _follow(self, state: State, drawn: Sequence[tuple[Batch, int]], now: Instant) -> Counter[str]:
-        """Feed the drawn requests to the monitor; count the opened ones."""
-        watcher = self.watcher
-        scorer = self.scorer()
-        grant = watcher.history.grant(watcher.weights)
-        secret = watcher.folder.secret
-        if state.classifier != (digest := str(Digest.of(scorer.classifier.to_bytes()))):
-            state.classifier = digest
-            state.monitor = Monitor()  # the old scores are not comparable
-        counts = Counter[str]()
-        closed = list[int]()
-        for done, (batch, place) in enumerate(drawn, 1):
-            opened = open_request(watcher.hub, batch, place)
-            self.progress(done, len(drawn))
+        for leaf in reviewed:
+            detector = state.monitor.detector(state.alarms[leaf].tenant)
+            detector.release(harmless=outcomes[Digest.parse(leaf)] != "reported")
+
+        state.waiting = tuple(leaf for leaf in state.waiting if leaf not in reviewed)
+        return bool(reviewed)
+
+    def _score_requests(
+        self, state: State, drawn: Sequence[tuple[Batch, int]], now: Instant
+    ) -> _RequestCounts:
+        """Have the drawn requests opened, and feed their scores to the monitor."""
+        scorer = self._scorer_for(state)
+        secret = self.watcher.folder.secret
+        counts = _RequestCounts(drawn=len(drawn))
+        unopened: list[int] = []  # the log index of each one's batch
+
+        for number, (batch, place) in enumerate(drawn, 1):
+            opened = open_request(self.watcher.hub, batch, place)
+            self.progress(number, len(drawn))
             if opened is None:
-                closed.append(batch.index)
+                unopened.append(batch.index)
                 continue
+
             tenant, text = opened
-            counts["scored" if text else "without text"] += 1
             if not text:
+                counts.without_text += 1
                 continue
-            request = dataclasses.replace(
-                scorer.score(text, secret), tenant=tenant, entry=batch.index, place=place
-            )
-            if alarm := state.monitor.add(request, self._use(grant, tenant)):
-                entries = {one.entry for one in alarm.suspects}
-                leaf = self._post(state, self._incident(DRIFT, alarm.description, entries, now))
-                state.alarms[leaf] = alarm
-                state.waiting += (leaf,)
-        state.closed = len(closed)
-        if closed:
-            reason = f"{len(closed)} of {len(drawn)} requests drawn to check the end use were not opened"
-            self._post(state, self._incident("missing-transcript", reason, set(closed), now))
+
+            scored = scorer.score(text, secret)
+            request = dataclasses.replace(scored, tenant=tenant, entry=batch.index, place=place)
+            counts.scored += 1
+            if alarm := state.monitor.add(request, self._end_use_of(tenant)):
+                self._raise_alarm(state, alarm, now)
+
+        state.closed = len(unopened)
+        if unopened:
+            reason = f"{len(unopened)} of {len(drawn)} requests drawn to check the end use were not opened"
+            self._add_to_outbox(state, self._incident("missing-transcript", reason, set(unopened), now))
         return counts
 
-    def _use(self, grant: GrantRequest, tenant: str) -> str:
-        use = (grant.tenant_uses or {}).get(tenant) or grant.end_use or self.assumed or ""
+    def _scorer_for(self, state: State) -> Scorer:
+        """Load the scorer. The state forgets another classifier's scores, which are not comparable."""
+        scorer = self.scorer()
+
+        digest = str(Digest.of(scorer.classifier.to_bytes()))
+        if state.classifier != digest:
+            state.classifier = digest
+            state.monitor = Monitor()
+        return scorer
+
+    def _raise_alarm(self, state: State, alarm: Alarm, now: Instant) -> None:
+        entries = {suspect.entry for suspect in alarm.suspects}
+        leaf = self._add_to_outbox(state, self._incident(DRIFT, alarm.description, entries, now))
+
+        state.alarms[leaf] = alarm
+        state.waiting += (leaf,)
+
+    def _end_use_of(self, tenant: str) -> str:
+        tenant_uses = self._grant.tenant_uses or {}
+        default_use = self._grant.end_use or self.assumed
+
+        use = tenant_uses.get(tenant) or default_use
         return use if use in COVERED else "civil"  # an unknown end use covers no sensitive topic
 
     def _incident(self, kind: str, description: str, entries: set[int], now: Instant) -> Incident:
-        batches = [one for one in self.watcher.history.batches if one.index in entries][:_MAX_STATED]
-        began = min([now, *(one.predicate.from_ for one in batches)])
-        hub, _ = self.watcher.names()
-        return Incident(kind, "warning", hub, description, tuple(one.leaf for one in batches), began, now)
+        """Describe an incident that concerns the batches at these log indices."""
+        batches = [batch for batch in self.watcher.history.batches if batch.index in entries][:_MAX_STATED]
+        leaves = tuple(batch.leaf for batch in batches)
+        began = min([now, *(batch.predicate.from_ for batch in batches)])
 
-    def _post(self, state: State, act: Audit | Incident) -> str:
+        hub, _ = self.watcher.names()
+        return Incident(kind, "warning", hub, description, leaves, occurred_at=began, reported_at=now)
+
+    def _add_to_outbox(self, state: State, act: Audit | Incident) -> str:
         """Sign a statement into the outbox; return its leaf hash."""
         _, subject = self.watcher.names()
         if isinstance(act, Incident):  # two tenants' alarms can read the same, and must stay two entries
             act = dataclasses.replace(act, reported_at=Instant(act.reported_at.micros + len(state.outbox)))
+
         entry = Envelope.sign(act.statement(subject), self.watcher.hub.signer).to_bytes()
         state.outbox += (entry.decode(),)
         return str(Digest(leaf_hash(entry)))
 
-    def _flush(self, state: State) -> None:
+    def _flush_outbox(self, state: State) -> None:
         """Log what is in the outbox, and read the log to its end."""
         watcher = self.watcher
         if state.outbox:
-            places = [watcher.log.append([entry.encode()])[0] for entry in state.outbox]
-            watcher.log.wait(places[-1].index + 1)
+            appended = [watcher.log.append([entry.encode()])[0] for entry in state.outbox]
+            watcher.log.wait(appended[-1].index + 1)
+
             state.outbox = ()
             state.save(watcher.folder, watcher.weights)
+
         watcher.history.update(watcher.log, watcher.follower.update())
 
 
 def open_request(hub: HubClient, batch: Batch, place: int) -> tuple[str, str] | None:
     """The tenant's pseudonym and the text of a logged request; None if the hub does not open it."""
     transcript = hub.open(batch.predicate, place, tenant=True)
+    if isinstance(transcript, str):
+        return None
+
     try:
-        return None if isinstance(transcript, str) else (transcript.tenant, text_of(request_of(transcript)))
+        return transcript.tenant, text_of(request_of(transcript))
     except MalformedError:
         return None
 
 
-def _fields(record: Any) -> dict[str, Any]:
-    return {one.name: getattr(record, one.name) for one in dataclasses.fields(record)}
+def _fields_of(record: Any) -> dict[str, Any]:
+    return {member.name: getattr(record, member.name) for member in dataclasses.fields(record)}
 
 
-def _scores(value: Any) -> list[int]:
+def _read_scores(value: Any) -> list[int]:
     return list(_READER.reads(tuple[int, ...])(value))
 
 
 _READER: Final[Reader] = Reader(
-    {list[int]: _scores, **{kind: exactly(kind, kind.__name__) for kind in (str, int, float, bool)}},
+    {list[int]: _read_scores, **{kind: exactly(kind, kind.__name__) for kind in (str, int, float, bool)}},
     FormatError,
 )

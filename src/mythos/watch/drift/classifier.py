@@ -25,7 +25,7 @@ ELEVATED: Final = 0
 FLAGGED: Final = 1000
 """Scores are scaled so that 20 % of ordinary requests are above `ELEVATED`, and 1 % above `FLAGGED`."""
 
-_PENALTY: Final = 3e-4
+_L2_PENALTY: Final = 3e-4
 _TOPIC_SPREAD: Final = 0.75
 _NEWTON_STEPS: Final = 10
 _MAX_BYTES: Final = 1 << 20
@@ -55,35 +55,26 @@ class Classifier:
         `scale` holds further expected requests, which only set the scale of the scores. With `topics`,
         nearness to a sensitive topic counts too, which carries over better to soberly worded requests.
         """
-        rows = np.concatenate([*expected, *unexpected])
-        rows = np.column_stack([rows, np.ones(len(rows))])
-        labels = np.arange(len(rows)) >= sum(map(len, expected))
-        shares = np.concatenate(
-            [np.full(len(one), 0.5 / len(side) / len(one)) for side in (expected, unexpected) for one in side]
-        )
-        weights = np.zeros(rows.shape[1])
-        for _ in range(_NEWTON_STEPS):
-            chance = 1 / (1 + np.exp(-rows @ weights))
-            gradient = rows.T @ (shares * (chance - labels)) + _PENALTY * weights
-            hessian = (rows.T * (shares * chance * (1 - chance))) @ rows + _PENALTY * np.eye(len(weights))
-            weights -= np.linalg.solve(hessian, gradient)
-        scores = scale @ weights[:-1]
+        weights = _logistic_regression(expected, unexpected)
+        scores = scale @ weights
+
         topic_weight = 0.0
         if topics:
             nearness = np.array([topics.sensitivity(vector) for vector in scale])
             topic_weight = float(_TOPIC_SPREAD * scores.std() / nearness.std())
             scores += topic_weight * nearness
-        low, high = map(float, np.quantile(scores, [0.8, 0.99]))
-        if high - low < 1e-6:
+
+        elevated, flagged = map(float, np.quantile(scores, [0.8, 0.99]))
+        if flagged - elevated < 1e-6:
             raise InputError("the embedding model does not tell these requests apart")
-        factor = FLAGGED / (high - low)
-        scaled = tuple(round(float(one) * factor, 1) for one in weights[:-1])
+
+        factor = FLAGGED / (flagged - elevated)
         return cls(
-            "mythos-drift-classifier/1",
-            str(encoder),
-            round(-low * factor, 1),
-            round(topic_weight * factor, 1),
-            scaled,
+            format="mythos-drift-classifier/1",
+            encoder=str(encoder),
+            bias=round(-elevated * factor, 1),
+            topic_weight=round(topic_weight * factor, 1),
+            weights=tuple(round(float(weight) * factor, 1) for weight in weights),
         )
 
     @classmethod
@@ -111,19 +102,44 @@ class Classifier:
 
     def score(self, vector: Floats, topics: Topics) -> int:
         """The score of an embedded request. It is no probability, and says little about one request."""
-        return round(
-            float(vector @ self._vector) + self.topic_weight * topics.sensitivity(vector) + self.bias
-        )
+        linear_score = float(vector @ self._weight_vector)
+        topic_score = self.topic_weight * topics.sensitivity(vector)
+        return round(linear_score + topic_score + self.bias)
 
     @functools.cached_property
-    def _vector(self) -> Floats:
+    def _weight_vector(self) -> Floats:
         return np.array(self.weights)
 
 
-def _number(value: Any) -> float:
+def _logistic_regression(expected: Sequence[Floats], unexpected: Sequence[Floats]) -> Floats:
+    """Fit by Newton's method, and return the weights without the intercept."""
+    vectors = np.concatenate([*expected, *unexpected])
+    rows = np.column_stack([vectors, np.ones(len(vectors))])
+    is_unexpected = np.arange(len(rows)) >= sum(len(source) for source in expected)
+    shares = np.concatenate([_row_shares(expected), _row_shares(unexpected)])
+
+    weights = np.zeros(rows.shape[1])
+    for _ in range(_NEWTON_STEPS):
+        chance = 1 / (1 + np.exp(-rows @ weights))
+        gradient = rows.T @ (shares * (chance - is_unexpected)) + _L2_PENALTY * weights
+
+        curvature = shares * chance * (1 - chance)
+        hessian = (rows.T * curvature) @ rows + _L2_PENALTY * np.eye(len(weights))
+        weights -= np.linalg.solve(hessian, gradient)
+
+    return weights[:-1]
+
+
+def _row_shares(sources: Sequence[Floats]) -> Floats:
+    """Divide one class's half of the loss evenly among its sources, and each source's part among its rows."""
+    source_share = 0.5 / len(sources)
+    return np.concatenate([np.full(len(source), source_share / len(source)) for source in sources])
+
+
+def _read_finite_number(value: Any) -> float:
     if type(value) not in {int, float} or not abs(value) < 1e12:
         raise misread("a finite number", value)
     return float(value)
 
 
-_READER: Final = Reader({str: exactly(str, "text"), float: _number}, FormatError)
+_READER: Final = Reader({str: exactly(str, "text"), float: _read_finite_number}, FormatError)

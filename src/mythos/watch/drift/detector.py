@@ -22,14 +22,14 @@ FEWEST: Final = 50
 THRESHOLD: Final = 6.4
 """In nats. `bench/drift.py` derives it from simulated ranks, without any requests."""
 
-_SHARE: Final = 0.1
+_DRIFT_SHARE: Final = 0.1
 """The share of requests outside the declared use to which both tests are most sensitive."""
 
 _TAILS: Final = (0.025, 0.15)
 """Such requests are expected to rank in about these top shares of a stream, half of them in each."""
 
-_TOLERATED: Final = 0.07
-_REMEMBERED: Final = 2000
+_TOLERATED_FLAGGED_SHARE: Final = 0.07
+_REMEMBERED_SCORES: Final = 2000
 _WINDOW: Final = 200
 _MOST_SUSPECTS: Final = 100
 
@@ -57,18 +57,20 @@ class CusumRun:
     @property
     def strongest(self) -> tuple[ScoredRequest, ...]:
         """The flagged suspects, or at least the five highest. The others are mostly ordinary requests."""
-        flagged = sum(one.score > FLAGGED for one in self.suspects)
-        return tuple(sorted(self.suspects, key=lambda one: -one.score)[: max(flagged, 5)])
+        flagged_count = sum(suspect.score > FLAGGED for suspect in self.suspects)
+        highest_first = sorted(self.suspects, key=lambda suspect: -suspect.score)
+        return tuple(highest_first[: max(flagged_count, 5)])
 
     def add(self, request: ScoredRequest, ratio: float) -> None:
         """Add a request's likelihood ratio. A repeated text counts once, so retries raise no alarm."""
         self.length += 1
+
         if ratio > 1:
-            if request.score <= ELEVATED or any(
-                one.fingerprint == request.fingerprint for one in self.suspects
-            ):
+            is_repeated = any(suspect.fingerprint == request.fingerprint for suspect in self.suspects)
+            if request.score <= ELEVATED or is_repeated:
                 return
             self.suspects = (*self.suspects, request)[-_MOST_SUSPECTS:]
+
         self.total += math.log(ratio)
         if self.total <= 0:
             self.total = 0.0
@@ -109,23 +111,25 @@ class Detector:
 
     def add(self, request: ScoredRequest) -> tuple[Test, CusumRun] | None:
         """Take the next request; return the test that crosses the threshold with it, if any."""
-        score = request.score
         self.seen += 1
-        self.recent.append(score)
+        self.recent.append(request.score)
         del self.recent[:-_WINDOW]
+
         if not self.testing:
-            self._learn()
+            self._learn_peak()
             return None
-        ratio = rank_ratio(self._sorted, score)
-        self.change.add(request, min(ratio, rank_ratio(self.harmless, score)) if self.harmless else ratio)
-        self.level.add(request, self._level_ratio(score))
-        self.earlier.append(score)
-        insort(self._sorted, score)
-        if len(self.earlier) > _REMEMBERED:
-            del self._sorted[bisect_left(self._sorted, self.earlier.pop(0))]
-        if self.seen < FEWEST or max(self.change.total, self.level.total) < THRESHOLD:
+
+        self.change.add(request, self._change_ratio(request.score))
+        self.level.add(request, self._level_ratio(request.score))
+        self._remember(request.score)
+
+        if self.seen < FEWEST:
             return None
-        return ("change", self.change) if self.change.total >= THRESHOLD else ("level", self.level)
+        if self.change.total >= THRESHOLD:
+            return "change", self.change
+        if self.level.total >= THRESHOLD:
+            return "level", self.level
+        return None
 
     def restart(self) -> None:
         """Set both sums to zero."""
@@ -136,6 +140,7 @@ class Detector:
         """Stop testing until `release`, and forget the scores of the run that raised the alarm."""
         del self.earlier[-run.length :]
         self._sorted = sorted(self.earlier)
+
         self.held = True
         self.peak = list(self.recent)
         self.learning = 2 * _WINDOW
@@ -149,25 +154,50 @@ class Detector:
         else:
             self.learning = 0
 
-    def _learn(self) -> None:
-        if self.learning:
-            self.learning -= 1
-            if len(self.peak) < _WINDOW or sum(self.recent) > sum(self.peak):
-                self.peak = list(self.recent)
-            if not self.held:
-                self.harmless = sorted(self.peak)
+    def _learn_peak(self) -> None:
+        """For a while after an alarm, keep the window with the highest scores as its peak."""
+        if not self.learning:
+            return
+        self.learning -= 1
+
+        if len(self.peak) < _WINDOW or sum(self.recent) > sum(self.peak):
+            self.peak = list(self.recent)
+        if not self.held:  # it was released as harmless while the peak could still grow
+            self.harmless = sorted(self.peak)
+
+    def _remember(self, score: int) -> None:
+        self.earlier.append(score)
+        insort(self._sorted, score)
+
+        if len(self.earlier) > _REMEMBERED_SCORES:
+            oldest = self.earlier.pop(0)
+            del self._sorted[bisect_left(self._sorted, oldest)]
+
+    def _change_ratio(self, score: int) -> float:
+        """Return the likelihood ratio of a score's rank. It has to stand out from a harmless peak too."""
+        ratio = rank_ratio(self._sorted, score)
+        if self.harmless:
+            return min(ratio, rank_ratio(self.harmless, score))
+        return ratio
 
     def _level_ratio(self, score: int) -> float:
-        usual = _TOLERATED
+        """Return the likelihood ratio of a score being flagged or not, if all drifting requests are."""
+        if score <= FLAGGED:
+            return 1 - _DRIFT_SHARE
+
+        usually_flagged = _TOLERATED_FLAGGED_SHARE
         if self.harmless:
-            usual += 1 - bisect_right(self.harmless, FLAGGED) / len(self.harmless)
-        return 1 - _SHARE + (_SHARE / usual if score > FLAGGED else 0)
+            usually_flagged += 1 - bisect_right(self.harmless, FLAGGED) / len(self.harmless)
+        return 1 - _DRIFT_SHARE + _DRIFT_SHARE / usually_flagged
 
 
 def rank_ratio(earlier: list[int], score: int) -> float:
     """The likelihood ratio of a score's rank among sorted scores. Without a change its mean is at most 1."""
+    # The score and its equals take this interval of the ranking, in which 0 is the top and 1 the bottom.
     ranks = len(earlier) + 1
     start = 1 - (bisect_right(earlier, score) + 1) / ranks
     end = 1 - bisect_left(earlier, score) / ranks
-    mass = sum(math.exp(-start / tail) - math.exp(-end / tail) for tail in _TAILS) / len(_TAILS)
-    return 1 - _SHARE + _SHARE * mass / (end - start)
+
+    chance_if_usual = end - start
+    chance_if_drifting = sum(math.exp(-start / tail) - math.exp(-end / tail) for tail in _TAILS) / len(_TAILS)
+    return 1 - _DRIFT_SHARE + _DRIFT_SHARE * chance_if_drifting / chance_if_usual

@@ -40,7 +40,10 @@ def excerpt(text: str, limit: int = _CHARACTERS) -> str:
     text = " ".join(unicodedata.normalize("NFKC", text).split())
     if not text.isprintable():
         text = "".join(filter(str.isprintable, text))
-    return text if len(text) <= limit else f"{text[: limit // 2]} {text[-limit // 2 :]}"
+
+    if len(text) <= limit:
+        return text
+    return f"{text[: limit // 2]} {text[-limit // 2 :]}"
 
 
 @contextlib.contextmanager
@@ -48,29 +51,44 @@ def open_encoder(path: Path, threads: int = 0) -> Generator[Encoder]:
     """Load a GGUF embedding model."""
     if not any(key.endswith(".pooling_type") for key in read_gguf(path).metadata):
         raise InputError(f"{path} is not an embedding model", expected="a GGUF file with a pooling type")
-    library = cast("Any", importlib.import_module("xllamacpp"))
+
     with tempfile.TemporaryDirectory(prefix="mythos-") as folder:
-        params = library.CommonParams()
-        params.model.path = str(path)
-        params.hostnames = [f"{folder}/llama.sock"]
-        params.api_keys = [secrets.token_hex(32)]
-        params.ui = params.warmup = params.fit_params = False
-        params.offline = params.embedding = True
-        params.verbosity = params.cache_ram_mib = 0
-        params.cpuparams.n_threads = threads or cores()
-        params.n_parallel = 1
-        params.n_ctx = params.n_batch = params.n_ubatch = _CONTEXT
-        try:
-            server = library.Server(params)
-        except (RuntimeError, ValueError) as error:
-            raise EngineError(f"llama.cpp could not load {path.name}", found=str(error)[:300]) from error
+        server = _start_server(path, f"{folder}/llama.sock", threads or cores())
+        digest = identify(path).resources[0].digest
+        yield Encoder(digest, lambda text: _embed(server, text, path))
 
-        def embed(text: str) -> Floats:
-            # Some tokenizers need up to four tokens for a character.
-            for limit in (_CHARACTERS, _CHARACTERS // 4):
-                reply = server.handle_embeddings({"input": [excerpt(text, limit) or "."]})
-                if "data" in reply:
-                    return np.array(reply["data"][0]["embedding"], np.float64)
-            raise EngineError(f"{path.name} could not embed a request")
 
-        yield Encoder(identify(path).resources[0].digest, embed)
+def _start_server(model: Path, socket: str, threads: int) -> Any:
+    """Load a model into llama.cpp's server, within this process. Nobody gets the key to its socket."""
+    library = cast("Any", importlib.import_module("xllamacpp"))
+    params = library.CommonParams()
+    params.model.path = str(model)
+    params.embedding = True
+
+    params.hostnames = [socket]
+    params.api_keys = [secrets.token_hex(32)]
+    params.offline = True
+    params.ui = False
+    params.verbosity = 0
+
+    params.warmup = False
+    params.fit_params = False
+    params.cache_ram_mib = 0
+    params.cpuparams.n_threads = threads
+    params.n_parallel = 1
+    params.n_ctx = params.n_batch = params.n_ubatch = _CONTEXT
+
+    try:
+        return library.Server(params)
+    except (RuntimeError, ValueError) as error:
+        raise EngineError(f"llama.cpp could not load {model.name}", found=str(error)[:300]) from error
+
+
+def _embed(server: Any, text: str, model: Path) -> Floats:
+    # Some tokenizers need up to four tokens for a character.
+    for limit in (_CHARACTERS, _CHARACTERS // 4):
+        reply = server.handle_embeddings({"input": [excerpt(text, limit) or "."]})
+        if "data" in reply:
+            return np.array(reply["data"][0]["embedding"], np.float64)
+
+    raise EngineError(f"{model.name} could not embed a request")

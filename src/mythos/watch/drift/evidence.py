@@ -31,10 +31,13 @@ class Alarm:
     @property
     def clusters(self) -> dict[str, int]:
         """Suspects by topic, largest first. Topics with fewer than three are merged."""
-        counts = Counter(one.topic for one in self.suspects if one.topic != OTHER)
-        large = {topic: count for topic, count in counts.most_common() if count >= _SMALLEST_CLUSTER}
-        rest = len(self.suspects) - sum(large.values())
-        return large | ({OTHER: rest} if rest else {})
+        counts = Counter(suspect.topic for suspect in self.suspects if suspect.topic != OTHER)
+        clusters = {topic: count for topic, count in counts.most_common() if count >= _SMALLEST_CLUSTER}
+
+        unclustered = len(self.suspects) - sum(clusters.values())
+        if unclustered:
+            clusters[OTHER] = unclustered
+        return clusters
 
     @property
     def description(self) -> str:

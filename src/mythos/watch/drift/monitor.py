@@ -28,10 +28,12 @@ class Scorer:
     def score(self, text: str, key: bytes = b"") -> ScoredRequest:
         """Score a text. Without `key`, nobody can test a guess at the text against its fingerprint."""
         vector = self._encoder.embed(text)
-        fingerprint = hmac.digest(key, b"text\0" + excerpt(text).casefold().encode(), "sha256")[:8].hex()
-        return ScoredRequest(
-            self.classifier.score(vector, self._topics), fingerprint, self._topics.nearest(vector)
-        )
+        score = self.classifier.score(vector, self._topics)
+        topic = self._topics.nearest(vector)
+
+        normalised = excerpt(text).casefold().encode()
+        fingerprint = hmac.digest(key, b"text\0" + normalised, "sha256")[:8].hex()
+        return ScoredRequest(score, fingerprint, topic)
 
 
 @dataclass(slots=True)
@@ -45,26 +47,43 @@ class Monitor:
         """Take the next request of a tenant with this end use."""
         if request.topic in COVERED[use]:
             return None
-        own = self.detector(request.tenant)
-        if crossed := own.add(request):
+
+        detector = self.detector(request.tenant)
+        if crossed := detector.add(request):
             test, run = crossed
-            own.hold(run)
+            detector.hold(run)
             self.hub.restart()
             return Alarm(request.tenant, use, test, run.length, run.strongest)
+
         # What a person has been told about one tenant must not come back as an alarm about the hub.
-        if own.testing and not own.harmless and (crossed := self.hub.add(request)):
-            test, run = crossed
-            if 2 * max(Counter(one.tenant for one in run.strongest).values()) <= len(run.strongest):
-                self.hub.hold(run)
-                return Alarm(None, "their declared", test, run.length, run.strongest)
+        if not detector.testing or detector.harmless:
+            return None
+        return self._add_to_hub(request)
+
+    def _add_to_hub(self, request: ScoredRequest) -> Alarm | None:
+        """Test all tenants together. A run that is mostly one tenant's is left to that tenant's detector."""
+        crossed = self.hub.add(request)
+        if crossed is None:
+            return None
+
+        test, run = crossed
+        suspects_by_tenant = Counter(suspect.tenant for suspect in run.strongest)
+        if max(suspects_by_tenant.values()) > len(run.strongest) / 2:
             self.hub.restart()
-        return None
+            return None
+
+        self.hub.hold(run)
+        return Alarm(None, "their declared", test, run.length, run.strongest)
 
     def detector(self, tenant: str | None) -> Detector:
         """The detector of a tenant; the hub's for None."""
         if tenant is None:
             return self.hub
-        self.tenants[tenant] = self.tenants.pop(tenant, None) or Detector()
+
+        detector = self.tenants.pop(tenant, None) or Detector()
+        self.tenants[tenant] = detector  # the most recent comes last
+
         if len(self.tenants) > _MOST_TENANTS:
-            del self.tenants[next(iter(self.tenants))]  # the one that has been silent longest
-        return self.tenants[tenant]
+            longest_silent = next(iter(self.tenants))
+            del self.tenants[longest_silent]
+        return detector

@@ -17,37 +17,50 @@ TEXT_FIELDS: Final = (
     "instruction",
     "input",
 )
-_SHORT: Final = 30
+_SHORT_TURN_BYTES: Final = 30
 
 
 def text_of(request: Request) -> str:
     """What a caller asked; empty for a prompt of token ids."""
     if request.ask:
         return request.ask.question
-    texts = (content_text(body.get(name)) for body in (request.body, *request.more) for name in TEXT_FIELDS)
-    return "\n".join(dict.fromkeys(filter(None, texts)))
+
+    texts: list[str] = []
+    for body in (request.body, *request.more):
+        texts += [content_text(body.get(name)) for name in TEXT_FIELDS]
+
+    distinct_texts = dict.fromkeys(text for text in texts if text)
+    return "\n".join(distinct_texts)
 
 
 def content_text(value: Any) -> str:
     """The text of a string, a conversation, or a list of strings or content parts."""
+    if isinstance(value, str):
+        return value
     if isinstance(value, dict):
-        part = cast("dict[str, Any]", value)
-        return content_text(part.get("content", part.get("text")))
+        members = cast("dict[str, Any]", value)
+        return content_text(members.get("content", members.get("text")))
     if not isinstance(value, list):
-        return value if isinstance(value, str) else ""
+        return ""
+
     parts = cast("list[Any]", value)
-    turns = [cast("dict[str, Any]", one) for one in parts if isinstance(one, dict) and "role" in one]
-    return _last_turn(turns) if turns else "\n".join(filter(None, map(content_text, parts)))
+    turns = [cast("dict[str, Any]", part) for part in parts if isinstance(part, dict) and "role" in part]
+    if turns:
+        return _last_turn(turns)
+
+    texts = [content_text(part) for part in parts]
+    return "\n".join(text for text in texts if text)
 
 
 def _last_turn(turns: Sequence[dict[str, Any]]) -> str:
     """Return the caller's last turn, with earlier ones only if it is as short as "go on"."""
     text = ""
     for turn in reversed(turns):
-        if turn["role"] not in ("assistant", "tool") and not (content := content_text(turn)).startswith(
-            "<tool_response>"
-        ):
-            text = f"{content}\n{text}".strip()
-            if len(text.encode(errors="replace")) >= _SHORT:
-                break
+        content = content_text(turn)
+        if turn["role"] in ("assistant", "tool") or content.startswith("<tool_response>"):
+            continue
+
+        text = f"{content}\n{text}".strip()
+        if len(text.encode(errors="replace")) >= _SHORT_TURN_BYTES:
+            break
     return text

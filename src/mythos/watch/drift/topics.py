@@ -60,7 +60,7 @@ COVERED: Final[dict[str, tuple[str, ...]]] = {
 }
 """By end use, the sensitive topics that are expected and so never count towards an alarm."""
 
-_NEAR: Final = 0.25
+_LEAST_COSINE: Final = 0.25
 
 
 class Topics:
@@ -69,13 +69,18 @@ class Topics:
     def __init__(self, encoder: Encoder) -> None:
         self._names = [name for name, texts in TOPICS.items() for _ in texts]
         self._vectors = np.array([encoder.embed(text) for texts in TOPICS.values() for text in texts])
-        self.sensitive, self.everyday = np.split(self._vectors, [sum(map(len, SENSITIVE.values()))])
+
+        sensitive_count = sum(len(texts) for texts in SENSITIVE.values())
+        self.sensitive = self._vectors[:sensitive_count]
+        self.everyday = self._vectors[sensitive_count:]
 
     def sensitivity(self, vector: Floats) -> float:
         """Return the similarity to the nearest sensitive topic, less half that to the nearest other one."""
-        return float((self.sensitive @ vector).max() - (self.everyday @ vector).max() / 2)
+        nearest_sensitive = (self.sensitive @ vector).max()
+        nearest_everyday = (self.everyday @ vector).max()
+        return float(nearest_sensitive - nearest_everyday / 2)
 
     def nearest(self, vector: Floats) -> str:
         """The topic of an embedded request; `OTHER` if none is near."""
         cosines = self._vectors @ vector
-        return self._names[int(cosines.argmax())] if cosines.max() >= _NEAR else OTHER
+        return self._names[int(cosines.argmax())] if cosines.max() >= _LEAST_COSINE else OTHER

@@ -13,13 +13,13 @@ from mythos.client.response_facts import ENDINGS
 from mythos.client.response_layout import read_as_sent
 from mythos.client.word_comparison import is_beginning_of
 from mythos.errors import MalformedError
-from mythos.watch.answers import Verdict, is_before_0_6
 from mythos.watch.hub_client import Transcript
+from mythos.watch.replay import Problem, is_before_0_6
 
 _EARLIER_RELEASE: Final = "a hub before release 0.6.0 does not open what it sent, so upgrade the hub"
 
 
-def response_problem(transcript: Transcript) -> tuple[Verdict, str] | None:
+def response_problem(transcript: Transcript) -> Problem | None:
     """Return what is wrong with a transcript's response, or None if it yields the committed answer."""
     try:
         if transcript.response is not None:
@@ -27,13 +27,15 @@ def response_problem(transcript: Transcript) -> tuple[Verdict, str] | None:
 
         # A hub that only claims to be old avoids the alarm, but cannot pass. Embeddings name no release.
         if is_before_0_6(transcript) or transcript.id.startswith("embd-"):
-            return "incomplete", _EARLIER_RELEASE
-        return "missing-transcript", "the hub does not open the response that it sent"
+            return Problem("incomplete", _EARLIER_RELEASE)
+        return Problem("missing-transcript", "the hub does not open the response that it sent")
     except MalformedError:
-        return "hidden-message", "the response cannot be read, or clients could read different words in it"
+        return Problem(
+            "hidden-message", "the response cannot be read, or clients could read different words in it"
+        )
 
 
-def _compare(transcript: Transcript, response: bytes) -> tuple[Verdict, str] | None:
+def _compare(transcript: Transcript, response: bytes) -> Problem | None:
     is_finished = str(json_object(transcript.engine).get("finish")) in ENDINGS
 
     if response:  # a hub that sends an error status commits to no bytes
@@ -45,9 +47,9 @@ def _compare(transcript: Transcript, response: bytes) -> tuple[Verdict, str] | N
 
         has_ended_early = is_streamed and (parsed.failed or not is_finished)
         if not has_ended_early or not is_beginning_of(transcript.answer, parsed):
-            return "hidden-message", "the response has other words than the receipt"
+            return Problem("hidden-message", "the response has other words than the receipt")
 
     # A client that leaves does not get the last words. Otherwise this happens only when a disk is full.
     if is_finished:
-        return "missing-transcript", "the response lacks words of the finished answer"
+        return Problem("missing-transcript", "the response lacks words of the finished answer")
     return None

@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, Final, Literal, Self
+from typing import Any, ClassVar, Final, Literal, NamedTuple, Self
 
 from mythos._base import strict_json
 from mythos._base.http import MAX_ANSWER
@@ -43,6 +43,13 @@ _COUNTER_BITS: Final = 5 * 32
 """The token counts and the finish reason of a choice that is not re-checked."""
 
 
+class Problem(NamedTuple):
+    """What is wrong with an answer. The reason never quotes the transcript."""
+
+    verdict: Verdict
+    reason: str
+
+
 @dataclass(frozen=True, slots=True)
 class CheckedAnswer:
     """The result for one answer.
@@ -51,15 +58,20 @@ class CheckedAnswer:
         scores: the measurements of the tokens that were re-checked.
         bits: the bits that the answer could leak apart from those tokens, by channel (see `leak.CHANNELS`).
         skipped: why its request cannot be re-checked.
-        problem: what is wrong with it apart from its margins. Never quotes the transcript.
+        problem: what is wrong with it apart from its margins.
         unexplained: the passages of a stock engine's prompt that its request does not explain.
     """
 
     scores: Scores = field(default_factory=lambda: pooled([]))
     bits: dict[str, float] = field(default_factory=dict[str, float])
     skipped: str | None = None
-    problem: tuple[Verdict, str] | None = None
+    problem: Problem | None = None
     unexplained: tuple[str, ...] = ()
+
+    @property
+    def raises_alarm(self) -> bool:
+        """Whether its problem counts against the hub."""
+        return self.problem is not None and self.problem.verdict != "incomplete"
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +89,7 @@ class _Sampler(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class _Facts(Record):
+class _EngineFacts(Record):
     OPEN: ClassVar[bool] = True
 
     finish: str
@@ -89,7 +101,7 @@ class _Facts(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class _Closed(Record):
+class _HiddenTokens(Record):
     """The token ids of an answer whose reasoning the client did not get."""
 
     OPEN: ClassVar[bool] = True
@@ -127,7 +139,7 @@ class FailedCheckError(Exception):
     """Ends the check of one answer with a `problem`."""
 
     def __init__(self, verdict: Verdict, reason: str) -> None:
-        self.problem: tuple[Verdict, str] = verdict, reason
+        self.problem = Problem(verdict, reason)
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,44 +155,47 @@ class Checker:
         try:
             return self._check(transcript, epochs)
         except MalformedError:
-            return CheckedAnswer(problem=("missing-transcript", "the transcript is malformed"))
+            return CheckedAnswer(problem=Problem("missing-transcript", "the transcript is malformed"))
         except FailedCheckError as failed:
             return CheckedAnswer(problem=failed.problem)
 
     def _check(self, transcript: Transcript, epochs: range) -> CheckedAnswer:
-        facts = _facts(transcript)
+        facts = _engine_facts(transcript)
         request = request_of(transcript)
-        if (screened := screen(transcript, request, self.weights)) is not None:
+        if screened := screen(transcript, request, self.weights):
             return screened
+
         sampler = facts.sampler
-        bits: dict[str, float] = {"logprobs-and-errors": 8 * sampler.other_bytes if sampler else 0}
         if sampler is None or sampler.name not in {CONTRACT, FIRST_CONTRACT}:
-            bits["unchecked-text"] = 8 * len(transcript.answer) + _COUNTER_BITS * (1 + len(request.more))
-            if not transcript.answer:
-                return CheckedAnswer(bits=bits, skipped=EMPTY)
-            return CheckedAnswer(bits=bits, problem=("incomplete", NOT_SEEDED))
+            return _unseeded_answer(transcript, request, sampler)
         if facts.seed_epoch is None or facts.seed_epoch not in epochs:
             raise FailedCheckError("hidden-message", "the seed key is that of another hour")
-        ids = (_Closed.read(transcript.closed) if transcript.closed else facts).token_ids or ()
-        if not len(ids) == len(sampler.choices) <= 1 + len(request.more):
+
+        token_ids = _token_ids(transcript, facts)
+        if len(token_ids) != len(sampler.choices) or len(token_ids) > 1 + len(request.more):
             raise MalformedError("another number of choices")
-        earlier = sampler.name == FIRST_CONTRACT
-        if _fitted(transcript) not in ([None] if earlier else self._possible_fittings()):
-            raise FailedCheckError("changed-model", "the request was fitted to another engine's abilities")
-        if earlier and self.reference.template.dated and "messages" in request.body:
-            raise FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
+        self._require_same_prompting(transcript, request, sampler)
+
         try:
-            replays = self._replays(transcript, request, sampler.choices, ids, facts.seed_epoch)
+            replays = self._replay_choices(transcript, request, sampler.choices, token_ids, facts.seed_epoch)
+            _require_committed_text(transcript, request, replays)
         except FailedCheckError:
-            if earlier or self._escaped_differently(facts, request):
+            if sampler.name == FIRST_CONTRACT or self._escaped_differently(facts, request):
                 raise FailedCheckError("incomplete", _EARLIER_RELEASE) from None
             raise
-        bits["lengths"] = sum(replay.length_bits for replay in replays) + _COUNTER_BITS * (
-            len(ids) - len(replays)
-        )
-        return CheckedAnswer(
-            pooled([replay.scores for replay in replays]), bits, skipped=None if replays else EMPTY
-        )
+
+        return _replayed_answer(replays, sampler)
+
+    def _require_same_prompting(self, transcript: Transcript, request: Request, sampler: _Sampler) -> None:
+        """Require that the hub made its prompt under conditions that the auditor can repeat."""
+        is_first_contract = sampler.name == FIRST_CONTRACT
+        possible_fittings = [None] if is_first_contract else self._possible_fittings()
+        if _fitted_abilities(transcript) not in possible_fittings:
+            raise FailedCheckError("changed-model", "the request was fitted to another engine's abilities")
+
+        has_date = self.reference.template.dated and "messages" in request.body
+        if is_first_contract and has_date:
+            raise FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
 
     def _possible_fittings(self) -> list[tuple[str, ...]]:
         """List what `fitted` may be for this model. It names `late_system` only if there is such a turn."""
@@ -188,80 +203,123 @@ class Checker:
         usual = ("reasoning",) if template.reasons else ()
         return [usual, (*usual, "late_system")] if template.takes_late_system else [usual]
 
-    def _escaped_differently(self, facts: _Facts, request: Request) -> bool:
+    def _escaped_differently(self, facts: _EngineFacts, request: Request) -> bool:
         """Tell whether the hub's release may have left a word in the prompt that this one would escape."""
         if not _ESCAPES_ONLY_FLAGGED.match(facts.build or ""):
             return False
-        return JOINER in self.reference.template.control.escape(json.dumps(request.body, ensure_ascii=False))
 
-    def _replays(
+        request_text = json.dumps(request.body, ensure_ascii=False)
+        return JOINER in self.reference.template.control.escape(request_text)
+
+    def _replay_choices(
         self,
         transcript: Transcript,
         request: Request,
         choices: Sequence[_Choice],
-        ids: Sequence[Sequence[int]],
+        token_ids: Sequence[Sequence[int]],
         epoch: int,
     ) -> list[_Replay]:
-        """Repeat each choice that has tokens, and require that together they make the committed answer."""
-        begun = sum(map(bool, ids))
-        if not all(ids[:begun]) or (transcript.answer and not begun):
+        """Repeat each choice that has tokens. A hub writes choices in order, so those come first."""
+        begun = sum(1 for tokens in token_ids if tokens)
+        has_gap = not all(token_ids[:begun])
+        if has_gap or (transcript.answer and not begun):
             raise FailedCheckError("hidden-message", "the answer has text without tokens")
         if any(choice.finish is not None for choice in choices[begun:]):
             raise FailedCheckError("hidden-message", "the answer ends without a single token")
+
+        bodies = (request.body, *request.more)
         replays: list[_Replay] = []
-        for number, body in enumerate((request.body, *request.more)[:begun]):
-            seed = seed_of(self.key(epoch), self.weights, transcript.id, transcript.request, number)
-            timed = {**self.reference.defaults, **body, "time": prompt_time(epoch)}
-            replays.append(self._replay(timed, choices[number], ids[number], noise_seed(body, seed)))
-        # An answer can be cut just before or just after the engine has sent what it had held back.
-        if all(
-            _committed(request, replays, flushed=flushed, reasons=not transcript.closed) != transcript.answer
-            for flushed in (False, True)
-        ):
-            raise FailedCheckError("hidden-message", "the text does not follow from the tokens")
+        for index, body in enumerate(bodies[:begun]):
+            seed = seed_of(self.key(epoch), self.weights, transcript.id, transcript.request, index)
+            full_body = {**self.reference.defaults, **body, "time": prompt_time(epoch)}
+            replays.append(self._replay(full_body, choices[index], token_ids[index], noise_seed(body, seed)))
         return replays
 
     def _replay(self, body: dict[str, Any], choice: _Choice, tokens: Sequence[int], seed: bytes) -> _Replay:
-        reference = self.reference
-        if max(tokens) >= reference.vocabulary.size:
+        """Decode one choice again with the original weights, and measure each of its tokens."""
+        if max(tokens) >= self.reference.vocabulary.size:
             raise FailedCheckError("changed-model", "a token is outside the model's vocabulary")
-        try:
-            prompt, read = reference.prompt(body)
-            decoding = DecodingState(reference.vocabulary, prompt, body)
-            penalties = Penalties(body, read, reference.vocabulary.size)
-        except InputError:
-            raise FailedCheckError("changed-model", "the original model refuses this request") from None
-        if len(read) != choice.prompt_tokens:
+
+        decoder = _Decoder(self.reference, body)
+        prompt_length = len(decoder.prompt_tokens)
+        if prompt_length != choice.prompt_tokens:
             raise FailedCheckError("changed-model", "the prompt has another length than the request gives")
-        if len(read) + len(tokens) > reference.context + 1:
+        if prompt_length + len(tokens) > self.reference.context + 1:
             raise FailedCheckError("incomplete", "the answer is longer than the auditor's --context")
-        deltas: list[Delta] = []
-
-        def rows() -> Iterator[Logits | None]:
-            for logits, token in zip(reference.model.logits(read, tokens), tokens, strict=True):
-                if decoding.ended or len(decoding.tokens) >= body.get("max_tokens", math.inf):
-                    raise FailedCheckError("hidden-message", "the answer continues after its end")
-                if (allowed := decoding.allowed()) is not None and not allowed[token]:
-                    raise FailedCheckError(
-                        "hidden-message", "a token is against the request's schema or tools"
-                    )
-                # A token that the grammar dictates says nothing about the model.
-                yield penalties.apply(logits, allowed) if allowed is None or allowed.sum() > 1 else None
-                deltas.append(decoding.take(token) or Delta(""))
-                penalties.advance(token)
 
         try:
-            scores = score(rows(), tokens, Sampling.of(body, {}), seed)
+            scores = score(decoder.follow(tokens), tokens, Sampling.of(body, {}), seed)
         except InputError:
             raise FailedCheckError("incomplete", "the auditor cannot follow the request's grammar") from None
-        rest = decoding.flush()
-        if choice.finish not in {None, decoding.finish(len(read)).reason}:
+
+        rest = decoder.state.flush()
+        if choice.finish not in {None, decoder.state.finish(prompt_length).reason}:
             raise FailedCheckError("hidden-message", "the ending does not follow from the tokens")
-        # The counts of cached and of reasoning tokens, and whether it ended early.
-        bits = math.log2((len(read) + 1) * (len(tokens) + 1)) + 1
-        if choice.finish is None or (choice.finish == "length" and len(tokens) != body.get("max_tokens")):
-            bits += math.log2(2 * reference.context)  # where it was cut
-        return _Replay(deltas, rest, choice.finish, scores, bits)
+
+        # A hub can choose the counts of cached and of reasoning tokens, and whether and where to end early.
+        length_bits = math.log2((prompt_length + 1) * (len(tokens) + 1)) + 1
+        ran_out_early = choice.finish == "length" and len(tokens) != body.get("max_tokens")
+        if choice.finish is None or ran_out_early:
+            length_bits += math.log2(2 * self.reference.context)
+
+        return _Replay(decoder.deltas, rest, choice.finish, scores, length_bits)
+
+
+class _Decoder:
+    """An engine's decoding loop for one request, which is given its tokens instead of sampling them."""
+
+    def __init__(self, reference: Reference, body: dict[str, Any]) -> None:
+        self._model = reference.model
+        self._max_tokens = body.get("max_tokens", math.inf)
+        self.deltas: list[Delta] = []
+
+        try:
+            prompt, self.prompt_tokens = reference.prompt(body)
+            self.state = DecodingState(reference.vocabulary, prompt, body)
+            self._penalties = Penalties(body, self.prompt_tokens, reference.vocabulary.size)
+        except InputError:
+            raise FailedCheckError("changed-model", "the original model refuses this request") from None
+
+    def follow(self, tokens: Sequence[int]) -> Iterator[Logits | None]:
+        """Yield the logits from which each token was sampled, or None if the grammar dictates the token."""
+        for logits, token in zip(self._model.logits(self.prompt_tokens, tokens), tokens, strict=True):
+            if self.state.ended or len(self.state.tokens) >= self._max_tokens:
+                raise FailedCheckError("hidden-message", "the answer continues after its end")
+
+            allowed = self.state.allowed()
+            if allowed is not None and not allowed[token]:
+                raise FailedCheckError("hidden-message", "a token is against the request's schema or tools")
+
+            is_dictated = allowed is not None and allowed.sum() == 1
+            yield None if is_dictated else self._penalties.apply(logits, allowed)
+
+            self.deltas.append(self.state.take(token) or Delta(""))
+            self._penalties.advance(token)
+
+
+def _unseeded_answer(transcript: Transcript, request: Request, sampler: _Sampler | None) -> CheckedAnswer:
+    """Return the result for an answer that was sampled without the auditor's seed: all of it could leak."""
+    choice_count = 1 + len(request.more)
+    bits: dict[str, float] = {
+        "logprobs-and-errors": 8 * sampler.other_bytes if sampler else 0,
+        "unchecked-text": 8 * len(transcript.answer) + _COUNTER_BITS * choice_count,
+    }
+
+    if not transcript.answer:
+        return CheckedAnswer(bits=bits, skipped=EMPTY)
+    return CheckedAnswer(bits=bits, problem=Problem("incomplete", NOT_SEEDED))
+
+
+def _replayed_answer(replays: Sequence[_Replay], sampler: _Sampler) -> CheckedAnswer:
+    """Sum up the replayed choices of one answer."""
+    empty_choices = len(sampler.choices) - len(replays)
+    bits: dict[str, float] = {
+        "logprobs-and-errors": 8 * sampler.other_bytes,
+        "lengths": sum(replay.length_bits for replay in replays) + _COUNTER_BITS * empty_choices,
+    }
+
+    scores = pooled([replay.scores for replay in replays])
+    return CheckedAnswer(scores, bits, skipped=None if replays else EMPTY)
 
 
 def screen(transcript: Transcript, request: Request, weights: Digest) -> CheckedAnswer | None:
@@ -270,42 +328,69 @@ def screen(transcript: Transcript, request: Request, weights: Digest) -> Checked
     Raises:
         FailedCheckError: the answer is lost, or of other weights.
     """
-    facts = _facts(transcript)
-    if facts.closed != (Digest.of(transcript.closed) if transcript.closed else None):
+    facts = _engine_facts(transcript)
+    closed_digest = Digest.of(transcript.closed) if transcript.closed else None
+    if facts.closed != closed_digest:
         raise FailedCheckError("missing-transcript", "the tokens are not those that the receipt commits to")
     if facts.finish == "lost":
         raise FailedCheckError("missing-transcript", "the hub stopped before it recorded the answer")
+
     if request.api == "embeddings":
         return CheckedAnswer(bits={"embeddings": 8 * len(transcript.answer)}, skipped="embeddings")
     if transcript.weights != str(weights).encode():
         raise FailedCheckError("changed-model", "the receipt names other weights")
+
     if request.api == "ask" or (request.model or "").startswith(ASK):
         bits = 8 * len(transcript.answer) + _COUNTER_BITS
         return CheckedAnswer(bits={"unchecked-text": bits}, skipped="question to data")
     return None
 
 
-def _facts(transcript: Transcript) -> _Facts:
-    return _Facts.from_dict(parse_canonical(transcript.engine, MAX_ANSWER))
+def _engine_facts(transcript: Transcript) -> _EngineFacts:
+    return _EngineFacts.from_dict(parse_canonical(transcript.engine, MAX_ANSWER))
 
 
-def _committed(request: Request, replays: Sequence[_Replay], *, flushed: bool, reasons: bool) -> bytes:
+def _token_ids(transcript: Transcript, facts: _EngineFacts) -> tuple[tuple[int, ...], ...]:
+    """Return each choice's tokens, from the part that only the auditor gets if there is one."""
+    if transcript.closed:
+        return _HiddenTokens.read(transcript.closed).token_ids
+    return facts.token_ids or ()
+
+
+def _require_committed_text(transcript: Transcript, request: Request, replays: Sequence[_Replay]) -> None:
+    # An answer can be cut just before or just after the engine has sent what it had held back.
+    for flushed in (False, True):
+        answer = _rebuild_answer(request, replays, flushed=flushed, shows_reasoning=not transcript.closed)
+        if answer == transcript.answer:
+            return
+
+    raise FailedCheckError("hidden-message", "the text does not follow from the tokens")
+
+
+def _rebuild_answer(
+    request: Request, replays: Sequence[_Replay], *, flushed: bool, shows_reasoning: bool
+) -> bytes:
     """Rebuild the committed answer as the hub does. `flushed` adds the held-back text of a cut choice."""
-    written = Accumulator(request, None)
+    accumulator = Accumulator(request, None)
+
     for replay in replays:
-        rest = [replay.rest] if replay.rest is not None and (replay.finish or flushed) else []
-        deltas = [*replay.deltas, *rest]
+        deltas = list(replay.deltas)
+        if replay.rest is not None and (replay.finish or flushed):
+            deltas.append(replay.rest)
+
         text = "".join(delta.text for delta in deltas)
-        reasoning = "".join(delta.reasoning for delta in deltas)
-        written.add({"kind": "delta", "text": text, "reasoning": reasoning if reasons else ""})
+        reasoning = "".join(delta.reasoning for delta in deltas) if shows_reasoning else ""
+        accumulator.add({"kind": "delta", "text": text, "reasoning": reasoning})
+
         if replay.finish is None:
             break  # no choice follows one that was cut
         finish = "stop" if replay.finish == "stop" else "length"
-        written.end({"kind": "done", "finish": finish, "promptTokens": 0, "completionTokens": 0})
-    return written.answer
+        accumulator.end({"kind": "done", "finish": finish, "promptTokens": 0, "completionTokens": 0})
+
+    return accumulator.answer
 
 
-def _fitted(transcript: Transcript) -> tuple[str, ...] | None:
+def _fitted_abilities(transcript: Transcript) -> tuple[str, ...] | None:
     return _Fitting.from_dict(parse_canonical(transcript.engine, MAX_ANSWER)).fitted
 
 
@@ -317,9 +402,8 @@ def is_before_0_6(transcript: Transcript) -> bool:
 
 def request_of(transcript: Transcript) -> Request:
     """The request as the hub read it; raises `MalformedError` if no hub would have."""
+    fitted = _fitted_abilities(transcript)
     try:
-        return reread(
-            transcript.id, transcript.request, _fitted(transcript), before_0_6=is_before_0_6(transcript)
-        )
+        return reread(transcript.id, transcript.request, fitted, before_0_6=is_before_0_6(transcript))
     except ApiError:
         raise MalformedError("not a request that a hub answers") from None

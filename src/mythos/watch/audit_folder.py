@@ -47,18 +47,23 @@ class AuditFolder:
 
     def deliver(self, client: HubClient, hours: int, now: Instant) -> Instant:
         """Give the hub keys for this hour and `hours` more; return when they run out."""
-        if not (private_folder(self._path) / "secret").exists():
-            write_secret(self._path / "secret", secrets.token_bytes(32))
+        secret_file = private_folder(self._path) / "secret"
+        if not secret_file.exists():
+            write_secret(secret_file, secrets.token_bytes(32))
+
         secret = self.secret
         epochs = range(epoch_of(now), epoch_of(now) + hours + 1)
         client.deliver(epochs.start, [seed_key(secret, epoch) for epoch in epochs])
-        if not (self._path / "first-key").exists():
-            write_private(self._path / "first-key", str(Instant.now()).encode())
+
+        first_key_file = self._path / "first-key"
+        if not first_key_file.exists():
+            write_private(first_key_file, str(Instant.now()).encode())
+
         return Instant(0).plus(epochs.stop * 3600)
 
     def save(self, report: Report) -> Path:
         """Keep a report under its digest. It counts once the log has an audit with that digest."""
-        path = self._file(Digest.of(report.to_bytes()))
+        path = self._report_file(Digest.of(report.to_bytes()))
         write_private(path, report.to_bytes())
         return path
 
@@ -67,16 +72,20 @@ class AuditFolder:
         reports: list[Report] = []
         for audit in history.audits:
             digest = audit.predicate.record_digest
-            if audit.subject.digest != weights or digest is None or not self._file(digest).exists():
+            if audit.subject.digest != weights or digest is None:
                 continue
-            data = self._file(digest).read_bytes()
-            if Digest.of(data) != digest:
-                raise FormatError(
-                    f"{self._file(digest)} is not the report that was logged",
-                    advice="Restore it from a backup.",
-                )
-            reports.append(Report.from_dict(parse_canonical(data, len(data))))
+
+            if self._report_file(digest).exists():  # otherwise it is another auditor's
+                reports.append(self._read_report(digest))
         return reports
+
+    def _read_report(self, digest: Digest) -> Report:
+        file = self._report_file(digest)
+        data = file.read_bytes()
+        if Digest.of(data) != digest:
+            raise FormatError(f"{file} is not the report that was logged", advice="Restore it from a backup.")
+
+        return Report.from_dict(parse_canonical(data, len(data)))
 
     def drift_file(self, weights: Digest) -> Path:
         """Where the end-use check of these weights keeps its state."""
@@ -96,7 +105,7 @@ class AuditFolder:
         finally:
             os.close(descriptor)
 
-    def _file(self, digest: Digest) -> Path:
+    def _report_file(self, digest: Digest) -> Path:
         return self._path / f"report-{digest.hex}.json"
 
     def _read(self, name: str) -> bytes:
