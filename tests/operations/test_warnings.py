@@ -15,7 +15,8 @@ from mythos._base.tls import PARTIES, FolderContext
 from mythos.cli import cli
 from mythos.errors import NetworkError
 from mythos.evidence import verifier
-from mythos.operations.status import status
+from mythos.operations.status import identity, status
+from mythos.operations.status.report import Status
 from mythos.units import Instant
 
 
@@ -188,3 +189,15 @@ def test_a_running_witness_changes_to_its_new_key(deployment):
 
     deployment.await_calm()
     assert deployment.machines.witnessed("developer") == 2
+
+
+def test_advice_that_needs_a_lost_key_is_put_off_but_not_its_replacement():
+    report = Status("home", [], {})
+    report.warn("a request waits. Read it: mythos grant approve 0123456789ab", code="request_waiting")
+    identity.put_off_what_needs_a_key(report)
+    assert report.warnings[0].endswith("0123456789ab")
+
+    report.warn("the key is lost. Run: mythos trust sign root-3.json", code="key_not_listed")
+    identity.put_off_what_needs_a_key(report)
+    assert report.warnings[0].endswith("only once the warning `key_not_listed` has ended.")
+    assert report.warnings[1].endswith("root-3.json")

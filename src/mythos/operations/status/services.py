@@ -207,7 +207,7 @@ def _examine_log(report: Status, survey: Survey, log_status: dict[str, Any]) -> 
     for address, problem in problems.items():
         if problem:
             report.warn(
-                f"the witness {address} does not cosign: {problem}. {survey.without_witness()}",
+                f"the witness {address} does not cosign: {problem.rstrip('.')}. {survey.without_witness()}",
                 code="witness_failing",
             )
 
