@@ -2,9 +2,12 @@
 
 import asyncio
 import contextlib
+import functools
 import random
+import re
 from dataclasses import replace
 
+import httpx
 import pytest
 from tests.custody.test_recipe import RECIPE
 from tests.engines.families import FAMILIES, start_llama, write_file
@@ -61,6 +64,55 @@ async def search(ask, sequences, slots):
             sent[tenant].append(prompt)
             last_filled = None if fate == "stopped at once" else (tenant, prompt)
     assert reuses
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("claims", [False, True])
+def test_a_request_that_is_cancelled_before_it_is_queued_fills_no_other_tenants_cache(model, claims):
+    """A forwarder stands for a server's thread that is slow to tokenise, and so queues a request late."""
+    secret = [7] * 24
+    arrived = asyncio.Event()
+    computed = asyncio.Event()
+
+    async def forward(port, reader, writer):
+        head = await reader.readuntil(b"\r\n\r\n")
+        body = await reader.readexactly(int(re.search(rb"(?i)content-length: *(\d+)", head)[1]))
+        is_first = not arrived.is_set()
+        arrived.set()
+        if is_first:
+            await asyncio.sleep(1)
+
+        async with httpx.AsyncClient(trust_env=False) as client:
+            reply = await client.post(f"http://127.0.0.1:{port}{head.split()[1].decode()}", content=body)
+        writer.write(
+            b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: %d\r\n\r\n" % len(reply.content)
+        )
+        writer.write(reply.content)
+        writer.close()
+        if is_first:
+            computed.set()
+
+    async def scenario(port):
+        async with await asyncio.start_server(functools.partial(forward, port), "127.0.0.1", 0) as forwarder:
+            recipe = replace(RECIPE, server="llamacpp", slots=1)
+            relay = Relay(recipe, forwarder.sockets[0].getsockname()[1], "m", ControlTokens(()))
+
+            def ask(tenant, prompt, **fields):
+                body = {"tenant": tenant, "prompt": prompt, "max_tokens": 1, **fields}
+                return relay.answer({"api": "text", "body": body}, lambda _: None)
+
+            cancelled = asyncio.create_task(ask("a", secret, claims=claims))
+            await arrived.wait()
+            cancelled.cancel()
+
+            await ask("b", [9] * 24)
+            await computed.wait()
+            assert cancelled.cancelled()
+            return await ask("b", secret)
+
+    with llama_server(model, context=CONTEXT) as port:
+        guess = asyncio.run(scenario(port))
+    assert (guess["kind"], guess.get("cachedTokens", 0)) == ("done", 0)
 
 
 @pytest.mark.slow

@@ -32,6 +32,8 @@ _GATHER_SECONDS: Final = 0.05
 """Seconds between two frames of an answer. All answers share these ticks, so the front wakes only once."""
 _PAUSES: Final = (0.0, 0.2, 2.0)
 """Seconds before each attempt to find out what a server can do."""
+_QUEUEING_SECONDS: Final = 10.0
+"""Seconds within which llama-server is taken to have tokenised and queued a request."""
 _APIS: Final = ("chat", "text", "count")
 _MAX_REQUEST_BYTES: Final = 32 << 20
 _IGNORED_BY_TRANSFORMERS: Final = ("json_schema", "json_object", "logprobs", "presence_penalty")
@@ -173,16 +175,16 @@ class Relay(OpenAIClient):
 
         with self._slots.take(tenant, prompt) as slot:
             request = request | {"id_slot": slot.number, "cache_prompt": slot.may_reuse_cache}
-            has_started = False
 
             async with contextlib.aclosing(self._answer(api, request, decoder)) as frames:
+                first_frame = await _first_frame(frames)
+                if _is_refused_unread(first_frame, request):
+                    slot.report_refused()
+                yield first_frame
+
                 async for frame in frames:
                     if frame["kind"] in {"delta", "done"}:
                         slot.report_filled()
-                    elif not has_started and _is_refused_unread(frame, request):
-                        slot.report_refused()
-
-                    has_started = True
                     yield frame
 
     async def _read(
@@ -210,6 +212,27 @@ class Relay(OpenAIClient):
         except NetworkError:
             prompt_tokens = []  # the auditor reports the answer as incomplete
         return decoder.feed_whole(answer, prompt_tokens)
+
+
+async def _first_frame(frames: AsyncGenerator[AnswerFrame]) -> AnswerFrame:
+    """Wait for llama-server's first reply, and delay a cancellation until it has queued the request.
+
+    The server queues a request even after its connection has closed. If the slot were given up before that,
+    the prompt could overwrite the cache of the next tenant, who would then reuse it.
+    """
+    queued_by = time.monotonic() + _QUEUEING_SECONDS
+    reply = asyncio.ensure_future(anext(frames))
+
+    try:
+        return await asyncio.shield(reply)
+    except asyncio.CancelledError:
+        deadline = asyncio.get_running_loop().call_later(queued_by - time.monotonic(), reply.cancel)
+        while not reply.done():
+            with contextlib.suppress(asyncio.CancelledError):  # a second cancellation has to wait too
+                await asyncio.wait([reply])
+
+        deadline.cancel()
+        raise
 
 
 def _is_refused_unread(first_frame: AnswerFrame, request: Json) -> bool:
