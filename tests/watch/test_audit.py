@@ -26,7 +26,7 @@ from mythos.units import Digest
 from mythos.watch.acceptance import Exact
 from mythos.watch.audit import Result, Scope, conclude, draw, recheck, scope_of
 from mythos.watch.history import History
-from mythos.watch.hub_client import read_transcript
+from mythos.watch.hub_client import Transcript, read_transcript
 from mythos.watch.incidents import standing
 from mythos.watch.leak import Assumptions, estimate
 from mythos.watch.margins import pooled, score
@@ -136,6 +136,21 @@ def test_a_receipt_that_is_logged_twice_is_found():
     checker = SimpleNamespace(check=lambda *_: CheckedAnswer())
     results = recheck([(logged, 0), (logged, 1)], lambda *_: transcript, checker)
     assert [bool(one.checked.problem) for one in results] == [False, True]
+
+
+@pytest.mark.parametrize(("prefix", "engine"), [("embd-", {}), ("chatcmpl-", {"build": "mythos 0.5.0"})])
+def test_a_withheld_response_is_excused_only_until_one_was_opened(prefix, engine):
+    def open_receipt(_batch, place):
+        response = b"" if place == 1 else None
+        return Transcript(f"{prefix}{place}", b"", b"", b"", canonical(engine), response=response)
+
+    [logged] = history_of(batch(1)).batches
+    checker = SimpleNamespace(check=lambda *_: CheckedAnswer())
+    before, opened, after = recheck([(logged, place) for place in range(3)], open_receipt, checker)
+
+    assert before.checked.problem.verdict == "incomplete"
+    assert opened.checked.problem is None
+    assert after.checked.problem.verdict == "missing-transcript"
 
 
 def test_seed_keys_survive_a_restart_and_past_ones_are_dropped(tmp_path):

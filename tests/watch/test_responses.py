@@ -123,6 +123,23 @@ def test_the_audit_of_a_changed_hub_raises_an_alarm(tiny, monkeypatch, cheat, ex
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("has_opened", "expected"), [(False, "incomplete"), (True, "missing-transcript")])
+def test_a_hub_that_has_opened_a_response_cannot_claim_an_old_release(
+    tiny, monkeypatch, has_opened, expected
+):
+    monkeypatch.setattr("mythos.watch.response_check.is_before_0_6", lambda _: True)
+    with audited(tiny) as hub:
+        hub.run("seed")
+        if has_opened:
+            assert hub.chat().is_success
+            assert hub.verify()["verdict"] == "licensed-model"
+
+        change_the_opening({})(monkeypatch)
+        assert hub.chat().is_success
+        assert hub.verify()["verdict"] == expected
+
+
+@pytest.mark.slow
 def test_a_conversation_with_a_late_system_turn_and_an_empty_answer_passes(tiny):
     turns = [("user", "a"), ("assistant", ""), ("system", "b"), ("user", "c"), ("system", "d")]
     with audited(tiny) as hub:

@@ -124,6 +124,7 @@ class Result:
     place: int
     size: int | None
     checked: CheckedAnswer
+    has_response: bool = False
 
     @property
     def batch_number(self) -> int:
@@ -226,8 +227,14 @@ def recheck(
     open_receipt: Callable[[ReceiptBatch, int], Transcript | str],
     checker: Checker | ClaimChecker,
     first_key: Instant | None = None,
+    first_response: int | None = None,
 ) -> Iterator[Result]:
-    """Open and check receipts one at a time. Batches begun before `first_key` may hold unseeded answers."""
+    """Open and check receipts one at a time, in the order of the log.
+
+    Batches begun before `first_key` may hold unseeded answers. `first_response` is the log index of a batch
+    for which the hub has opened a response. After one, it cannot claim to be a release that opens none.
+    """
+    has_opened_response = False
     seen_ids: set[str] = set()
 
     for logged, place in drawn:
@@ -245,9 +252,14 @@ def recheck(
             checked = replace(checked, problem=None, skipped="before the first seed key")
         seen_ids.add(transcript.id)
 
+        has_response = transcript.response is not None
+        if has_response or (first_response is not None and logged.index > first_response):
+            has_opened_response = True
+
         if not checked.raises_alarm:
-            checked = replace(checked, problem=response_problem(transcript) or checked.problem)
-        yield Result(logged, place, len(transcript.answer), checked)
+            problem = response_problem(transcript, may_be_old=not has_opened_response)
+            checked = replace(checked, problem=problem or checked.problem)
+        yield Result(logged, place, len(transcript.answer), checked, has_response)
 
 
 def hours_of(batch: ReceiptBatch) -> range:

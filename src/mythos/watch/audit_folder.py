@@ -45,6 +45,23 @@ class AuditFolder:
         """When the hub first accepted seed keys."""
         return Instant.parse(self._read("first-key").decode(errors="replace"))
 
+    @property
+    def first_response(self) -> int | None:
+        """The log index of the batch for which the hub first opened a response, if it ever has."""
+        file = self._path / "first-response"
+        if not file.exists():
+            return None
+
+        try:
+            return int(file.read_bytes())
+        except ValueError:
+            raise FormatError(f"{file} is damaged", advice="Restore it from a backup.") from None
+
+    def note_response(self, entry: int) -> None:
+        """Remember that the hub opened a response of the batch at this log index, if that is its first."""
+        if self.first_response is None:
+            write_private(self._path / "first-response", str(entry).encode())
+
     def deliver(self, client: HubClient, hours: int, now: Instant) -> Instant:
         """Give the hub keys for this hour and `hours` more; return when they run out."""
         secret_file = private_folder(self._path) / "secret"

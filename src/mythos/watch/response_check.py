@@ -19,14 +19,17 @@ from mythos.watch.replay import Problem, is_before_0_6
 _EARLIER_RELEASE: Final = "a hub before release 0.6.0 does not open what it sent, so upgrade the hub"
 
 
-def response_problem(transcript: Transcript) -> Problem | None:
-    """Return what is wrong with a transcript's response, or None if it yields the committed answer."""
+def response_problem(transcript: Transcript, *, may_be_old: bool = True) -> Problem | None:
+    """Return what is wrong with a transcript's response, or None if it yields the committed answer.
+
+    A withheld response is excused only if the hub `may_be_old`, and the receipt does not say otherwise.
+    """
     try:
         if transcript.response is not None:
             return _compare(transcript, transcript.response)
 
-        # A hub that only claims to be old avoids the alarm, but cannot pass. Embeddings name no release.
-        if is_before_0_6(transcript) or transcript.id.startswith("embd-"):
+        is_embedding = transcript.id.startswith("embd-")  # its receipt names no release
+        if may_be_old and (is_embedding or is_before_0_6(transcript)):
             return Problem("incomplete", _EARLIER_RELEASE)
         return Problem("missing-transcript", "the hub does not open the response that it sent")
     except MalformedError:

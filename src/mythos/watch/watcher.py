@@ -180,7 +180,9 @@ class Watcher:
         first_key = self.folder.first_key if from_time else None
 
         results: list[Result] = []
-        for result in recheck(drawn, self.hub.open, checker, first_key):
+        for result in recheck(drawn, self.hub.open, checker, first_key, self.folder.first_response):
+            if result.has_response:
+                self.folder.note_response(result.batch.index)
             results.append(result)
             self.progress(len(results), len(drawn))
         return results
