@@ -1,5 +1,6 @@
 """The claims of a stock engine: what servers really sent, changed transcripts, and the rates of the test."""
 
+import contextlib
 import json
 from dataclasses import replace
 from pathlib import Path
@@ -10,7 +11,7 @@ import pytest
 from tests.estate import WEIGHTS
 
 from mythos.engines.cell.claims import ClaimDecoder, require_claims
-from mythos.errors import InputError
+from mythos.errors import InputError, NetworkError
 from mythos.evidence.canonical_json import canonical
 from mythos.units import Digest
 from mythos.watch.acceptance import Tolerance
@@ -141,6 +142,20 @@ def test_what_vllm_claimed_is_what_vllm_scores():
     tokenises = False
     with pytest.raises(InputError, match="another tokenizer"):
         scorer()
+
+
+@pytest.mark.parametrize("failure", [429, 502, 503, 504])
+def test_a_busy_scorer_stops_the_audit_and_gives_no_verdict(failure):
+    reply = RECORDED["scores"] | {"data": [{"id": "model"}], "tokens": [1, 2], "prompt": "text"}
+    response = SimpleNamespace(status=200, read=lambda: json.dumps(reply).encode())
+    peer = SimpleNamespace(address="there", stream=lambda *_, **__: contextlib.nullcontext(response))
+    scorer = ServerScorer(peer, "", KnownText([]), None, None)
+
+    response.status = failure
+    with pytest.raises(NetworkError, match="gave no scores"):
+        scorer.text([1, 2])
+    with pytest.raises(NetworkError, match="gave no scores"):
+        scorer.prompt_for({"prompt": "text"})
 
 
 def test_a_hidden_system_prompt_is_shown_and_is_no_pass(scorer):

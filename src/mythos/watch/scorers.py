@@ -30,6 +30,12 @@ from mythos.weights.manifest import model_files
 _ALTERNATIVES: Final = 20  # the most that vLLM returns by default
 _TIMEOUT_SECONDS: Final = 3600.0
 _PROBE: Final = "The capital of Japan is Tokyo."
+_PASSING_FAILURES: Final = (
+    HTTPStatus.TOO_MANY_REQUESTS,
+    HTTPStatus.BAD_GATEWAY,
+    HTTPStatus.SERVICE_UNAVAILABLE,
+    HTTPStatus.GATEWAY_TIMEOUT,
+)
 _TEMPLATE_FIELDS: Final = (
     "messages",
     "tools",
@@ -217,6 +223,8 @@ class ServerScorer(Scorer):
         """Return the first of these fields of a reply, or None if the server does not take the request."""
         data = json.dumps({"model": self._model} | fields).encode()
         with self._peer.stream("POST", path, data, headers=self._headers) as response:
+            if response.status in _PASSING_FAILURES:
+                raise self._no_scores_error(response.status)
             if response.status != HTTPStatus.OK:
                 return None
 
