@@ -2,8 +2,8 @@
 
 A server applies the chat template itself, so its prompt cannot be predicted exactly. But each word of an
 honest prompt comes from the request, from the model's template or from the approved recipe. A passage is
-reported if it occurs in none of them, and has a word that none of them has. The second condition lets a
-template reorder what it is given, as it does with a tool's JSON.
+reported if it occurs in none of them, and either has a word that none of them has or reads like a sentence.
+The second condition lets a template reorder what it is given, as it does with a tool's JSON.
 """
 
 from __future__ import annotations
@@ -19,10 +19,14 @@ from mythos.engines.generation import JOINER
 from mythos.weights.gguf import tokenizer_of
 
 _PHRASE_WORDS: Final = 3
+_SENTENCE_WORDS: Final = 4
 _LONGEST_PASSAGE: Final = 500
 
 _WORD: Final = re.compile(r"[A-Za-z]+|[0-9]+|[^\x00-\x7f\s]")
 """Outside ASCII every character counts as a word, since many scripts have no spaces."""
+
+_CLAUSE: Final = re.compile(r"(?:[^\W_]| )+")
+"""Letters, digits and spaces. Markup and JSON have punctuation between their words."""
 
 _ESCAPED_CHARACTERS: Final = re.compile(r"(?:\\u[0-9a-fA-F]{4})+")
 _ESCAPED_SPACE: Final = re.compile(r"\\+[nrt]")
@@ -38,16 +42,19 @@ _TEMPLATE_SETTINGS: Final = ("tokenizer_config.json", "chat_template.json")
 
 
 class KnownText:
-    """The words and the short phrases of some texts."""
+    """The words and the short phrases of some texts. `lone_words` are in texts too short for a phrase."""
 
     def __init__(self, texts: Iterable[str]) -> None:
         self.words: set[str] = set()
+        self.lone_words: set[str] = set()
         self.phrases: set[tuple[str, ...]] = set()
 
         for text in texts:
             words = [match[0].lower() for match in _WORD.finditer(_normalised(text))]
             self.words.update(words)
             self.phrases.update(_phrases(words))
+            if len(words) < _PHRASE_WORDS:
+                self.lone_words.update(words)
 
 
 def unexplained(prompt: str, *known: KnownText) -> list[str]:
@@ -63,8 +70,9 @@ def unexplained(prompt: str, *known: KnownText) -> list[str]:
 
     passages: list[str] = []
     for first, last in _gaps(is_covered):
-        if any(_is_new(word, known) for word in words[first : last + 1]):
-            passage = text[matches[first].start() : matches[last].end()]
+        passage = text[matches[first].start() : matches[last].end()]
+        has_new_word = any(_is_new(word, known) for word in words[first : last + 1])
+        if has_new_word or _has_sentence(passage, known):
             passages.append(" ".join(passage.split())[:_LONGEST_PASSAGE])
     return passages
 
@@ -126,6 +134,21 @@ def _gaps(is_covered: list[bool]) -> Iterator[tuple[int, int]]:
 
 
 def _is_new(word: str, known: Iterable[KnownText]) -> bool:
-    if word.isdigit() or word in _ORDINARY_WORDS:
-        return False
-    return not any(word in source.words for source in known)
+    return not _is_ordinary(word) and not any(word in source.words for source in known)
+
+
+def _has_sentence(passage: str, known: Iterable[KnownText]) -> bool:
+    """Tell whether a passage strings known words together. A long request has enough for any instruction."""
+    for clause in _CLAUSE.findall(passage):
+        words = [word.lower() for word in _WORD.findall(clause)]
+        if sum(not _may_stand_alone(word, known) for word in words) >= _SENTENCE_WORDS:
+            return True
+    return False
+
+
+def _may_stand_alone(word: str, known: Iterable[KnownText]) -> bool:
+    return _is_ordinary(word) or any(word in source.lone_words for source in known)
+
+
+def _is_ordinary(word: str) -> bool:
+    return word.isdigit() or word in _ORDINARY_WORDS
