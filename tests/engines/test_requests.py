@@ -63,7 +63,12 @@ def client(request, tmp_path_factory):
             opener = backends.llama_server_in_a_cell(model, room, *arguments)
         else:
             opener = backends.SealedOpener(request.getfixturevalue("smollm2"), folder)
-        yield stack.enter_context(backends.hub_before(opener, folder))
+        client = stack.enter_context(backends.hub_before(opener, folder))
+
+        # A hub examines a remote server at the first request with tools. The recordings were made after that.
+        if name.startswith("vllm"):
+            client.post("/chat/completions", json={"model": "m", "messages": [HI], "tools": TOOLS})
+        yield client
 
 
 def post(client, path, status=200, **body):
