@@ -164,6 +164,16 @@ def test_streams_are_measured_beside_another_release(program):
     assert printed.count("this release / the other") == 3
 
 
+@runs("hub/beside_litellm.py")
+def test_a_front_is_measured_beside_litellm(program):
+    options = [f"--litellm={path}" for path in peer("MYTHOS_TEST_LITELLM")]
+    printed = program.run(*options, "--rounds", 1, "--streams", 1)
+    assert printed.count("front, times the hub's") == 3
+
+    skip_without("MYTHOS_TEST_LITELLM", "LiteLLM")
+    assert printed.count("LiteLLM, times the hub's") == 3
+
+
 @runs("hub/beside_router.py")
 def test_requests_are_measured_beside_a_router(program):
     printed = program.run(*peer("MYTHOS_TEST_ROUTER"), "--rounds", 1, "--requests", 1)

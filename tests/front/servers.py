@@ -143,7 +143,7 @@ def chat(tenant, model, text="hello", **fields):
 
 
 def refusal(reply):
-    return reply.status_code, reply.json().get("error", {}).get("code")
+    return reply.status_code, None if reply.is_success else reply.json()["error"]["code"]
 
 
 @contextlib.contextmanager
@@ -169,3 +169,20 @@ def connected(url, policy, folder, *options):
         finally:
             process.terminate()
     assert process.returncode == 0, output.read_text()
+
+
+@contextlib.contextmanager
+def behind_a_front(folder, upstream):
+    """Run a log, a hub before a server whose model is `m`, and a front. Yield the front and the hub."""
+    policy = folder / "trust.policy"
+    policy.write_text(policy_text(trust_root()))
+    channel = f"127.0.0.1:{free_port()}"
+
+    with (
+        served(folder) as world,
+        Server(
+            folder / "hub", policy=policy, log=world.log, upstream=upstream, peers=[channel], slots=64
+        ) as hub,
+        Server(folder / "front", models=[f"m={hub.start().url}"], peers=[f"m={channel}"]) as front,
+    ):
+        yield front.start(), hub

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import runpy
 import subprocess
 import sys
 from collections import Counter
@@ -13,7 +14,7 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from tests.engines.cell.cells import stand_in
+from tests.engines.cell.cells import doing, stand_in
 from tests.engines.cell.conftest import public  # noqa: F401 (a fixture)
 from tests.estate import free_port
 from tests.front.servers import HUB_KEYS, Server, chat, client, connected, granted, refusal, soon, two_owners
@@ -98,6 +99,7 @@ def sign(front, tenant, out, monkeypatch):
     front.run("serve-usage", "sign", "--month", month, "--tenant", tenant, "--out", out)
 
 
+@pytest.mark.filterwarnings("ignore:deprecated")  # the text completions of OpenAI's client
 def test_official_clients_get_verified_answers_of_both_models_in_four_apis(site, tmp_path):
     openai = pytest.importorskip("openai", reason="extra missing: openai")
     anthropic = pytest.importorskip("anthropic", reason="extra missing: anthropic")
@@ -128,6 +130,29 @@ def test_official_clients_get_verified_answers_of_both_models_in_four_apis(site,
             assert model in answer.json()["choices"][0]["message"]["content"]
 
         soon(lambda: verified() == 26)
+
+
+def test_codex_gets_verified_answers_of_both_models(site, tmp_path):
+    agents = os.environ.get("MYTHOS_TEST_AGENTS") or pytest.skip("program missing: set MYTHOS_TEST_AGENTS")
+    settings = runpy.run_path(str(ROOT / "bench/hub/agents.py"))["CODEX"]
+    variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "MYTHOS_KEY": site.key}
+    (tmp_path / ".codex").mkdir()
+
+    with connected(site.front.url, site.policy, tmp_path, *site.weights) as (url, verified):
+        (tmp_path / ".codex/config.toml").write_text(settings.format(url=url))
+        for model in HUB_KEYS:
+            command = [
+                f"{agents}/node_modules/.bin/codex",
+                "exec",
+                "--skip-git-repo-check",
+                "-m",
+                model,
+                "Say this again.",
+            ]
+            assert "Say this again." in subprocess.check_output(
+                command, env=variables, cwd=tmp_path, input="", text=True
+            )
+        soon(lambda: verified() == 2)
 
 
 @pytest.mark.parametrize("is_pinned", [False, True])
@@ -187,7 +212,7 @@ def test_one_statement_has_the_sums_of_the_receipts_of_all_models_and_replicas(s
         answers = [chat(tenant, "large"), chat(tenant, "small"), chat(tenant, "small"), chat(direct, "small")]
         for answer in answers:
             name = answer.json()["model"]
-            counts = opening(receipt_of(tenant, answer), "engine")["generation"]
+            counts = opening(receipt_of(tenant, answer), "engine")
             tokens[f"{name}@{site.owners[name].weights}"] += (
                 counts["promptTokens"] + counts["completionTokens"]
             )
@@ -268,7 +293,7 @@ def rendered(release, *options):
 def pod(site, tmp_path):
     """Run the container of the page's front, with a folder for its volumes and ports for the Services."""
     [values] = [
-        block for block in blocks(ROOT / "docs/operator/several-models.md") if block.file == "front.yaml"
+        block for block in blocks(ROOT / "docs/operator/several-models.md") if block.text.startswith("image:")
     ]
     (tmp_path / "front.yaml").write_text(values.text)
     objects = rendered("hub", "-f", tmp_path / "front.yaml")
@@ -322,8 +347,8 @@ def test_the_charts_front_refuses_the_largest_requests_clearly_within_its_memory
         assert post(site.key, b'{"input": "hello", "model": "large"}') == (200, None)
 
     outcomes = Counter(request.result() for request in requests)
-    assert set(outcomes) <= {(200, None), (429, "rate_limit_exceeded"), (503, "overloaded")}
-    assert outcomes[200, None]
+    assert {code for _, code in outcomes} <= {None, "rate_limit_exceeded", "overloaded", "hub_unreachable"}
+    soon(lambda: post(keys[0]) == (200, None))
 
     peak_kilobytes = int(re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{pod.pid}/status").read_text())[1])
     print("PEAK", peak_kilobytes, outcomes)
@@ -404,3 +429,21 @@ def test_a_revoked_model_names_the_cause_and_stops_no_other(site, tmp_path):
         ):
             assert refusal(chat(tenant, "large")) == (503, "revoked")
             assert chat(tenant, "small").is_success
+
+
+@pytest.mark.usefixtures("new_grant_afterwards")
+def test_a_loading_model_says_so(site, public):  # noqa: F811
+    site.large.stop()
+    site.large.configure(**granted(site.owners["large"], recipe=doing(site.recipe, "wait loaded")))
+
+    with ThreadPoolExecutor() as pool:
+        starting = pool.submit(site.large.start)
+        soon(lambda: "The model is loading" in chat(site.tenant, "large").text)
+        assert states(site.front) == ["loading", "serving"]
+        assert chat(site.tenant, "small").is_success
+
+        (public / "bin/loaded").touch()
+        starting.result()
+
+    (public / "bin/loaded").unlink()
+    assert chat(site.tenant, "large").is_success

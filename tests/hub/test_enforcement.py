@@ -207,6 +207,7 @@ def test_a_restarted_hub_holds_what_it_held_and_serves_nobody_until_it_is_told(t
         given.cut = False
         async with site(given, tmp_path) as hub:
             await until(lambda: hub.enforcement.denied == "cloned")  # its former start may still serve
+            assert "give each hub its own data directory" in hub.enforcement.refusal().message
             given.seconds += 3.1
             await until(lambda: hub.refusal("citizen") == "")
             assert hub.refusal("foreign") == "refused_by_directive"

@@ -98,10 +98,18 @@ def _tenant_days(item: str, _base: Path) -> str:
     return item
 
 
+def _is_address(host: str, port: str) -> bool:
+    try:
+        host.encode("idna")  # as a resolver does, which refuses an empty or overlong label
+    except UnicodeError:
+        return False
+    return 0 < int(port) < 1 << 16 and not re.search("[@?#]", host)
+
+
 def _peer(item: str, _base: Path) -> str:
     name, equals, address = item.rpartition("=")
     found = re.fullmatch(rf"{_HOST}:([0-9]{{1,5}})", address.strip().lower())
-    if not found or not 0 < int(found[2]) < 1 << 16 or re.search("[@?#]", address):
+    if not found or not _is_address(found[1], found[2]):
         raise ValueError(f"HOST:PORT, like node-1:8643, or at a front NAME=HOST:PORT, and not {item[:80]!r}")
     return name.strip() + equals + found[0]
 
@@ -110,8 +118,7 @@ def _model_address(item: str, _base: Path) -> str:
     """Normalise `NAME=URL`. A hub prints its URL with /v1, so that ending is accepted too."""
     name, _, url = map(str.strip, item.partition("="))
     found = re.fullmatch(rf"(https?://{_HOST}(?::([0-9]{{1,5}}))?(/[\w./~-]*?)??)(/v1)?/*", url)
-    has_valid_port = found and 0 < int(found[3] or 80) < 1 << 16
-    if not (name and found and has_valid_port) or re.search("[@?#]", url):
+    if not (name and found and _is_address(found[2], found[3] or "80")):
         raise ValueError(f"NAME=URL, like large=https://gpu-1:8642, and not {item[:80]!r}")
     return f"{name}={found[1]}"
 

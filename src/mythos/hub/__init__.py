@@ -12,7 +12,8 @@ by `serving.answer`. `serving.admission` applies `policy`, queues the request an
 moment. `storage.receipts` journals it before the first token and completes its receipt at the end. One of the
 `backends` generates the answer. `backends.lifecycle` keeps an engine running, `backends.sealed` obtains its
 keys, `storage.store` is the database hub.db, and `server` wires the parts together. A question about data
-takes the same path, with `asking.pool` in the engine's place.
+takes the same path, with `asking.pool` in the engine's place. The package `front` is another server, which
+stands before several hubs.
 
 Three rules hold. A receipt's journal line is durable before the first token, so a crash leaves a signed
 receipt marked `lost`, and never one for an answer that was not given. Whatever ends an answer early goes

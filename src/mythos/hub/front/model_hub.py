@@ -87,7 +87,9 @@ class ModelHub:
         """Ask every replica for its state, and probe the API if that is due."""
         await asyncio.gather(*map(self._refresh_replica, self.replicas.others))
 
-        state = {(report.process, report.problem is None) for report in self.reports.values()}
+        state = {
+            (report.process, report.problem is None, *report.entries) for report in self.reports.values()
+        }
         if state != self._probed_state or self._is_probe_due():
             self._probed_state = state
             self.api_fault = await self._probe()

@@ -14,6 +14,7 @@ from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from mythos._base.prometheus import CONTENT_TYPE
+from mythos.errors import HubError
 from mythos.hub.front.metrics import MODEL, FrontMetrics
 from mythos.hub.front.model_hub import ModelHub
 from mythos.hub.front.receipts import ReceiptFinder
@@ -27,7 +28,7 @@ from mythos.hub.http.readiness import STOPPING
 from mythos.hub.protocol.dialects import DIALECTS, dialect_at
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import parse_json, text
-from mythos.hub.serving.answer import Limits, send_problem
+from mythos.hub.serving.answer import Limits, problem_of, send_problem
 from mythos.hub.serving.model_list import for_client, model_entry, model_page
 from mythos.hub.storage.store import Store
 
@@ -50,6 +51,9 @@ class _DirectRoute:
             await response(scope, receive, send)
         except ApiError as error:
             await send_problem(error.problem, send, dialect_at(scope["path"]))
+        except HubError as error:  # the table of keys cannot be read
+            await send_problem(problem_of(error), send, dialect_at(scope["path"]))
+            raise
 
 
 class FrontRoutes:

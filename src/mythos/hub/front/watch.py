@@ -74,7 +74,7 @@ class HubWatch:
             await asyncio.sleep(_TURN_SECONDS)
 
     async def _refresh(self, hub: ModelHub) -> None:
-        """Refresh a hub, and store its entries, so that it stays listed if the front restarts in its outage."""
+        """Refresh a hub, and store its entries in case the front restarts during its outage."""
         names = set(hub.entries)  # the digest of its weights is among them
         await hub.refresh()
 
