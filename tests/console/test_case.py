@@ -122,8 +122,8 @@ def test_the_compute_changes_what_is_demanded() -> None:
         ("2023-01-01", "No US rule looked"),
         ("2023-12-21", "report models above 10²⁶ operations, but blocked no export"),
         ("2025-02-01", "compliance was not due yet"),
-        ("2025-06-21", "from 10²⁶ operations on, but it was not enforced"),
-        ("2026-12-21", "is rescinded"),
+        ("2025-06-21", "of 10²⁶ operations or more, but it was not enforced"),
+        ("2026-12-21", "was rescinded"),
     ],
 )
 def test_one_sentence_says_what_the_law_did_about_compute(day: str, said: str) -> None:

@@ -13,10 +13,10 @@ policy-note: {en: "This is the manual's example of an approver's own rule, with 
 law: {en: "What the real law said", ja: "実際の法令"}
 law-none: {en: "No US rule looked at a model's training compute yet.", ja: "モデルの学習計算量に着目した米国の規則は、まだありませんでした。"}
 law-order: {en: "A US executive order made developers report models above {n} operations, but blocked no export.", ja: "米国大統領令は演算 {n} 回を超えるモデルの報告を開発者に求めましたが、輸出は止めませんでした。"}
-law-pending: {en: "A US rule required a licence to export closed weights from {n} operations on, but compliance was not due yet.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めましたが、遵守日はまだ来ていませんでした。"}
-law-unenforced: {en: "A US rule required a licence to export closed weights from {n} operations on, but it was not enforced.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めていましたが、執行されませんでした。"}
-law-licence: {en: "A US rule requires a licence to export closed weights from {n} operations on.", ja: "米国の規則は、演算 {n} 回以上の非公開の重みの輸出に許可を求めています。"}
-law-rescinded: {en: "The US licence for weights from {n} operations on is rescinded, so compute brings duties such as reports, and no US bar on export.", ja: "演算 {n} 回以上の重みに対する米国の許可制は撤回されました。計算量によって報告などの義務は生じますが、計算量を理由とする米国の輸出制限はありません。"}
+law-pending: {en: "A US rule required a licence to export closed weights of {n} operations or more, but compliance was not due yet.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めましたが、遵守日はまだ来ていませんでした。"}
+law-unenforced: {en: "A US rule required a licence to export closed weights of {n} operations or more, but it was not enforced.", ja: "米国の規則は演算 {n} 回以上の非公開の重みの輸出に許可を求めていましたが、執行されませんでした。"}
+law-licence: {en: "A US rule requires a licence to export closed weights of {n} operations or more.", ja: "米国の規則は、演算 {n} 回以上の非公開の重みの輸出に許可を求めています。"}
+law-rescinded: {en: "The US licence for weights of {n} operations or more was rescinded, so compute brings duties such as reports, and no US bar on export.", ja: "演算 {n} 回以上の重みに対する米国の許可制は撤回されました。計算量によって報告などの義務は生じますが、計算量を理由とする米国の輸出制限はありません。"}
 revocation: {en: "The revocation", ja: "許諾の取消し"}
 revocation-says: {en: "The regulator can take its approval back, alone and at any time. The hub then stops answering everybody, and wipes the weights. Run this as the regulator, in a second terminal and with the same data directory:", ja: "規制当局は、いつでも単独で承認を取り消せます。ハブは全員への応答を止め、重みを消去します。別のターミナルで、規制当局として次を実行します(--home を指定した場合は同じものを付けます)。"}
 revocation-stopped: {en: "The hub is not serving the model now.", ja: "ハブは現在、モデルを提供していません。"}

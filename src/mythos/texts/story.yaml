@@ -12,11 +12,11 @@ declined: {en: "The regulator declined", ja: "規制当局が却下"}
 first-says: {en: "The developer offered no safeguards. The regulator's own machine looked up the model's compute, applied the rule, and named what was missing. The hub got no key.", ja: "申請には安全措置がありませんでした。規制当局のマシンがモデルの計算量を調べて規則を適用し、足りない条件を通知しました。ハブに鍵は渡りませんでした。"}
 second: {en: "Second request", ja: "再申請"}
 approved: {en: "The regulator approved", ja: "規制当局が承認"}
-second-says: {en: "The developer asked again, for the same model and with every safeguard. The hub got the key.", ja: "開発者は同じモデルについて、すべての安全措置を付けて申請し直しました。ハブに鍵が渡りました。"}
+second-says: {en: "The developer asked again, for the same model and with the safeguards that the regulator had named. The hub got the key.", ja: "開発者は同じモデルについて、求められた安全措置をすべて付けて申請し直しました。ハブに鍵が渡りました。"}
 serving: {en: "The hub is serving now.", ja: "ハブは現在、応答しています。"}
 stopped: {en: "The hub has stopped serving since.", ja: "その後、ハブは提供を停止しています。"}
-offered: {en: "included", ja: "あり"}
-lacking: {en: "missing", ja: "なし"}
+offered: {en: "met", ja: "満たす"}
+lacking: {en: "not met", ja: "満たさない"}
 changed: {en: "What changed between the requests", ja: "再申請で変わったこと"}
 demand: {en: "The regulator demands", ja: "規制当局の条件"}
 option: {en: "The developer added", ja: "開発者が追加したオプション"}
