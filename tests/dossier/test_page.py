@@ -328,3 +328,24 @@ def test_only_a_determination_that_records_its_coverage_is_clear(story: Story, d
     examined = {"country": "US", "subject": "embargoes", "state": "examined", "examinedTo": "2026-11-23"}
     story.determination(coverage=[examined])
     assert "No bar in the law examined" in safe(render(dossier(story), audience="all")).text
+
+
+@pytest.mark.parametrize(
+    ("route", "countries"),
+    [
+        ("US:JP:transfer,JP:SG:access", ["United States", "Japan"]),
+        ("US:JP:transfer,TW:JP:hardware", ["United States", "Japan"]),
+        ("US:DE:transfer,DE:JP:transfer", ["United States", "Germany", "Japan"]),
+        ("JP:US:transfer,US:JP:transfer", ["United States", "Japan"]),
+        ("JP:SG:access", ["Japan"]),
+    ],
+)
+def test_the_map_follows_the_weights_to_the_hub(story, dossier, route, countries):
+    story.trust()
+    story.identity()
+    story.grant(
+        legs=[dict(zip(("from", "to", "act"), leg.split(":"), strict=True)) for leg in route.split(",")]
+    )
+
+    page = render(dossier(story), audience="all")
+    assert re.findall(r'class="country[^>]*><tspan lang="en">([^<]*)', page) == countries

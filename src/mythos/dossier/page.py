@@ -14,7 +14,16 @@ from mythos.dossier.acts import KINDS, Act, of_kind
 from mythos.dossier.build import Dossier
 from mythos.dossier.forms import Answer, Form, answer, forms, shown_to
 from mythos.dossier.parties import names_in
-from mythos.dossier.passport import Level, Passport, determinations, facts, level, when, witnessed_at
+from mythos.dossier.passport import (
+    Level,
+    Passport,
+    determinations,
+    facts,
+    granted_requests,
+    level,
+    when,
+    witnessed_at,
+)
 from mythos.dossier.summary import summary
 from mythos.dossier.values import total
 from mythos.dossier.verdicts import CONCERN, exposed_hubs, for_readers
@@ -95,6 +104,7 @@ def _grant_variables(passport: Passport) -> dict[str, Any]:
         "terms": terms,
         "attested": any(act.predicate["request"].get("hardware") for act in grants),
         "exposed": exposed_hubs(passport),
+        "requests": granted_requests(passport),
         "draw": draw,
     }
 

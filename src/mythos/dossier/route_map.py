@@ -3,76 +3,128 @@
 from __future__ import annotations
 
 import unicodedata
-from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
 from typing import Final
 
 from markupsafe import Markup
 
 from mythos.dossier.markup import TEMPLATES
 from mythos.dossier.reach import Reach
-from mythos.units import Instant
+from mythos.evidence.canonical_json import Json
+from mythos.units import Digest, Instant
 
 SHOWN: Final = 24
 """The most hubs that are drawn. The table below the map lists all of them."""
 
-_COLUMN = 180
-_ROW = 86
-_HUB = 360
-_LEFT = 40
+_COLUMN_WIDTH = 220
+_ROW_HEIGHT = 86
+_HUB_WIDTH = 360
+_LEFT = 20
 _TOP = 20
 
-Place = tuple[int, int]
+_MOVES_WEIGHTS: Final = frozenset({"transfer", "weights"})
+_MOVES_ANSWERS: Final = frozenset({"access", "api"})
+
+Point = tuple[int, int]
+Countries = tuple[str, ...]
 
 
-def draw(reach: Sequence[Reach], at: Instant | None) -> Markup:
-    """Draw these grants as of a witnessed time. `reach` must not be empty."""
-    drawn = sorted(reach[-SHOWN:], key=lambda r: (r.legs, r.index))
-    chains = [_chain(r) for r in drawn]
-    column: dict[str, int] = {}
-    for chain in chains:
-        for position, country in enumerate(dict.fromkeys(chain)):
-            column[country] = max(column.get(country, 0), position)
-    height = _ROW * max(len(drawn), *Counter(column.values()).values())
-    right = _LEFT + (max(column.values()) + 1) * _COLUMN
-    hubs = [(right, _TOP + height * (2 * i + 1) // (2 * len(drawn))) for i in range(len(drawn))]
-    places = _places(column, chains, [y for _, y in hubs], height)
+def draw(reach: Sequence[Reach], requests: Mapping[Digest, Json], at: Instant | None) -> Markup:
+    """Draw some grants, at least one, as of a witnessed time. `requests` has the request of each."""
+    path_of = {grant: _path_of_weights(grant, requests[grant.grant]) for grant in reach[-SHOWN:]}
+    grants = sorted(path_of, key=lambda grant: path_of[grant])
+    paths = [path_of[grant] for grant in grants]
+
+    columns = _columns(paths)
+    rows = max(len(grants), *map(len, columns.values()))
+    height = rows * _ROW_HEIGHT
+    hub_x = _LEFT + (max(columns) + 1) * _COLUMN_WIDTH
+    hub_ys = _spread_evenly(len(grants), height)
+
     picture = TEMPLATES.get_template("map.svg").render(
-        width=right + _HUB,
+        width=hub_x + _HUB_WIDTH,
         height=height + 2 * _TOP,
-        legs=dict.fromkeys(leg for r in drawn for leg in r.legs),
-        countries=places,
-        hubs=list(zip(drawn, hubs, (chain[-1] for chain in chains), strict=True)),
+        transfers=dict.fromkeys(step for path in paths for step in pairwise(path)),
+        countries=_country_positions(columns, paths, hub_ys, height),
+        hubs=[(grant, (hub_x, y), path_of[grant][-1]) for grant, y in zip(grants, hub_ys, strict=True)],
         at=at,
-        cut=_cut,
+        cut=_truncate,
     )
     return Markup(picture)  # noqa: S704 (a template made it)
 
 
-def _chain(reach: Reach) -> list[str]:
-    return [reach.legs[0][0], *(leg[1] for leg in reach.legs)] if reach.legs else ["?"]
+def _path_of_weights(grant: Reach, request: Json) -> Countries:
+    """List the countries through which the weights reach a hub. Chips and answers take other ways."""
+    transfers = [(origin, destination) for origin, destination, act in grant.legs if act in _MOVES_WEIGHTS]
+    sender_to = {destination: origin for origin, destination in transfers if origin != destination}
+
+    backwards: list[str] = []
+    country = request["hub"].get("country") or _hub_country_by_route(grant)
+    while country is not None and country not in backwards:
+        backwards.append(country)
+        country = sender_to.get(country)
+
+    return tuple(reversed(backwards))
 
 
-def _places(
-    column: dict[str, int], chains: Sequence[Sequence[str]], hubs: Sequence[int], height: int
-) -> dict[str, Place]:
+def _hub_country_by_route(grant: Reach) -> str:
+    """Locate a hub whose grant states no country: where the weights go last, or else by the first leg."""
+    if not grant.legs:
+        return "?"
+
+    arrivals = [destination for _, destination, act in grant.legs if act in _MOVES_WEIGHTS]
+    if arrivals:
+        return arrivals[-1]
+
+    origin, destination, act = grant.legs[0]
+    return origin if act in _MOVES_ANSWERS else destination
+
+
+def _columns(paths: Sequence[Countries]) -> dict[int, list[str]]:
+    """Group the countries into columns, each country by its latest position on any path."""
+    column_of: dict[str, int] = {}
+    for path in paths:
+        for position, country in enumerate(path):
+            column_of[country] = max(column_of.get(country, 0), position)
+
+    columns: dict[int, list[str]] = {}
+    for country, column in column_of.items():
+        columns.setdefault(column, []).append(country)
+
+    return columns
+
+
+def _country_positions(
+    columns: Mapping[int, list[str]], paths: Sequence[Countries], hub_ys: Sequence[int], height: int
+) -> dict[str, Point]:
     """Position each country beside the hubs that it leads to, evenly spread within its column."""
-    hub_heights = {c: [h for chain, h in zip(chains, hubs, strict=True) if c in chain] for c in column}
-    mean = {country: sum(ys) // len(ys) for country, ys in hub_heights.items()}
-    positions: dict[str, Place] = {}
-    for at in set(column.values()):
-        here = sorted((c for c in column if column[c] == at), key=lambda c: (mean[c], c))
-        for row, country in enumerate(here):
-            spread = _TOP + height * (2 * row + 1) // (2 * len(here))
-            positions[country] = (_LEFT + at * _COLUMN, mean[country] if len(here) == 1 else spread)
+
+    def middle_of_hubs(country: str) -> int:
+        ys = [y for path, y in zip(paths, hub_ys, strict=True) if country in path]
+        return sum(ys) // len(ys)
+
+    positions: dict[str, Point] = {}
+    for column, countries in columns.items():
+        x = _LEFT + column * _COLUMN_WIDTH
+        ys = _spread_evenly(len(countries), height) if len(countries) > 1 else [middle_of_hubs(countries[0])]
+        for country, y in zip(sorted(countries, key=middle_of_hubs), ys, strict=True):
+            positions[country] = (x, y)
+
     return positions
 
 
-def _cut(name: str, columns: int) -> str:
+def _spread_evenly(count: int, height: int) -> list[int]:
+    """Divide a height into equal rows, and return the middle of each."""
+    return [_TOP + height * (2 * row + 1) // (2 * count) for row in range(count)]
+
+
+def _truncate(name: str, columns: int) -> str:
     """Truncate a name to `columns` columns, counting a wide character as two."""
     width = 0
-    for at, character in enumerate(name):
-        width += 2 if unicodedata.east_asian_width(character) in "WF" else 1
+    for position, character in enumerate(name):
+        width += 2 if unicodedata.east_asian_width(character) in {"W", "F"} else 1
         if width > columns:
-            return name[:at] + "…"
+            return name[:position] + "…"
+
     return name

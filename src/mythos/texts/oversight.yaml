@@ -9,6 +9,8 @@ legs:
   transfer: {en: "transfer", ja: "移転"}
   weights: {en: "weights", ja: "重み"}
   api: {en: "answers", ja: "回答"}
+  access: {en: "answers", ja: "回答"}
+  none: {en: "nothing moves", ja: "移転なし"}
   hardware: {en: "hardware", ja: "機器"}
 
 incidents:
