@@ -234,3 +234,12 @@ def test_rules_appear_by_title_and_parties_by_organisation(story, dossier):
 
     assert page.index("general-purpose") < page.index('<span class="code">EU-GPAI')
     assert KEYS["host"].id not in page.partition('<section id="law">')[0]
+
+
+@pytest.mark.parametrize("grant", [[], {}, 7])
+def test_a_malformed_entry_about_another_model_hides_no_alarm(story, passport, grant):
+    sound_life(story)
+    alarm(story)
+    story.add("lease", "host", {"grant": grant}, Subject("another", digest("another")))
+
+    assert "did not answer with the licensed model" in texts(concerns(passport(story)))[0]

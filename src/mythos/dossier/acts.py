@@ -59,6 +59,12 @@ def of_kind(acts: Iterable[Act], kind: str) -> list[Act]:
     return [act for act in acts if act.kind == kind]
 
 
+def cited_grant(act: Act) -> str:
+    """Return the leaf hash of the grant that an act cites. It is empty if the act has no such text."""
+    leaf = act.predicate.get("grant")
+    return leaf if isinstance(leaf, str) else ""
+
+
 def unversioned_kind(act: Act) -> str:
     """Return an act's kind without the `/vN` that it carries if this release cannot read that version."""
     return act.kind.partition("/")[0]

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from mythos.dossier.acts import Act
+from mythos.dossier.acts import Act, cited_grant
 from mythos.errors import MythosError
 from mythos.evidence.grants import MARGIN, GrantAct, GrantHistory, GrantStatus, WitnessedTime
 from mythos.evidence.note import VerifyKey
@@ -87,9 +87,9 @@ def reaches(acts: Iterable[Act], family: Collection[Digest]) -> tuple[Reach, ...
             grants[str(act.leaf)] = _initial_reach(act)
             continue
 
-        cited_grant = act.predicate.get("grant")
-        if cited_grant in grants:
-            grants[cited_grant] = _after_act(grants[cited_grant], act)
+        leaf = cited_grant(act)
+        if leaf in grants:
+            grants[leaf] = _after_act(grants[leaf], act)
 
     return tuple(grants.values())
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Self, cast
 
 from mythos._base import strict_yaml
-from mythos.dossier.acts import Act, of_kind, unversioned_kind
+from mythos.dossier.acts import Act, cited_grant, of_kind, unversioned_kind
 from mythos.errors import MythosError
 from mythos.evidence.lineage import MARK, with_descendants
 from mythos.units import Digest
@@ -95,7 +95,7 @@ class _ModelScope:
         """Whether an act concerns the model, or cannot be read and might."""
         if act.about(self.family) or act.about(self.datasets):
             return True
-        if act.predicate.get("grant") in self.hub_by_grant:
+        if cited_grant(act) in self.hub_by_grant:
             return True
         if not act.distrust:
             return self._is_referred_to_by(act)
