@@ -243,3 +243,14 @@ def test_a_malformed_entry_about_another_model_hides_no_alarm(story, passport, g
     story.add("lease", "host", {"grant": grant}, Subject("another", digest("another")))
 
     assert "did not answer with the licensed model" in texts(concerns(passport(story)))[0]
+
+
+def test_verify_puts_a_revocation_between_alarms_and_cautions(story, verified):
+    grant = sound_life(story)
+    story.directive()
+    story.revocation(grant)
+    alarm(story)
+
+    labels = [line.partition(":")[0] for line in verified(story).splitlines()]
+    assert labels[1:3] == ["ALARM", "REVOKED"]
+    assert "caution" in labels

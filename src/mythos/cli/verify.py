@@ -190,8 +190,8 @@ def _standing(report: Report, path: Path) -> list[str]:
 
     from mythos.dossier.verify_notices import standing_lines
 
-    concerns, audits = standing_lines(report, path)
-    return [*concerns, *_ended_grants(report), *audits]
+    alarms, lesser_notices = standing_lines(report, path)
+    return [*alarms, *_ended_grants(report), *lesser_notices]
 
 
 def _ended_grants(report: Report) -> list[str]:

@@ -19,7 +19,7 @@ _LABELS: Final = {"bad": "ALARM", "open": "caution", "plain": "note"}
 
 
 def standing_lines(report: Report, path: Path) -> tuple[list[str], list[str]]:
-    """Describe a verified dossier or log: its concerns, worst first, and its audits."""
+    """Describe a verified dossier or log: its alarms, and then its lesser concerns and its audits."""
     if report.kind == "dossier":
         warnings, latest_audits = _notices_of_dossier(_passport(report, path))
     else:
@@ -27,7 +27,9 @@ def standing_lines(report: Report, path: Path) -> tuple[list[str], list[str]]:
 
     warning_lines = [f"{_LABELS[notice.tone]}: {notice.cited()}" for notice in warnings]
     audit_lines = [f"audit: {notice.cited()}" for notice in latest_audits]
-    return warning_lines, audit_lines
+
+    alarm_count = sum(notice.tone == "bad" for notice in warnings)  # they are sorted worst first
+    return warning_lines[:alarm_count], warning_lines[alarm_count:] + audit_lines
 
 
 def _notices_of_dossier(passport: Passport) -> tuple[list[Notice], list[Notice]]:
