@@ -254,3 +254,17 @@ def test_verify_puts_a_revocation_between_alarms_and_cautions(story, verified):
     labels = [line.partition(":")[0] for line in verified(story).splitlines()]
     assert labels[1:3] == ["ALARM", "REVOKED"]
     assert "caution" in labels
+
+
+def test_a_hub_gains_nothing_by_not_logging_its_opening(story, passport):
+    story.trust()
+    story.identity()
+    grant = story.grant()
+    story.release(grant, who="approver-a")
+    story.release(grant, who="approver-b")
+
+    story.directive()
+    assert "no confirmation from Regional Hub KK" in texts(concerns(passport(story)))[0]
+
+    story.clock = story.clock.plus(3 * 86_400)
+    assert "has not stated that it wiped" in texts(concerns(passport(story)))[0]

@@ -180,7 +180,7 @@ def _hubs_without_confirmation(passport: Passport, order: Act) -> Iterator[str]:
     statuses = passport.grants
 
     for reach in passport.reach:
-        may_serve = reach.opened and not statuses[reach.grant].closed
+        may_serve = reach.until and not statuses[reach.grant].closed
         has_confirmed = any(_is_signed_by_hub(act, reach) for act in confirmations)
         if may_serve and not has_confirmed:
             yield reach.hub
@@ -216,12 +216,12 @@ def _caution_quoting_newest(key: str, acts: list[Act]) -> Notice:
 
 
 def _missing_wipes(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Find hubs that held the weights, may no longer hold them, and have not said that they are gone."""
+    """Find hubs that got key shares, may no longer hold the weights, and have not stated a wipe."""
     if passport.witnessed is None:
         return
 
     grants = passport.grants
-    newest = {reach.hub: reach for reach in passport.reach if reach.opened}
+    newest = {reach.hub: reach for reach in passport.reach if reach.until}
     closed = [reach for reach in newest.values() if grants[reach.grant].closed]
     unwiped = [reach for reach in closed if reach.state(passport.witnessed.at) is State.ENDED]
 
