@@ -268,3 +268,13 @@ def test_a_hub_gains_nothing_by_not_logging_its_opening(story, passport):
 
     story.clock = story.clock.plus(3 * 86_400)
     assert "has not stated that it wiped" in texts(concerns(passport(story)))[0]
+
+
+def test_a_host_cannot_report_excess_output_in_another_hubs_name(story, passport):
+    sound_life(story)
+    window = {"hub": KEYS["host"].id, "from": story.now, "until": story.now}
+    used = {"bytesOut": 9, "tokens": 1, "energyWattHours": None, "bytesAllowedPerDay": 1}
+    story.add("usage", "other-host", window | used)
+
+    [text] = texts(concerns(passport(story)))
+    assert text.startswith("Another Hub GmbH")

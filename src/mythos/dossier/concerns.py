@@ -112,7 +112,7 @@ def _too_much_output(passport: Passport, names: PartyNames) -> Iterator[Notice]:
 
         seconds = Instant.parse(usage["until"]).since(Instant.parse(usage["from"]))
         if usage["bytesOut"] > allowed and seconds <= _DAY:
-            newest[key_name(usage["hub"])] = act
+            newest[key_name(act.signers[0])] = act  # the field `hub` could name anybody
 
     for hub, act in newest.items():
         sent = Bytes(act.predicate["bytesOut"]).human
