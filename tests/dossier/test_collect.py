@@ -22,7 +22,7 @@ from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.note import Checkpoint, Note, encode64
 from mythos.evidence.prover import Tree
-from mythos.evidence.statement import Subject
+from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.verify import Report, verify
 
 JUDGES = ("approver-a", "approver-b")
@@ -364,3 +364,19 @@ def test_a_hostile_file_gets_a_report_and_never_breaks_the_verifier(taken: Calla
         changed = _anywhere(document, chance, chance.choice(odds))
         if changed != document:
             assert not verify(canonical(changed), make_policy(), now=LATER.micros // 1_000_000).verified
+
+
+@pytest.mark.parametrize(("named", "orders"), [("base", 1), (f'"{digest("base")}"', 1), ("unrelated", 0)])
+def test_an_order_about_an_ancestor_is_in_the_dossier(story, taken, named, orders):
+    story.trust()
+    story.identity()
+    identity = Envelope.parse(story.entries[-1]).statement().predicate
+    story.add("model-identity", "owner", identity | {"name": "base"}, Subject("base", digest("base")))
+    story.derivation(digest("parent"), digest("base"))
+    story.derivation(WEIGHTS, digest("parent"))
+    story.directive(named)
+
+    dossier = build(make_policy(), taken(story), WEIGHTS, LATER)
+    assert not dossier.problems
+    assert dossier.passport.name == story.name
+    assert len(dossier.passport.of("directive")) == orders

@@ -16,13 +16,13 @@ from mythos.errors import EvidenceError, MythosError
 from mythos.evidence.canonical_json import mapping
 from mythos.evidence.lineage import descents
 from mythos.evidence.monitor import act_of
-from mythos.evidence.predicates import Derivation, TrainingCompute
+from mythos.evidence.predicates import Derivation, ModelIdentity, TrainingCompute
 from mythos.evidence.statement import Envelope, Statement
 from mythos.regimes import shipped
 from mythos.texts import Phrase, phrase
 from mythos.units import Digest
 
-_LINEAGE: Final = (Derivation.NAME, TrainingCompute.NAME)
+_LINEAGE: Final = (Derivation.NAME, TrainingCompute.NAME, ModelIdentity.NAME)
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +128,7 @@ def _figure_in_document(determination: Act, documents: Mapping[str, bytes]) -> C
 
 
 def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, bytes]:
-    """Select the derivations and the figures of the models from which some weights were made."""
+    """Select the derivations, figures and names of the models from which some weights were made."""
     statements = dict(_lineage_statements(acts))
     ancestors = _ancestors_of(weights, statements.values())
 
@@ -158,7 +158,7 @@ def _ancestors_of(weights: Digest, statements: Iterable[Statement]) -> set[Diges
 
 
 def _lineage_statements(acts: Mapping[int, bytes]) -> Iterator[tuple[int, Statement]]:
-    """Parse the well-formed derivations and figures of compute, and yield each with its index."""
+    """Parse the well-formed derivations, figures and identities, and yield each with its index."""
     for index, entry in acts.items():
         if act_of(entry) not in _LINEAGE:
             continue

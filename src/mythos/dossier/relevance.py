@@ -82,7 +82,7 @@ class _ModelScope:
         grants = of_kind(about_family, "grant")
         hub_by_grant = {str(grant.leaf): grant.predicate["request"]["hub"]["name"] for grant in grants}
 
-        names = _names_in_directives(about_family, family)
+        names = _names_in_directives(trusted, family)
         orders = {act.index for act in of_kind(trusted, "directive") if _may_apply(act, names)}
 
         identified: set[Digest] = set()
@@ -122,14 +122,16 @@ class _ModelScope:
                 return act.kind in {"trust-root", "screening-disposition"}
 
 
-def _names_in_directives(about_family: Sequence[Act], family: Collection[Digest]) -> set[str]:
-    """Return the names and digests by which a directive can name a model or its derivatives."""
-    names = {"*", *map(str, family)}
-    names.update(identity.predicate["name"] for identity in of_kind(about_family, "model-identity"))
+def _names_in_directives(trusted: Sequence[Act], family: Collection[Digest]) -> set[str]:
+    """Return the names and digests by which a directive reaches these models: theirs and their ancestors'."""
+    upwards = [(child, parent) for parent, child in _parents_and_children(trusted)]
+    with_ancestors = set(with_descendants(family, upwards))
+    acts = [act for act in trusted if act.about(with_ancestors)]
 
-    for marking in markings(about_family):  # a directive about the original binds its copies
+    names = {"*", *map(str, with_ancestors)}
+    names.update(identity.predicate["name"] for identity in of_kind(acts, "model-identity"))
+    for marking in markings(acts):
         names.update(subject.name for subject in marking.subjects)
-        names.update(parent["weights"] for parent in marking.predicate["parents"])
 
     return names
 
