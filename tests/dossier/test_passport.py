@@ -318,3 +318,12 @@ def test_a_passport_is_frozen(story: Story, passport: Make) -> None:
     with pytest.raises(AttributeError):
         passport(story).name = "other"  # pyright: ignore[reportAttributeAccessIssue]
     assert replace(passport(story), name="other").name == "other"
+
+
+def test_facts_that_were_supplied_later_are_no_longer_missing(story, passport):
+    story.trust()
+    story.determination(needs=["end_use"])
+    assert "needs-facts" in passport(story).missing
+
+    story.determination()
+    assert "needs-facts" not in passport(story).missing

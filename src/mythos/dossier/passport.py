@@ -339,7 +339,7 @@ def _missing_evidence(
         yield "see-original"
     if witnessed is None:
         yield "no-witness"
-    if any(act.predicate["needs"] for act in of_kind(acts, "determination")):
+    if any(act.predicate["needs"] for act in _newest_of_each_route(acts)):
         yield "needs-facts"
     if not all(act.predicate["complete"] for act in of_kind(acts, "training-compute")):
         yield "compute-incomplete"
