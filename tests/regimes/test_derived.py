@@ -176,3 +176,10 @@ def test_what_a_question_is_about(facts, subject) -> None:
 def test_every_derived_fact_reads_facts_of_the_vocabulary() -> None:
     for derived in DERIVED.values():
         assert set(derived.reads) <= shipped().vocabulary.keys()
+
+
+@pytest.mark.parametrize("name", ["operations", "operations_with_base", "operations_with_synthetic"])
+@pytest.mark.parametrize("parts", [("ops_pretrain", "ops_rl_and_finetune"), ("base_ops", "mod_ops")])
+def test_smaller_parts_do_not_hide_the_stated_flop(name, parts):
+    facts = Facts.parse({"flop": "3e26", **dict.fromkeys(parts, "1e24")}, shipped().vocabulary)
+    assert DERIVED[name].function(facts, {"over": 0}).low == 3 * 10**26

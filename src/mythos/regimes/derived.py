@@ -45,14 +45,14 @@ def operations(facts: Facts, _: RuleParameters) -> ValueRange:
     known_stages = [name for name in STAGES if facts[name].known]
     stages_total = sum((_lower_bound(facts[name]) for name in known_stages), ZERO)
     terms = [(name, str(facts[name])) for name in known_stages]
-    if len(known_stages) == len(STAGES):
-        return ValueRange.of(stages_total, *terms)
 
     flop = facts.number("flop")
+    at_least = max(stages_total, flop or ZERO)
+    if len(known_stages) == len(STAGES) and stages_total == at_least:
+        return ValueRange.of(stages_total, *terms)
+
     if flop is not None:
         terms.append(("flop", text(flop)))
-
-    at_least = max(stages_total, flop or ZERO)
     return ValueRange(low=at_least, needs=frozenset({"ops"}), terms=tuple(terms), stated=bool(terms))
 
 
@@ -146,6 +146,9 @@ def _operations_of_derivative(facts: Facts, parameters: RuleParameters) -> Value
     base = facts.number("base_ops")
     added = facts.number("mod_ops")
     if base is None or added is None:
+        return total
+
+    if base + added < _lower_bound(total):  # other facts show that these two are not everything
         return total
     return ValueRange.of(base + added, ("base_ops", text(base)), ("mod_ops", text(added)))
 
