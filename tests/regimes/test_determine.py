@@ -296,3 +296,8 @@ def test_the_facts_of_the_shipped_preset_are_enough(root: Path) -> None:
 
     body = load(root / "src" / "mythos" / "cli" / "presets" / "smollm2.yaml")
     assert bars(determine(body["facts"], TODAY, shipped())) == ()
+
+
+def test_a_share_above_one_is_quoted_as_it_was_typed():
+    with pytest.raises(InputError, match="a share from 0 to 1; found '60'"):
+        determine({"listed_owner_share": "60"}, TODAY, shipped())

@@ -72,7 +72,7 @@ class FactType:
         amount = number(value, name)
         maximum = 1 if self.type == "share" else number(self.max, name)
         if amount > maximum:
-            raise self._invalid_value(amount, name)
+            raise self._invalid_value(value, name)
 
         return amount
 
