@@ -1,6 +1,9 @@
 """What if: exact edges over time and compute, a picture that parses, and what changed."""
 
+import re
+from dataclasses import replace
 from datetime import date
+from typing import get_args
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -8,6 +11,8 @@ import pytest
 from mythos.errors import InputError
 from mythos.regimes import shipped
 from mythos.regimes.changes import changes
+from mythos.regimes.instrument import Outcome
+from mythos.regimes.pack import HERE
 from mythos.regimes.picture import draw
 from mythos.regimes.sweep import own_compute, sweep
 
@@ -89,3 +94,21 @@ def test_days_in_order() -> None:
     for wrong in (lambda d: changes(d, d, shipped()), lambda d: sweep({}, d, d, d, shipped())):
         with pytest.raises(InputError, match="not in order"):
             wrong(date(2026, 1, 1))
+
+
+def test_a_threshold_on_a_plain_fact_is_found_exactly():
+    rule = (HERE / "instruments" / "us-ca-sb53.yaml").read_text(encoding="utf-8")
+    rule = re.sub(
+        r"fact: operations\w*", "fact: ops", rule.replace("US-CA-SB53", "MINE").replace("1.0e26", "7e24")
+    )
+    pack = shipped().with_texts([("mine.yaml", rule.partition("\nfacts:")[0].encode())], user=True)
+
+    swept = sweep(FACTS, date(2026, 6, 1), date(2026, 6, 1), date(2026, 6, 2), pack)
+    [row] = [row for row in swept if row.instrument.id == "MINE"]
+    assert (row.compute[-1].outcome, row.compute[-1].says) == ("applies", "> 7e24")
+
+
+def test_every_outcome_can_be_drawn():
+    row = rows()["US-CA-SB53"]
+    spans = tuple(replace(row.time[0], outcome=outcome) for outcome in get_args(Outcome))
+    assert "US-CA-SB53: not_examined" in draw([replace(row, time=spans)], date(2026, 6, 1), "title")

@@ -18,6 +18,7 @@ COLOURS: Final = {
     "compliance_pending": "#c7d7fb",
     "transition": "#5eaaa8",
     "voluntary": "#a3c9a8",
+    "not_examined": "#fdf0c2",
     "below_threshold": "#e8ebef",
     "excluded": "#e8ebef",
     "out_of_scope": "#f4f5f7",
@@ -135,7 +136,7 @@ def _legend(bottom: int) -> Iterator[str]:
         label = name.replace("_", " ")
         yield f'<rect x="{x:.0f}" y="{bottom + 42}" width="11" height="11" rx="2" fill="{colour}"/>'
         yield _text(x + 16, bottom + 52, label, size=10, colour=_CAPTION_COLOUR)
-        x += 34 + 5.4 * len(label)
+        x += 28 + 5.2 * len(label)
 
 
 def _dashed_line(x: float, bottom: int) -> str:

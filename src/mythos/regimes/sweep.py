@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import NamedTuple, cast
 
 from mythos.regimes.changes import check_date_order, days_of_change
-from mythos.regimes.derived import DERIVED, TRAINING, operations
+from mythos.regimes.derived import TRAINING, inputs_of, operations
 from mythos.regimes.determine import determine
 from mythos.regimes.evaluation import MAY_APPLY, Finding
 from mythos.regimes.facts import Facts
@@ -134,7 +134,7 @@ def _compute_thresholds(pack: Pack, low_power: int, high_power: int) -> list[Fra
 
 
 def _is_compute_threshold(comparison: Condition) -> bool:
-    inputs = DERIVED[comparison.fact].reads if comparison.fact in DERIVED else ()
+    inputs = inputs_of(comparison.fact)
     reads_compute = "ops" in inputs or "flop" in inputs
     return reads_compute and isinstance(comparison.value, Fraction)
 
