@@ -184,3 +184,12 @@ def test_one_amended_record_does_not_make_the_whole_law_recent():
         amended({"a.yaml": (HERE / "instruments" / "us-ear-744.16.yaml").read_bytes()}, EDITION).current_to
         == shipped().current_to
     )
+
+
+def test_an_amendment_of_only_a_connective_may_affect_a_grant():
+    text = (HERE / "instruments" / "us-ear-744.24.yaml").read_bytes()
+    pack = amended({"a.yaml": text.replace(b"all_of", b"any_of")}, EDITION)
+
+    legs = [Leg("US", "JP", "hardware")]
+    changes = amendments(legs, date(2026, 12, 26), date(2027, 1, 9), shipped(), pack)
+    assert [change.instrument for change in changes] == ["US-EAR-744.24"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, fields, replace
 from datetime import date, timedelta
 from itertools import product
 from typing import Any
@@ -185,12 +185,9 @@ def _facts_of(leg: Leg, pack: Pack) -> Facts:
     return replace(facts, required=pack.expected)
 
 
-def _logic_of(condition: Condition) -> object:
-    """Return what a condition tests, without its wording and its citation."""
-    return [
-        (leaf.fact, leaf.comparator, leaf.value, leaf.value_of, leaf.with_, leaf.unstated)
-        for _, leaf in condition.leaves("")
-    ]
+def _logic_of(clause: Condition) -> list[object]:
+    """Return what a clause tests, without its wording and its citation."""
+    return [getattr(clause, field.name) for field in fields(Condition)]
 
 
 def _change_between(before: _RuleEffect, after: _RuleEffect, rule_id: str, day: date) -> Change | None:
