@@ -13,7 +13,7 @@ from mythos.operations import grants, inbox, missing_facts, request_defaults
 from mythos.operations.regimes import LegalCase
 from mythos.regimes import bars, shipped
 from mythos.regimes.cases import questions
-from mythos.regimes.deployment import determine_case
+from mythos.regimes.deployment import determine_case, route_of
 from mythos.regimes.determine import read_route
 from mythos.regimes.pack import load
 from mythos.regimes.verdict import Verdict
@@ -32,12 +32,23 @@ def without(facts, name):
     return {key: value for key, value in facts.items() if key != name}
 
 
-def asked_of_every_deal(facts):
-    """Whoever names a party's ultimate parent has answered whether the party refuses to name its owners."""
+def asked_of_every_deal(route, facts):
+    """Whoever names a customer's ultimate parent has answered whether it refuses to name its owners."""
     names = shipped().expected | {"origin", "dest", "transfer", "recipient_hq_d5"}
-    if "recipient_hq" in facts:
+    legs = route_of(read_route(route, facts.get("transfer")), facts)
+    is_recipient_a_customer = {leg.act for leg in legs} == {"api"}
+    if is_recipient_a_customer and "recipient_hq" in facts:
         names -= {"owner_refused"}
     return sorted(names & facts.keys())
+
+
+def test_an_operators_parent_says_nothing_about_the_owners_of_its_customers():
+    large_site = without(COMPLETE, "owner_refused") | {"site_tpp": "40000000", "serves_d5": False}
+    assert is_stopped("US:JP:weights", large_site | {"owner_refused": True})
+    assert is_stopped("US:JP:weights", large_site)
+
+    assert not is_stopped("US:JP:weights", large_site | {"owner_refused": False})
+    assert not is_stopped("US:JP:weights", large_site | {"site_tpp": "12000000"})
 
 
 @pytest.mark.parametrize("route", ["US:CN:weights", "US:JP:weights", "JP:JP:api", "JP:JP:none"])
@@ -77,7 +88,7 @@ def test_an_alarming_party_is_not_let_through_by_silence():
 def test_every_stopped_case_stays_stopped_with_each_fact_deleted(path):
     for question in questions(load(path), path.name):
         facts = known(question.facts)
-        names = asked_of_every_deal(facts)
+        names = asked_of_every_deal(question.route, facts)
         if not names or not is_stopped(question.route, facts, question.on):
             continue
 

@@ -84,23 +84,33 @@ class Deployment:
     def answers(self, customer: Customer) -> Leg:
         """The leg on which a customer sends prompts and gets answers."""
         facts = {**without_party(self._site_facts), **_without_route(customer.facts)}
+        if _names_headquarters(facts):
+            facts.setdefault("owner_refused", False)
+
         return self._leg_of_answers(customer.country or self.country, facts, customer.unknown)
 
     def own_serving(self) -> Leg:
         """The leg of a hub whose customers are not known: it serves its operator, in its own country.
 
         An operator without ties to a restricted country need not describe the site. Once the facts name the
-        site's size, they also have to say whom it serves.
+        site's size, they also have to say whom it serves, and whether all of those name their owners.
         """
         facts = dict(self._site_facts)
-        if is_restricted(self.facts, self.pack) is False and "site_tpp" not in facts:
-            facts.setdefault("serves_d5", False)
+        if "site_tpp" not in facts:
+            if _names_headquarters(facts):
+                facts.setdefault("owner_refused", False)
+            if is_restricted(facts, self.pack) is False:
+                facts.setdefault("serves_d5", False)
 
         return self._leg_of_answers(self.country, facts)
 
     def answers_to_strangers(self, country: str) -> Leg:
         """A leg to customers whom nobody described. The operator's facts can stop it, but never clear it."""
-        return self._leg_of_answers(country, self._site_facts, (CUSTOMERS,))
+        facts = dict(self._site_facts)
+        if _names_headquarters(facts):  # the leg asks for the customers, which covers their owners
+            facts.setdefault("owner_refused", False)
+
+        return self._leg_of_answers(country, facts, (CUSTOMERS,))
 
     @cached_property
     def derived(self) -> Stated:
@@ -124,8 +134,6 @@ class Deployment:
     def _leg_of_answers(self, country: str, stated: Stated, unknown: tuple[str, ...] = ()) -> Leg:
         """Build a leg of answers from this site to a country, with the facts that follow from serving it."""
         facts = {**stated, "operator_hq": self._operator_hq()}
-        if any(facts.get(name) is not None for name in HEADQUARTERS):
-            facts.setdefault("owner_refused", False)
 
         # Serving a customer puts the model on that customer's market, whatever was true before.
         for name, trigger in self.pack.reach.items():
@@ -157,6 +165,10 @@ def without_party(facts: Stated) -> dict[str, object]:
 def about_party(facts: Stated) -> dict[str, object]:
     """Keep the facts that describe one party."""
     return {name: value for name, value in facts.items() if name in PARTY_FACTS}
+
+
+def _names_headquarters(party: Stated) -> bool:
+    return any(party.get(name) is not None for name in HEADQUARTERS)
 
 
 def _without_route(facts: Stated) -> dict[str, object]:
