@@ -190,3 +190,12 @@ def test_the_status_names_the_directive_that_supersedes_first(monkeypatch, tmp_p
     monkeypatch.setattr("mythos.operations.directives.status", lambda *_: covered(*entries))
     said = CliRunner().invoke(cli, ["directive", "status", "a", "--home", str(tmp_path)]).stdout
     assert "superseded by soon from 2026-06-15T00:00:00Z" in said
+
+
+@pytest.mark.parametrize(("signer", "state"), [("host", "green"), ("owner", "red")])
+def test_an_acknowledgement_before_the_grant_counts_only_from_the_granted_key(signer, state):
+    root = acts.trust_root(roles={"hub": acts.Role(1, (KEYS[signer].id,), ("directive-acknowledgement",))})
+    early = acts.acknowledgement(_held((1, A)), 1, by=signer)
+    ledger = acts.log(acts.leaf(A), early, acts.grant(), root=root)
+
+    assert [hub["state"] for hub in status(ledger, "a", NOON)["hubs"]] == [state]

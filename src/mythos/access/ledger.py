@@ -215,6 +215,11 @@ class Ledger:
 
         for replica in range(min(act.request.replicas, MAX_REPLICAS)):
             hub = self.hubs.setdefault(replica_name(act.request.hub.name, replica), Hub(key))
+            if hub.key != key:  # what another key signed under this name does not speak for the new holder
+                hub.acknowledged.clear()
+                if not hub.grants:
+                    hub.roots.clear()
+
             hub.key = key
             hub.grants[leaf] = act.request.not_after
 
