@@ -406,3 +406,18 @@ def test_the_training_data_and_the_prompts_answer_only_for_themselves(memo):
 
     _, questions = asked("JP", "US:JP:weights", unanswered, recipient_hq="CN", data_us_personal=None)
     assert "training data" in questions["data_us_personal"]
+
+
+@pytest.mark.parametrize(
+    ("route", "facts", "origin"),
+    [
+        ("TW:JP:hardware,US:JP:weights", {}, "US"),
+        ("JP:SG:api,US:JP:weights", {}, "US"),
+        ("JP:SG:api", {}, None),
+        ("", {"origin": "TW", "dest": "JP", "transfer": "hardware"}, None),
+        ("", {"origin": "US"}, "US"),
+    ],
+)
+def test_only_a_leg_of_weights_says_where_the_model_comes_from(route, facts, origin):
+    filed = take_from(LegalCase(facts, read_route(route)), "JP", None, {}, shipped())
+    assert filed.common.get("origin") == origin

@@ -69,8 +69,13 @@ def take_from(
     facts = {name: value for name, value in file.facts.items() if value is not None}
     for name in ("dest", "transfer", CUSTOMERS):
         facts.pop(name, None)
-    if file.route:
-        facts["origin"] = file.route[0].from_
+
+    # Where chips or answers come from says nothing about the model.
+    transfers = [leg for leg in file.route if leg.act == "weights"]
+    if transfers:
+        facts["origin"] = transfers[0].from_
+    elif file.route and not file.legs:
+        del facts["origin"]
 
     # On a route that has only answers, the recipient is a customer and the data are that customer's prompts.
     only_answers = bool(file.route) and all(leg.act == "api" for leg in file.route)
