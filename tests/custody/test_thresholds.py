@@ -432,3 +432,17 @@ def test_a_route_of_answers_does_not_skip_a_rule_on_weights(estate):
 def test_the_manual_shows_the_example_that_is_shipped():
     page = (Path(__file__).parents[2] / "docs" / "approver" / "set-conditions.md").read_text(encoding="utf-8")
     assert "".join(f"    {line}\n" for line in EXAMPLE.splitlines()) in page
+
+
+def test_a_later_entry_warns_of_a_threshold_that_is_worded_as_an_exclusion(estate):
+    install(estate, SHORT_LEASE.replace("kind: threshold", "kind: exclusion").replace(": gt", ": le"))
+    spend(estate, "1e24")
+    file = ask(estate)
+    for name in ("approver-a", "approver-b"):
+        estate.approve(name, file)
+    estate.issue(file)
+
+    spend(estate, "3e26")
+    ministry = estate.party("approver-b")
+    warning = thresholds.crossed(ministry, read_request(file.read_bytes()), ministry.follower().update())
+    assert "EXAMPLE-FRONTIER" in warning.text("en")

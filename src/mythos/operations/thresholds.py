@@ -25,6 +25,7 @@ from mythos.operations.own_rules import RuleCase, rule_name
 from mythos.operations.regimes import LegalCase, legs_of
 from mythos.regimes import Finding, Pack
 from mythos.regimes.conditions import stops
+from mythos.regimes.evaluation import EXEMPT
 from mythos.regimes.own_rules import OwnRules
 from mythos.texts import Phrase, phrase
 from mythos.units import Digest, Instant
@@ -45,12 +46,15 @@ def crossed(party: Party, request: GrantRequest, record: Record) -> Phrase | Non
     rules = _readable_rules(party, law)
     today = Instant.now().datetime.date()
 
-    was_below = {each.instrument.id for each in _findings(then, law, rules, today) if _is_below(each)}
-    findings = [each for each in _findings(now, law, rules, today) if not _is_below(each)]
-    above = tuple(rule_name(finding) for finding in findings if finding.instrument.id in was_below)
-    if not above:
+    before = _findings(then, law, rules, today)
+    after = _findings(now, law, rules, today)
+    crossing = {
+        new.instrument.id: new for old, new in zip(before, after, strict=True) if _has_crossed(old, new)
+    }
+    if not crossing:
         return None
 
+    above = tuple(map(rule_name, crossing.values()))
     warning = phrase("compute", "crossed", rules=above, figure=now.compute.figure.sentence)
     if rules and any(stops(finding) for _, finding in now.findings(rules, today)):
         return phrase("compute", "crossed-unmet", warning=warning)
@@ -60,9 +64,13 @@ def crossed(party: Party, request: GrantRequest, record: Record) -> Phrase | Non
 def _first_approval(request: GrantRequest, record: Record) -> int | None:
     """Return the index of the earliest approval on which a request's grant rests."""
     entry = record.grant_of(request)
-    grant = record.act(Digest(entry.leaf), Grant) if entry else None
-    approvals = [record.act(cited.leaf, Approval) for cited in grant[1].approvals] if grant else []
-    return min((approval[0].index for approval in approvals if approval), default=None)
+    logged = record.act(Digest(entry.leaf), Grant) if entry else None
+    if logged is None:
+        return None
+
+    _, grant = logged
+    approvals = [record.act(cited.leaf, Approval) for cited in grant.approvals]
+    return min((approval.index for approval, _ in filter(None, approvals)), default=None)
 
 
 def _has_later_figures(record: Record, index: int) -> bool:
@@ -80,14 +88,19 @@ def _readable_rules(party: Party, law: Pack) -> OwnRules | None:
 
 
 def _findings(case: RuleCase, law: Pack, rules: OwnRules | None, on: date) -> list[Finding]:
-    """Apply the law, and the approver's rules as if no safeguard excused a model from their thresholds."""
+    """Apply the law, and the approver's rules both as they are and as if no safeguard excused a model."""
     # Whether the owner's facts are at hand has not changed, so it must not hide what has.
     case = replace(case, compute=replace(case.compute, has_facts=True))
 
-    legal = LegalCase(case.compute.facts, legs_of(case.request.legs), compute=case.compute).determine(on, law)
-    own = case.findings(rules.without_exclusions(), on) if rules else []
-    return [*(finding for _, finding in own), *legal.findings]
+    findings: list[Finding] = []
+    if rules:
+        for version in (rules, rules.without_exclusions()):
+            findings += [finding for _, finding in case.findings(version, on)]
+
+    legal_case = LegalCase(case.compute.facts, legs_of(case.request.legs), compute=case.compute)
+    return [*findings, *legal_case.determine(on, law).findings]
 
 
-def _is_below(finding: Finding) -> bool:
-    return finding.outcome == "below_threshold"
+def _has_crossed(before: Finding, after: Finding) -> bool:
+    """Whether a new figure ends a rule's exemption. Its number may stand in a clause of any kind."""
+    return before.outcome in EXEMPT and after.outcome not in EXEMPT
