@@ -446,3 +446,14 @@ def test_a_later_entry_warns_of_a_threshold_that_is_worded_as_an_exclusion(estat
     ministry = estate.party("approver-b")
     warning = thresholds.crossed(ministry, read_request(file.read_bytes()), ministry.follower().update())
     assert "EXAMPLE-FRONTIER" in warning.text("en")
+
+
+def test_a_rule_on_an_adaptation_judges_its_logged_compute(estate):
+    install(estate, SHORT_LEASE.replace("fact: operations", "fact: mod_ops"))
+    derive(estate, "model", "base")
+    spend(estate, "3e26", "base")
+    spend(estate, "1e20")
+    assert is_approved(estate, ask(estate, {"mod_ops": "1e20"}, override=OVERRIDE))
+
+    spend(estate, "2e26")
+    assert not is_approved(estate, ask(estate, {"mod_ops": "1e20"}, override=OVERRIDE))

@@ -5,10 +5,10 @@ These rules are not the law: no determination records them, and no override lift
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
-from typing import Any, Final, Self
+from typing import Final, Self
 
 from mythos.custody.approval import Refused
 from mythos.custody.record import Record
@@ -68,17 +68,26 @@ class RuleCase:
 
     def findings(self, rules: OwnRules, on: date) -> list[tuple[str, Finding]]:
         """Return each rule's finding, with the hub at which it is strictest. An export has two hubs."""
-        compute = self.compute
         strictest: dict[str, tuple[str, Finding]] = {}
+        stopping: set[str] = set()
         for hub, country in hubs_of(self.request, self.record).items():
-            terms = term_facts(self.request, self.record, hub, self.organisation, compute.figure)
-            legs = self._legs(country, rules.pack)
+            for finding in self._findings_at(hub, country, rules, on):
+                rule_id = finding.instrument.id
+                strictest.setdefault(rule_id, (hub, finding))
+                if stops(finding) and rule_id not in stopping:
+                    strictest[rule_id] = (hub, finding)
+                    stopping.add(rule_id)
 
-            for finding in rules.judge(legs, terms, compute.counted, on, has_facts=compute.has_facts):
-                earlier = strictest.get(finding.instrument.id)
-                if earlier is None or (stops(finding) and not stops(earlier[1])):
-                    strictest[finding.instrument.id] = (hub, finding)
         return list(strictest.values())
+
+    def _findings_at(self, hub: str, country: str | None, rules: OwnRules, on: date) -> list[Finding]:
+        """Apply the rules to the request's terms as they hold at one hub."""
+        compute = self.compute
+        terms = term_facts(self.request, self.record, hub, self.organisation, compute.figure)
+        legs = self._legs(country, rules.pack)
+
+        added = compute.known.added()
+        return rules.judge(legs, terms, compute.counted, on, has_facts=compute.has_facts, added=added)
 
     def words(self, hub: str) -> ConditionWords:
         """Return the words for the conditions at a hub."""
@@ -93,7 +102,8 @@ class RuleCase:
 
         arrivals = [leg for leg in legs if leg.act == "weights"]
         if all(leg.to != country for leg in arrivals):
-            ends: Mapping[str, Any] = {"origin": (arrivals and arrivals[0].from_) or None, "dest": country}
+            origin = arrivals[0].from_ if arrivals else ""
+            ends = {"origin": origin or None, "dest": country}
             stated = {name: value for name, value in facts.items() if name != CUSTOMERS}
             legs.append(Leg("", "", "weights", {**stated, "transfer": "weights", **ends}))
         return legs
@@ -124,9 +134,8 @@ def judge(party: Party, case: RuleCase, law: Pack) -> RulesJudgement:
     reason = " ".join(sentence.text("en") for sentence in sentences)
 
     cite = "; ".join(f"{finding.instrument.id}: {finding.cite}" for _, finding in stopping)
-    return RulesJudgement(
-        terms, Refused("own_rule", f"declined. {reason.removesuffix('.')}", cite), reason[: inbox.MAX_REASON]
-    )
+    refused = Refused("own_rule", f"declined. {reason.removesuffix('.')}", cite)
+    return RulesJudgement(terms, refused, decline=reason[: inbox.MAX_REASON])
 
 
 def rule_name(finding: Finding) -> Phrase:
@@ -156,8 +165,9 @@ def _terms(finding: Finding, words: ConditionWords) -> Iterator[Term]:
     ways = ways_out(finding)
     yield _warning(_say("stops-unless" if ways else "stops", rule=rule))
 
-    for condition in ways[0] if ways else ():
-        yield Term(_LABEL, "rules", _say("item", condition=words.with_option(condition)))
+    if ways:
+        for condition in ways[0]:
+            yield Term(_LABEL, "rules", _say("item", condition=words.with_option(condition)))
     for sentence in _further_reasons(finding, ways[1:], words):
         yield Term(_LABEL, "rules", sentence)
 

@@ -27,7 +27,9 @@ TOTALS: Final = frozenset(
 ADJUST: Final = "adjust"
 """The parameter of a comparison that holds, by fact, a function from the stated value to the judged one."""
 
-_ADDED: Final = frozenset({"mod_ops", "mod_flop"})
+ADDED: Final = frozenset({"mod_ops", "mod_flop"})
+"""The facts that stand for what was spent on modifying another model."""
+
 _OWN_TRAINING: Final = Counts(unit="operations", later_training="counted")
 """What a rule without `counts:` surely counts. Whether it counts anything else is unsettled."""
 
@@ -75,7 +77,7 @@ def with_compute(
         if comparison.fact in TOTALS:
             total = count(rule.counts or _OWN_TRAINING)
             return with_adjustment(comparison, partial(larger, total))
-        if comparison.fact in _ADDED and added is not None:
+        if comparison.fact in ADDED and added is not None:
             return with_adjustment(comparison, partial(larger, added))
         return about_a_model(comparison)
 

@@ -17,9 +17,11 @@ from mythos.regimes.determine import Leg, determine_route
 from mythos.regimes.evaluation import Finding
 from mythos.regimes.instrument import Condition, Counts, Instrument
 from mythos.regimes.largest_compute import (
+    ADDED,
     TOTALS,
     CountedCompute,
     about_a_model,
+    larger,
     with_adjustment,
     with_comparisons,
 )
@@ -67,6 +69,7 @@ class OwnRules:
         on: date,
         *,
         has_facts: bool = True,
+        added: CountedCompute | None = None,
     ) -> list[Finding]:
         """Return each rule's finding on the leg where it is strictest.
 
@@ -76,8 +79,9 @@ class OwnRules:
             count: adds up the largest logged or stated figures as a rule's `counts:` says, if it has one.
             on: the day.
             has_facts: false if the owner sent none. A rule's defaults for unstated facts then do not hold.
+            added: what was spent on modifying another model, if the weights were made from one.
         """
-        pack = self._pack_with(partial(_with_counted_compute, count=count, has_facts=has_facts))
+        pack = self._pack_with(partial(_with_counted_compute, count=count, added=added, has_facts=has_facts))
         legs_with_terms = [replace(leg, facts={**leg.facts, **terms}) for leg in legs]
         determination = determine_route(legs_with_terms, {}, on, with_terms(pack))
 
@@ -96,7 +100,11 @@ class OwnRules:
 
 
 def _with_counted_compute(
-    rule: Instrument, count: Callable[[Counts | None], CountedCompute], *, has_facts: bool
+    rule: Instrument,
+    count: Callable[[Counts | None], CountedCompute],
+    added: CountedCompute | None,
+    *,
+    has_facts: bool,
 ) -> Instrument:
     """Make a rule judge the counted compute, and drop the defaults that would let the unknown pass."""
 
@@ -107,6 +115,8 @@ def _with_counted_compute(
         if comparison.fact in TOTALS:
             total = count(rule.counts).as_range
             return with_adjustment(comparison, lambda _stated: total)
+        if comparison.fact in ADDED and added is not None:
+            return with_adjustment(replace(comparison, unstated=None), partial(larger, added))
         return about_a_model(comparison)
 
     return with_comparisons(rule, adjusted)
