@@ -7,10 +7,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
-from tests.dossier.conftest import KEYS, LATER, WEIGHTS, Story, digest, make_policy
+from click.testing import CliRunner
+from tests.dossier.conftest import KEYS, LATER, POLICY, WEIGHTS, Story, digest, make_policy
 from tests.dossier.conftest import take as whole
 
 import mythos.dossier.collect as module
+from mythos.cli import cli
 from mythos.dossier import render
 from mythos.dossier.build import Capture, Dossier, build
 from mythos.dossier.collect import collect, collect_unproven
@@ -380,3 +382,17 @@ def test_an_order_about_an_ancestor_is_in_the_dossier(story, taken, named, order
     assert not dossier.problems
     assert dossier.passport.name == story.name
     assert len(dossier.passport.of("directive")) == orders
+
+
+def test_an_ancestor_of_the_same_name_does_not_make_the_name_ambiguous(story, taken, tmp_path):
+    story.trust()
+    story.identity()
+    identity = Envelope.parse(story.entries[-1]).statement().predicate
+    story.add("model-identity", "owner", identity, Subject(story.name, digest("base")))
+    story.derivation(WEIGHTS, digest("base"))
+
+    (tmp_path / "dossier.json").write_bytes(build(make_policy(), taken(story), WEIGHTS, LATER).evidence)
+    (tmp_path / "policy").write_text(POLICY)
+    files = ["--from", str(tmp_path / "dossier.json"), "--policy", str(tmp_path / "policy")]
+    shown = CliRunner().invoke(cli, ["dossier", "show", *files, "--model", story.name, "--json"])
+    assert f'"{WEIGHTS}"' in shown.stdout, shown.output

@@ -130,7 +130,7 @@ def _figure_in_document(determination: Act, documents: Mapping[str, bytes]) -> C
 def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, bytes]:
     """Select the derivations, figures and names of the models from which some weights were made."""
     statements = dict(_lineage_statements(acts))
-    ancestors = _ancestors_of(weights, statements.values())
+    ancestors = _ancestors_of(weights, statements.values()) - {weights}
 
     selected: dict[int, bytes] = {}
     for index, statement in statements.items():

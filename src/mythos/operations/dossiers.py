@@ -15,6 +15,7 @@ from mythos._base.files import write_atomic
 from mythos.dossier import standards
 from mythos.dossier.build import Capture, Dossier, build, find
 from mythos.dossier.collect import collect_with_warning
+from mythos.dossier.compute import about_ancestors
 from mythos.dossier.passport import Passport
 from mythos.errors import NoTrustError
 from mythos.evidence.monitor import Monitor
@@ -64,7 +65,7 @@ def collect(
     trusted = Policy.parse(path.read_bytes())
     if file:
         capture = Capture.of_file(read_evidence(file))
-        digest = _choose(capture.entries, weights or (None if model else str(capture.weights)), model)
+        digest = _choose(_own_entries(capture), weights or (None if model else str(capture.weights)), model)
     elif whole:
         digest = _choose(_logged(party), weights, model)
         capture = Capture.of_log(party.client(60), _documents(home), _WAIT)
@@ -81,6 +82,16 @@ def collect(
     return build(
         trusted, capture if documents else replace(capture, documents=(), openings=()), digest, Instant.now()
     )
+
+
+def _own_entries(capture: Capture) -> Iterable[bytes]:
+    """Leave out what a selection says about its model's ancestors, which may bear the same name."""
+    if capture.chosen is None or capture.weights is None:
+        return capture.entries
+
+    entries = dict(enumerate(capture.entries))
+    of_ancestors = about_ancestors(entries, capture.weights)
+    return [entry for position, entry in entries.items() if position not in of_ancestors]
 
 
 def _choose(entries: Iterable[bytes], weights: str | None, model: str | None) -> Digest:
