@@ -19,7 +19,8 @@ from mythos.access.screening.names import without_legal_form
 from mythos.access.screening.watchlist import read_lists
 
 PLACES = ["Japan", "Tokyo", "Osaka", "Singapore", "Hong Kong", "Europe", "Deutschland", "USA", "Asia Pacific"]
-UNKNOWN_PLACES = ["Nagano", "Gdansk", "Leeds", "Cebu"]
+CITIES = ["Nagano", "Gdansk", "Leeds", "Cebu"]
+UNKNOWN_PLACES = ["Tomakomai", "Gdynia", "Swindon", "Iloilo"]
 FORMS = ["K.K.", "Co., Ltd.", "G.K.", "GmbH", "Pte. Ltd.", "Inc.", "LLC", "B.V."]
 COMPANY = re.compile(r"(?i)\b(?:co|ltd|limited|llc|inc|corp|corporation|company|gmbh|jsc)\b")
 FEW_ENTRIES = 10
@@ -56,7 +57,8 @@ def subsidiaries(watchlist, count):
     rng = random.Random(1)
     kinds = brands_of(watchlist)
     rows = {}
-    for places, where in ((PLACES, "a place"), (UNKNOWN_PLACES, "a town that the matcher does not know")):
+    additions = {"a place": PLACES, "a city": CITIES, "a town that the matcher does not know": UNKNOWN_PLACES}
+    for where, places in additions.items():
         for kind, brands in kinds.items():
             chosen = rng.sample(brands, min(count, len(brands)))
             queries = [

@@ -69,6 +69,17 @@ class _Name:
         tail = self.words[len(self.brand) :]
         return bool(head and tail) and head == self.brand and _are_places(tail)
 
+    @property
+    def is_word_and_town(self) -> bool:
+        """Whether it is one word followed by a place. After a rare word, any other may be a small town."""
+        first, *rest = self.words
+        if not rest or not self.is_company:
+            return False
+
+        if _company_words()["towns"].issuperset(_without_places(tuple(rest))):
+            return True
+        return _is_rare(first) and len(rest) == 1 and self.brand == self.words
+
 
 class BrandIndex:
     """The names of a list, by their words and by their brands."""
@@ -77,6 +88,7 @@ class BrandIndex:
         self._by_words = defaultdict[Words, dict[int, str]](dict)
         self._by_brand = defaultdict[Words, dict[int, str]](dict)
         self._by_brand_word = defaultdict[str, dict[int, str]](dict)
+        self._by_first_word = defaultdict[str, dict[int, str]](dict)
         self._by_ideographs = defaultdict[str, dict[int, str]](dict)
 
     def add(self, entry: int, field: str, text: str) -> None:
@@ -84,6 +96,8 @@ class BrandIndex:
         for name in _read(text):
             self._by_words[name.words].setdefault(entry, field)
             self._by_brand[name.brand].setdefault(entry, field)
+            if name.brand:
+                self._by_first_word[name.brand[0]].setdefault(entry, field)
             if name.is_company:
                 for word in name.brand:
                     self._by_brand_word[word].setdefault(entry, field)
@@ -97,6 +111,8 @@ class BrandIndex:
             yield from self._whole_names_in(name)
             if name.is_company or len(name.words) == 1:
                 yield from self._brands_in(name)
+            if name.is_word_and_town:
+                yield from self._names_beginning_with(name.words[0])
 
         yield from self._ideographs_in(_ideographs(text))
 
@@ -135,6 +151,12 @@ class BrandIndex:
             entries = self._by_brand_word.get(" ".join(name.brand), {})
             if len(entries) <= _MAX_ENTRIES:
                 yield from _hits(entries, name.brand, _SAME_BRAND)
+
+    def _names_beginning_with(self, word: str) -> Iterator[Contained]:
+        """Find the listed names whose brand begins with a word, unless that word is short or common."""
+        entries = self._by_first_word.get(word, {})
+        if len(word) >= _MIN_LETTERS and len(entries) <= _MAX_ENTRIES:
+            yield from _hits(entries, (word,), _SAME_BRAND)
 
     def _ideographs_in(self, text: str) -> Iterator[Contained]:
         """Find the listed names inside a Chinese, Japanese or Korean one, which has no spaces to go by."""
