@@ -371,8 +371,8 @@ SITE = {"site_tpp", "serves_d5"}
         ("US:JP:weights", "JP", 9_000_000, {}, MODEL | OPERATOR),
         ("US:JP:weights", "JP", None, {"recipient_hq": "SG"}, MODEL),
         ("US:JP:weights", "US", None, {}, MODEL),
-        ("JP:SG:api", "JP", None, {}, MODEL | SITE),
-        ("JP:SG:api", "SG", None, {}, MODEL),
+        ("JP:SG:api", "JP", None, {}, (MODEL | SITE) - {"origin"}),
+        ("JP:SG:api", "SG", None, {}, MODEL - {"origin"}),
     ],
 )
 def test_a_file_describes_the_model_and_only_its_own_operator_and_site(route, country, tpp, typed, taken):

@@ -92,7 +92,7 @@ def text(value: Scalar | None) -> str:
 
 
 def _format_number(value: Fraction) -> str:
-    """Write a number without rounding it: as `0.25`, as `1e26` if it is large, or else as `1/3`."""
+    """Write a number without rounding it: as `0.5`, as `4e15` if it is large, or else as `1/3`."""
     with localcontext(prec=150) as context:
         context.clear_flags()  # an Inexact flag may be inherited from the caller's context
         decimal = Decimal(value.numerator) / value.denominator
