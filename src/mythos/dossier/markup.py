@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from markupsafe import Markup, escape
 
@@ -29,8 +29,9 @@ def _sentence(section: str, key: str, values: Mapping[str, object] | None = None
 
 def _phrase_or_text(value: Any) -> Any:
     """Keep phrases, which are translated later, and turn anything else into text."""
-    is_phrase: bool = isinstance(value, Phrase | tuple)
-    return value if is_phrase else str(value)
+    if isinstance(value, Phrase | tuple):
+        return cast("Phrase | tuple[Phrase, ...]", value)
+    return str(value)
 
 
 def _translations(sentence: Phrase) -> dict[str, str]:
