@@ -59,7 +59,7 @@ def hub(
         served=site_report(tmp_path_factory.mktemp("site")),
     )
     with asyncio.Runner() as runner, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Record, "dossier", lambda *_: dossier)
+        patch.setattr(Record, "dossier", lambda *_, **__: dossier)
         context = start_hub(data=(Data("company", company),), console=made)
         running = runner.run(context.__aenter__())
         key = running.store.add_key("aoi", "operate", Instant.now())
@@ -112,6 +112,9 @@ def test_everything_is_reached_by_tab_and_seen_to_be(hub: Any, tmp_path: Path) -
     def seen(url: str) -> None:
         with Browser(tmp_path) as page:
             enter(page, url, key)
+            # A page that refreshes itself would lose the numbers below.
+            page.call("Page.addScriptToEvaluateOnNewDocument", source="window.setInterval = () => 0")
+
             for path in PAGES:
                 page.visit(url + path)
                 page.evaluate("document.activeElement.blur()")
