@@ -449,7 +449,8 @@ def _toml(value: object) -> str:
 
 
 def _comment(setting: Setting) -> str:
-    example = (setting.key.choices or (setting.key.metavar or (setting.key.exists or "").upper(),))[0]
+    placeholder = setting.key.metavar or (setting.key.exists or "").upper()
+    example = setting.key.choices[0] if setting.key.choices else placeholder
     if setting.default is None and setting.kind is int:
         return f"# {setting.name} = {example}"
     return f"# {setting.name} = {_toml(example if setting.default is None else setting.default)}"

@@ -163,8 +163,9 @@ def listen(host: str, port: int) -> socket.socket:
     except OSError as error:
         sock.close()
         taken = error.errno == errno.EADDRINUSE
+        message = f"port {port} is taken" if taken else f"cannot listen on {host}:{port}"
         raise HubError(
-            f"port {port} is taken" if taken else f"cannot listen on {host}:{port}",
+            message,
             found=os.strerror(error.errno or 0),
             advice="Stop what uses it, or choose another with --port.",
             code="port_taken" if taken else "cannot_listen",

@@ -116,7 +116,10 @@ class Enforcement:
         clock: Callable[[], float] = boottime,
     ) -> None:
         self._folder = private_folder(folder / "directives")
-        self._signer, self._admission, self._posts, self._clock = signer, admission, posts, clock
+        self._signer = signer
+        self._admission = admission
+        self._posts = posts
+        self._clock = clock
         self._people = orders.people
         self._hub = orders.hub or signer.name
         self._feed, self._renewals, self._acknowledgements = (FollowingPeer(orders.address) for _ in range(3))
@@ -128,7 +131,9 @@ class Enforcement:
             self._lease = self._lease.halt(halted.read_text(encoding="utf-8"))
         self._latest = Instant(0)
         self._decision_log = DecisionLog(self._folder)
-        self._due, self._changed, self._known = _PendingAck(), asyncio.Event(), asyncio.Event()
+        self._due = _PendingAck()
+        self._changed = asyncio.Event()
+        self._known = asyncio.Event()
         self._update_lock = asyncio.Lock()
         self.leased = asyncio.Event()
         self.denied = ""
@@ -352,7 +357,8 @@ class Enforcement:
 
     async def _pull(self, peer: FollowingPeer, wait: float) -> None:
         """Fetch new log entries from the owner, long-polling for at most `wait` seconds."""
-        nonce, followed = secrets.token_urlsafe(24), self.followed
+        nonce = secrets.token_urlsafe(24)
+        followed = self.followed
         query = {
             "path": "/v1/follow",
             "nonce": nonce,
@@ -392,9 +398,11 @@ class Enforcement:
             self._changed.set()
 
     async def _watching(self) -> None:
-        closed, failures = 0.0, FailureLog(_LOG, "decisions cannot be written yet", OSError)
+        closed = 0.0
+        failures = FailureLog(_LOG, "decisions cannot be written yet", OSError)
         while True:
-            now, term = self._clock(), self._lease.term
+            now = self._clock()
+            term = self._lease.term
             left = _WATCH_SECONDS if term is None or term.until() <= now else term.until() - now
             await asyncio.sleep(min(_WATCH_SECONDS, left))
             self._decide_again("time")

@@ -50,7 +50,8 @@ def run_front(
     """Serve until SIGINT or SIGTERM. `ready` receives the front's URL and the names of its models."""
     hubs = hubs_behind(home, party, settings)
     folder = hub_folder(home, party, instance)
-    certificate, key = settings.tls_cert, settings.tls_key
+    certificate = settings.tls_cert
+    key = settings.tls_key
     tls = reloading_context(certificate, key) if certificate and key else None
 
     async def run(store: Store, sock: socket.socket, stack: ExitStack) -> None:

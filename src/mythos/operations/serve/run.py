@@ -166,7 +166,8 @@ def serve_hub(
                 config = replace(config, slots=backend.slots(model, settings, wired.folder, view))
 
                 def opener(receipts: Receipts) -> Opener:
-                    grant, obeys = str(model.base[0]) if model else None, bool(settings.directives)
+                    grant = str(model.base[0]) if model else None
+                    obeys = bool(settings.directives)
                     urls = {"url": own_url(settings, sock), "local": local_url(settings, sock)}
                     urls["listed"] = _listed_url(home, party, sock)
                     record_start(wired.folder, **urls, **_needs(settings, model), grant=grant, obeys=obeys)
@@ -255,29 +256,36 @@ def _wire(home: Home, party: str, settings: HomeSettings, hub: str | None, examp
     signer = signing_key(home, party)
     enforce, identity_routes = enforcement_factories(home, party, replace(settings, directives=directives))
     orders = Orders(directives, signs=example is not None) if directives else None
-    certificate, key = settings.tls_cert, settings.tls_key
+    certificate = settings.tls_cert
+    key = settings.tls_key
+    tls_context = reloading_context(certificate, key) if certificate and key else None
+    enforcement = orders.watched(enforce) if orders and enforce else None
+    folders = data_folders(settings.data, settings.region, home, party)
+    policy = home.policy.read_bytes() if home.policy.exists() else b""
+    live_case = Live.read(example, directives) if example and directives else None
+    console_factory = console(
+        policy,
+        log=address if home.policy.exists() else "",
+        approvers=backend.approvers(home, settings).values(),  # a view, which follows the trust root
+        served=report_builder(home, party, settings.site, settings.log),
+        law=lambda: law_of(home),
+        orders=orders,
+        live=live_case,
+    )
     return Settings(
         folder=hub_folder(home, party, hub),
         log=address,
         signer=signer,
         slots=settings.slots * settings.engines,
-        tls=reloading_context(certificate, key) if certificate and key else None,
+        tls=tls_context,
         renew=not settings.no_renew,
         names=_HubNames(home, party, frozenset(name.lower() for name in (settings.host, *settings.names))),
         origins=settings.origins,
         retention_days=settings.retention,
-        enforce=orders.watched(enforce) if orders and enforce else None,
+        enforce=enforcement,
         signals=identity_routes,
-        data=data_folders(settings.data, settings.region, home, party),
-        console=console(
-            home.policy.read_bytes() if home.policy.exists() else b"",
-            log=address if home.policy.exists() else "",
-            approvers=backend.approvers(home, settings).values(),  # a view, which follows the trust root
-            served=report_builder(home, party, settings.site, settings.log),
-            law=lambda: law_of(home),
-            orders=orders,
-            live=Live.read(example, directives) if example and directives else None,
-        ),
+        data=folders,
+        console=console_factory,
         embeddings=embedding_model(settings.embeddings, home.cache) if settings.embeddings else None,
         replica=settings.replica,
         drain=settings.drain,
