@@ -42,7 +42,7 @@ from mythos.synthesis.gate import qualified
 from mythos.synthesis.output.steps import run, written
 from mythos.synthesis.readers.endpoint import endpoint
 from mythos.synthesis.sql.checks import Checks
-from mythos.synthesis.sql.computed import compute, parsed
+from mythos.synthesis.sql.execution import compute, parsed
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.catalog import read_catalog

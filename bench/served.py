@@ -22,7 +22,7 @@ from pathlib import Path
 
 import numpy as np
 
-from mythos.hub.storage.served import use_of
+from mythos.hub.storage.site_usage import use_of
 from mythos.hub.storage.store import Store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant

@@ -18,8 +18,8 @@ from tests.dossier.conftest import LATER, WEIGHTS, Story, make_policy, take
 from tests.estate import POLICY_TEXT
 
 from mythos.console import console
-from mythos.console.live import Live
-from mythos.console.record import Record
+from mythos.console.dossier_cache import Record
+from mythos.console.live_case import Live
 from mythos.dossier.build import build
 from mythos.evidence.predicates import Audit, Incident
 from mythos.hub.asking.pool import Data

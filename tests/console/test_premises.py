@@ -7,7 +7,7 @@ from tests.estate import POLICY_TEXT, WEIGHTS, WHEN
 from tests.hub.relayed import relayed
 
 from mythos.console import console
-from mythos.console.premises import what_is_kept, who_reads_weights
+from mythos.console.confidentiality import what_is_kept, who_reads_weights
 from mythos.hub import Serving
 from mythos.hub.protocol.errors import Problem
 from mythos.hub.serving.residency import Residency

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from tests.estate import POLICY_TEXT, WEIGHTS
 
-from mythos.console.record import Record
+from mythos.console.dossier_cache import Record
 
 
 def test_a_log_that_is_away_leaves_the_cached_dossier(tmp_path):

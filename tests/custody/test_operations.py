@@ -19,8 +19,8 @@ from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Approval, Revocation, Wiped
 from mythos.evidence.statement import Envelope, Subject
 from mythos.evidence.stores import passphrase
-from mythos.home.following_key import FollowingKey
 from mythos.home.layout import Home
+from mythos.home.rotating_key import FollowingKey
 from mythos.operations import dossiers, grants, keys, trust, trust_changes
 from mythos.regimes.verdict import Verdict
 

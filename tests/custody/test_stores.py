@@ -25,11 +25,11 @@ from mythos.evidence.log import Log
 from mythos.evidence.statement import Envelope
 from mythos.evidence.stores import keystore, passphrase
 from mythos.home.backup import back_up
-from mythos.home.following_key import FollowingKey
 from mythos.home.key_pairs import hpke_key, key_pairs
 from mythos.home.keys import keys_in
 from mythos.home.layout import PARTIES, Home
 from mythos.home.party import Party
+from mythos.home.rotating_key import FollowingKey
 from mythos.hub.http.audit import pseudonym
 from mythos.operations import keys
 from mythos.units import Digest

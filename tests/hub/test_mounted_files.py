@@ -15,7 +15,7 @@ from mythos._base.files import read_private, write_private
 from mythos.custody.keys import HpkePrivateKey
 from mythos.errors import GrantError, HomeError, InputError
 from mythos.evidence.note import SigningKey
-from mythos.home import following_key, party
+from mythos.home import party, rotating_key
 from mythos.home.key_pairs import key_pairs
 from mythos.home.keys import own_keys
 from mythos.home.layout import Home
@@ -72,14 +72,14 @@ def test_only_root_may_share_a_key_with_a_group(tmp_path, monkeypatch, owner, re
 
 @pytest.mark.parametrize("order", [*itertools.permutations(("secret", "trust root"))], ids="-then-".join)
 def test_a_hub_takes_the_new_key_whichever_arrives_first(home, tmp_path, monkeypatch, order):
-    monkeypatch.setattr(following_key, "_LOOK_SECONDS", 0)
+    monkeypatch.setattr(rotating_key, "_LOOK_SECONDS", 0)
     view = SimpleNamespace(trust=SimpleNamespace(keys={OLD.id}), remembered=lambda: view.trust)
-    running = following_key.FollowingKey(party.Party(home, "host"), view)
+    running = rotating_key.FollowingKey(party.Party(home, "host"), view)
     for step in order:
         assert running.id == OLD.id
         if step == "secret":
             mount(tmp_path / "secret", {"host.key": NEW.to_text(), "host.former-001.key": OLD.to_text()})
-            restarted = following_key.FollowingKey(party.Party(home, "host"), view)
+            restarted = rotating_key.FollowingKey(party.Party(home, "host"), view)
             assert restarted.id in view.trust.keys
         else:
             view.trust = SimpleNamespace(keys={NEW.id})

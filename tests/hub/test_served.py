@@ -16,7 +16,7 @@ from mythos.errors import AccessError, HubError
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.evidence.statement import Envelope, Subject
 from mythos.hub.storage.receipts import Vault
-from mythos.hub.storage.served import SiteMonitor, UsageDatabase
+from mythos.hub.storage.site_usage import SiteMonitor, UsageDatabase
 from mythos.hub.storage.store import Store
 from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant

@@ -19,7 +19,7 @@ from mythos.synthesis.rules.lexicon import Place
 from mythos.synthesis.rules.plan import Filter, Plan, Schema, query
 from mythos.synthesis.rules.reader import answered
 from mythos.synthesis.rules.related import Question
-from mythos.synthesis.sql.computed import compute
+from mythos.synthesis.sql.execution import compute
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.tables.capture import capture
 from mythos.synthesis.tables.catalog import read_catalog

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from mythos.console.confidentiality import who_reads_weights
 from mythos.console.page import render
-from mythos.console.premises import who_reads_weights
 from mythos.console.visitor import Visitor
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.markup import TEMPLATES

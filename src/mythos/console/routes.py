@@ -12,13 +12,13 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from mythos.console.confidentiality import what_is_kept, who_reads_weights
 from mythos.console.directive_pages import DirectiveOutage
 from mythos.console.directive_routes import DirectiveRoutes
-from mythos.console.live import Live
+from mythos.console.dossier_cache import Record
+from mythos.console.live_case import Live
 from mythos.console.orders import Orders
 from mythos.console.page import render
-from mythos.console.premises import what_is_kept, who_reads_weights
-from mythos.console.record import Record
 from mythos.console.responses import (
     DOSSIER,
     HEADERS,

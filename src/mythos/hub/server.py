@@ -67,7 +67,7 @@ from mythos.hub.storage.usage import UsageRecord, hour_of
 from mythos.units import Instant
 
 if TYPE_CHECKING:
-    from mythos.hub.storage.served import SiteMonitor
+    from mythos.hub.storage.site_usage import SiteMonitor
 
 __all__ = ["Settings", "listen", "new_loop", "publishing", "serve"]
 

@@ -34,7 +34,7 @@ from mythos.home.law import law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party, act_once, policy_of
 from mythos.hub.storage.receipts import Vault
-from mythos.hub.storage.served import UsageDatabase
+from mythos.hub.storage.site_usage import UsageDatabase
 from mythos.regimes import Pack
 from mythos.regimes.facts import plain
 from mythos.units import Digest, Instant

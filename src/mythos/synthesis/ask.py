@@ -29,7 +29,7 @@ from mythos.synthesis.readers.prompt import Reply
 from mythos.synthesis.readers.reply_runner import Runner, for_person
 from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
 from mythos.synthesis.sql.checks import Checks
-from mythos.synthesis.sql.computed import compute, parsed
+from mythos.synthesis.sql.execution import compute, parsed
 from mythos.synthesis.sql.rewrites import rewrite
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.tables.on_demand import GrowingCapture

@@ -17,7 +17,7 @@ from starlette.routing import Route
 from mythos._base import proxy
 from mythos._base.prometheus import Gauge
 from mythos.console import console
-from mythos.console.live import Live
+from mythos.console.live_case import Live
 from mythos.console.orders import Orders
 from mythos.custody.hardware import Prover
 from mythos.custody.hardware.machine import LocalProver
@@ -25,7 +25,6 @@ from mythos.errors import MythosError
 from mythos.evidence.addresses import ListedAddress, present_address
 from mythos.evidence.client import LogClient
 from mythos.home.descriptors import descriptor_sender, left
-from mythos.home.following_key import FollowingKey
 from mythos.home.hubs import record_start, version_in_use
 from mythos.home.keys import signing_key
 from mythos.home.law import law_of
@@ -33,6 +32,7 @@ from mythos.home.layout import Home, hardware_folder, hub_folder
 from mythos.home.names import warn_of_unknown_approvers
 from mythos.home.party import Party, follower
 from mythos.home.peers import find_peers, interface_for
+from mythos.home.rotating_key import FollowingKey
 from mythos.home.self_check import checking_itself
 from mythos.home.services import home_gauges, own_unit
 from mythos.home.settings import HomeSettings
@@ -45,7 +45,7 @@ from mythos.hub.http.tls import reloading_context
 from mythos.hub.server import new_loop
 from mythos.hub.storage.key_use import KeyUse
 from mythos.hub.storage.roles import check_roles
-from mythos.operations.serve import backend, obedience
+from mythos.operations.serve import acknowledgements, backend
 from mythos.operations.serve.data import data_folders
 from mythos.operations.serve.directives import enforcement_factories, following_the_owner
 from mythos.operations.serve.embeddings import embedding_model
@@ -145,9 +145,9 @@ def serve_hub(
                 check_roles(view, signer.verify_key, sealed=model is not None)
                 key_use.check(client, view.monitor)
                 if not settings.directives:
-                    signed = obedience.acknowledged(obedience.acts_read(view), signer.name)
-                    obedience.refuse_if_bound(
-                        home, party, hub, max(signed, obedience.stored_directive_size(home, party))
+                    signed = acknowledgements.acknowledged(acknowledgements.acts_read(view), signer.name)
+                    acknowledgements.refuse_if_bound(
+                        home, party, hub, max(signed, acknowledgements.stored_directive_size(home, party))
                     )
                 config = replace(
                     wired, monitor=view.monitor, signer=signer, residency=residency(settings, view, signer)

@@ -10,7 +10,7 @@ from mythos.home.layout import Home
 
 if TYPE_CHECKING:
     from mythos.console.served_page import Report
-    from mythos.hub.storage.served import SiteMonitor
+    from mythos.hub.storage.site_usage import SiteMonitor
 
 
 def site_monitor(home: Home, party: str, site: Path | None, log: str | None) -> SiteMonitor | None:
@@ -24,7 +24,7 @@ def site_monitor(home: Home, party: str, site: Path | None, log: str | None) -> 
     from mythos.access.served import rule_on
     from mythos.errors import MythosError
     from mythos.home.law import law_of
-    from mythos.hub.storage.served import SiteMonitor
+    from mythos.hub.storage.site_usage import SiteMonitor
     from mythos.operations.site_report import Period, SiteFiles
     from mythos.units import Instant
 

@@ -21,7 +21,7 @@ from mythos.home import names
 from mythos.home.hubs import last_crash, last_switch, version_in_use
 from mythos.home.settings import HomeSettings
 from mythos.hub.backends.renewal import renewal_of
-from mythos.operations.serve import obedience
+from mythos.operations.serve import acknowledgements
 from mythos.operations.status.duties import RENEWAL_PROBLEM, warn_of_end
 from mythos.operations.status.probes import ask
 from mythos.operations.status.report import ANSWER_SECONDS, Status
@@ -191,12 +191,12 @@ def _renewal_by_up(report: Status, survey: Survey) -> str | None:
 def _read_directives(
     report: Status, survey: Survey, view: Follower, party: str, hub: str | None, replica: int
 ) -> None:
-    acts = obedience.acts_read(view)
+    acts = acknowledgements.acts_read(view)
     indices = [index for index, data in acts if act_of(data) == Directive.NAME]
     issued = len(indices)
 
-    size = obedience.acknowledged(acts, party, replica)
-    if not obedience.must_enforce(survey.home, party, hub, size):
+    size = acknowledgements.acknowledged(acts, party, replica)
+    if not acknowledgements.must_enforce(survey.home, party, hub, size):
         size = 0
     signed = sum(index < size for index in indices)
 

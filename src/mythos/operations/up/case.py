@@ -8,7 +8,7 @@ from typing import Any, Final
 from mythos._base.files import private_folder, write_atomic, write_private
 from mythos._base.http import Peer
 from mythos.console.case import DATA, Case, entity_lines, impacts, person_lines, verdict_words
-from mythos.console.live import KEYS, Live
+from mythos.console.live_case import KEYS, Live
 from mythos.errors import NetworkError
 from mythos.operations.up.journal import Journal
 from mythos.operations.up.selftest import new_key

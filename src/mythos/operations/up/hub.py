@@ -10,7 +10,7 @@ from mythos.errors import InputError
 from mythos.home.party import read_log
 from mythos.home.settings import FILE, TABLE, HomeSettings, read_values
 from mythos.operations.guarantees import who_can_read
-from mythos.operations.serve import obedience
+from mythos.operations.serve import acknowledgements
 from mythos.operations.serve.embeddings import embedding_model
 from mythos.operations.up.grant import CurrentGrant
 from mythos.operations.up.journal import Journal, sealed_folder
@@ -36,9 +36,9 @@ def start_directives(journal: Journal, settings: HomeSettings, *, readmit: bool)
                 "--readmit and --case need the home's own directive service", found=settings.directives
             )
         return {}
-    held = obedience.stored_directive_size(home, "host")
-    signed = obedience.acknowledged(read_log(home, None).acts, "host")
-    is_bound = obedience.must_enforce(home, "host", None, max(held, signed))
+    held = acknowledgements.stored_directive_size(home, "host")
+    signed = acknowledgements.acknowledged(read_log(home, None).acts, "host")
+    is_bound = acknowledgements.must_enforce(home, "host", None, max(held, signed))
     if not (settings.case or settings.scim or settings.persons or settings.signals or is_bound):
         if signed:
             journal.say(

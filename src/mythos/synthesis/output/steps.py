@@ -22,7 +22,7 @@ from mythos.synthesis.gate import parse
 from mythos.synthesis.output.answers import Answer
 from mythos.synthesis.output.phrases import Readings
 from mythos.synthesis.output.writing import MAX_SHOWN, cell_facts, write
-from mythos.synthesis.sql.computed import MAX_TIED, TracedResult, compute, parsed, tied
+from mythos.synthesis.sql.execution import MAX_TIED, TracedResult, compute, parsed, tied
 from mythos.synthesis.sql.rewrites import rewrite
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.terms import Language, Step, Table, Value, View

@@ -17,7 +17,7 @@ from mythos.synthesis.output.answers import Row as Labelled
 from mythos.synthesis.output.labels import bucket_label
 from mythos.synthesis.output.names import checked_name
 from mythos.synthesis.output.phrases import Phrases
-from mythos.synthesis.sql.computed import Row, TracedResult
+from mythos.synthesis.sql.execution import Row, TracedResult
 from mythos.synthesis.sql.quantities import shown_column, unit_of
 from mythos.synthesis.sql.trees import column_of, inputs, is_mixed, origin, origins, resolve
 from mythos.synthesis.tables.columns import spoken

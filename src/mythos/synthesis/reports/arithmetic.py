@@ -10,7 +10,7 @@ from sqlglot import exp
 
 from mythos.errors import DataError
 from mythos.synthesis.output.writing import MAX_SHOWN
-from mythos.synthesis.sql.computed import TracedResult, compute
+from mythos.synthesis.sql.execution import TracedResult, compute
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.terms import Value
 

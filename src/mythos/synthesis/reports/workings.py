@@ -20,7 +20,7 @@ from mythos.synthesis.reports.arithmetic import calculations
 from mythos.synthesis.reports.inputs import Input, Places, described
 from mythos.synthesis.reports.notes import notes_of
 from mythos.synthesis.reports.words import word
-from mythos.synthesis.sql.computed import Row, TracedResult, compute, parsed
+from mythos.synthesis.sql.execution import Row, TracedResult, compute, parsed
 from mythos.synthesis.sql.lineage import rows_read
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.terms import Language, Step, View

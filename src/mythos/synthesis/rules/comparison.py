@@ -12,7 +12,7 @@ from mythos.synthesis.output.labels import period_label
 from mythos.synthesis.output.writing import OutputColumn, provenance, short
 from mythos.synthesis.period import Period
 from mythos.synthesis.rules.related import Relation
-from mythos.synthesis.sql.computed import TracedResult
+from mythos.synthesis.sql.execution import TracedResult
 from mythos.synthesis.terms import Table, Value, Words
 
 _WIDE: Final = Context(prec=100)

@@ -11,7 +11,7 @@ from datetime import date, timedelta
 
 from mythos.synthesis.period import Period
 from mythos.synthesis.rules.plan import Plan, Schema, literal, query
-from mythos.synthesis.sql.computed import TracedResult
+from mythos.synthesis.sql.execution import TracedResult
 from mythos.synthesis.sql.sandbox import MAX_ROWS, QuerySandbox
 from mythos.synthesis.terms import Catalog, quote
 

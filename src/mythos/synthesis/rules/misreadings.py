@@ -18,7 +18,7 @@ from sqlglot import exp
 from mythos.synthesis.output.answers import refusal
 from mythos.synthesis.rules.reader import Decide, Reader
 from mythos.synthesis.sql.checks import Checks
-from mythos.synthesis.sql.computed import parsed
+from mythos.synthesis.sql.execution import parsed
 from mythos.synthesis.sql.omissions import PLAIN, called, clause, near, vocabulary
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.sql.trees import column_of, resolve

@@ -35,7 +35,7 @@ from mythos.synthesis.rules.reading import MAX_QUESTION, Reading, Scan
 from mythos.synthesis.rules.related import Question
 from mythos.synthesis.rules.roles import Refusal
 from mythos.synthesis.rules.whys import told
-from mythos.synthesis.sql.computed import TracedResult, compute
+from mythos.synthesis.sql.execution import TracedResult, compute
 from mythos.synthesis.sql.sandbox import QuerySandbox
 from mythos.synthesis.terms import FISCAL_MONTH, Document, Language, Metric, Reason, View, language_of
 from mythos.synthesis.text.search import build_index

@@ -6,7 +6,7 @@
 The process opens the capture read-only, locks DuckDB's settings, and loads a system-call filter that forbids
 opening files and sockets. It takes one query at a time. If a query times out or crashes it, the next query
 gets a new process. Values are sent as text with their type. Counts, sums and extremes are exact. DuckDB
-divides and averages in floating point, so `computed` calculates the quotients.
+divides and averages in floating point, so `execution` calculates the quotients.
 """
 
 from __future__ import annotations
