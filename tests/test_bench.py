@@ -1,7 +1,7 @@
 """Every program in `bench/` runs at its smallest size. Its figures mean nothing at that size.
 
 A peer that no lock holds is left out, and Mythos's side runs alone. To compare with the real peers too, name their
-folders in `MYTHOS_TEST_ROUTER`, `MYTHOS_TEST_DATATROVE` and `MYTHOS_TEST_AGENTS`.
+folders in `MYTHOS_TEST_ROUTER`, `MYTHOS_TEST_LITELLM`, `MYTHOS_TEST_DATATROVE` and `MYTHOS_TEST_AGENTS`.
 """
 
 import contextlib

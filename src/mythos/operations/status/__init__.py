@@ -49,7 +49,7 @@ _READS_THE_LOG: Final = re.compile(
 
 def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
     """Examine a home and one of its hubs."""
-    if not is_home(home):
+    if not (is_home(home) or read_settings(home).models):  # its operator makes a front's home by hand
         raise HomeError(
             f"there is no Mythos home at {home.path}",
             advice="Check --home. `mythos up` and `mythos keys card --new` each make a home.",
