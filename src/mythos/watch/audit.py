@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import hmac
 import math
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from hashlib import shake_256
-from itertools import takewhile
+from itertools import accumulate, takewhile
 from typing import Final, get_args
 
 import numpy as np
@@ -203,15 +204,15 @@ def draw(batches: Sequence[Batch], secret: bytes, percent: float, at_least: int)
     lots = np.frombuffer(random_bytes, "<u8")
 
     sample_size = max(at_least, math.ceil(len(lots) * percent / 100))
-    lowest_lots = np.argsort(lots)[:sample_size]
+    lowest_lots = np.argsort(lots)[:sample_size].tolist()
 
     counts = [batch.predicate.count for batch in batches]
-    batch_starts = np.cumsum([0, *counts])
+    batch_starts = list(accumulate(counts, initial=0))
 
     drawn: list[tuple[Batch, int]] = []
-    for position in np.sort(lowest_lots):
-        index = int(np.searchsorted(batch_starts, position, side="right")) - 1
-        place = int(position) - int(batch_starts[index])
+    for position in sorted(lowest_lots):
+        index = bisect_right(batch_starts, position) - 1
+        place = position - batch_starts[index]
         drawn.append((batches[index], place))
     return drawn
 
