@@ -90,7 +90,7 @@ def _region(answer: Answer, index: int) -> Document:
         band = answer.band(number, answer.solution.servers)
         latency = problem.latency(site, region)
         site_share = round(float(flows[index].sum()) / demand, 6) if demand else 0
-        rates = flows[index].round(3).tolist() if flows[index].any() else []
+        rates: list[float] = flows[index].round(3).tolist() if flows[index].any() else []
         routes.append(
             {
                 "site": site.name,
