@@ -10,7 +10,7 @@ from mythos.console.page import render
 from mythos.console.visitor import Visitor
 from mythos.dossier.acts import KINDS, Act
 from mythos.dossier.markup import TEMPLATES
-from mythos.dossier.passport import Passport, when
+from mythos.dossier.passport import Passport, granted_requests, when
 from mythos.dossier.route_map import draw
 from mythos.dossier.verdicts import Verdict, for_readers
 from mythos.hub import Serving
@@ -59,6 +59,7 @@ def life_page(
         verdicts=_verdicts(passport, revoked=revoked),
         both=TEMPLATES.get_template("both.html").module,
         draw=draw,
+        requests=granted_requests(passport),
         signers=_signers,
         when=when,
         KINDS=KINDS,
