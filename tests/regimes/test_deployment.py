@@ -211,7 +211,11 @@ def random_deal(rng):
 @pytest.mark.parametrize("count", [20, pytest.param(400, marks=pytest.mark.soak)])
 def test_generated_deployments_get_the_same_verdict_from_all_three(verdict_of, count):
     rng = random.Random(count)
-    assert len({verdict_of(random_deal(rng)) for _ in range(count)}) >= 4
+    deals = [random_deal(rng) for _ in range(count)]
+
+    # All deals are for the same weights, and a grant judges the largest figure ever stated about them.
+    deals.sort(key=lambda deal: float(deal.model["ops"]))
+    assert len(set(map(verdict_of, deals))) >= 4
 
 
 @pytest.mark.parametrize(
