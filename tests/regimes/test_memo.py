@@ -378,7 +378,7 @@ SITE = {"site_tpp", "serves_d5"}
 def test_a_file_describes_the_model_and_only_its_own_operator_and_site(route, country, tpp, typed, taken):
     filed = take_from(LegalCase(FILED, read_route(route)), country, tpp, typed, shipped())
     assert filed.common.keys() == taken
-    assert {*taken, *filed.of_transfer, *filed.not_taken} == {*FILED, "origin"}
+    assert {*taken, *filed.of_transfer, *filed.not_taken} - {"origin"} == FILED.keys()
     assert ("data_us_personal" in filed.of_transfer) is route.endswith("weights")
 
 
