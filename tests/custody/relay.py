@@ -57,7 +57,10 @@ def forward_to(port):
 
 
 def response(status, body):
-    return b"HTTP/1.1 %d -\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%b" % (status, len(body), body)
+    head = b"HTTP/1.1 %d -\r\nConnection: close\r\nContent-Length: %d\r\n" % (status, len(body))
+    if status == 409:  # Only by this type does a log that missed an answer learn the witness's size.
+        head += b"Content-Type: text/x.tlog.size\r\n"
+    return head + b"\r\n" + body
 
 
 class Relay(socketserver.ThreadingTCPServer):

@@ -122,6 +122,8 @@ class Sequence:
         route = self.chance.choice(("", "", *ROUTES["log" if self.faulty == "log" else "approver"]))
         world.relay.spoil(faults, self.chance.random(), self.chance.choice((0.3, 0.6, 1.0)), route)
         world.is_faulty = True
+        if not self._needs_faulty_party:
+            self.hub_restarts()
         for step in self.chance.choices(STEPS, k=self.chance.randint(2, 5)):
             getattr(self, step)()
 
@@ -264,7 +266,7 @@ class Sequence:
         addresses = dict.fromkeys(self.deployment.holders, "unix:/nonexistent")
         addresses[self.faulty] = self.world.relay.address
         part = replace(self.part, site=replace(self.part.site, approvers=addresses))
-        enough = self.world.hub_requests + 5
+        enough = self.world.hub_requests + 20
 
         presence = asyncio.create_task(self.hub.stay_present(part))
         while not presence.done() and self.world.hub_requests <= enough:
@@ -498,4 +500,7 @@ DEFECTS = {
 def test_the_search_finds_a_defect_that_is_put_back(world, defect, monkeypatch):
     broken, replacements = DEFECTS[defect]
     put_back(replacements, monkeypatch)
-    assert (world.breach(range(400)) or "no breach").startswith(f"{broken}: ")
+
+    # The fourth property is only about a party that the hub does not need.
+    numbers = [n for n in range(1000) if broken != "4" or not Sequence(world, n)._needs_faulty_party]
+    assert (world.breach(numbers) or "no breach").startswith(f"{broken}: ")

@@ -15,8 +15,9 @@ from mythos._base.http import Peer, Reply
 from mythos.custody import EngineRelease, Record, owner, request_digest, sign_message
 from mythos.custody.hardware.quote import Quote
 from mythos.custody.messages import Renewal
-from mythos.errors import GrantError, HubError, InputError, LeaseError, NetworkError
+from mythos.errors import GrantError, HubError, InputError, LeaseError, LogError, NetworkError
 from mythos.evidence.allowance import BYTES_PER_DAY
+from mythos.evidence.client import LogClient
 from mythos.evidence.note import SigningKey
 from mythos.evidence.predicates import Approval, Grant, Lease, Revocation
 from mythos.evidence.statement import Envelope, Subject
@@ -204,7 +205,16 @@ def test_the_stored_view_is_verified_once_before_a_revocation_is_stored(estate, 
     assert was_stored.count(False) == 1
 
 
-# --- the log's allowance
+# --- the log's refusals
+
+
+def test_a_refusal_with_half_a_surrogate_pair_can_be_stored(monkeypatch):
+    fields = dict.fromkeys(("error", "code", "message", "expected", "found", "advice"), "\ud800")
+    monkeypatch.setattr(Peer, "request", lambda *_, **__: Reply(503, "", json.dumps(fields).encode()))
+
+    with pytest.raises(LogError) as refusal:
+        LogClient("unix:log").checkpoint()
+    assert f"{refusal.value.code} {refusal.value}".encode() == b"? ?; expected ?; found ?. ?"
 
 
 @pytest.mark.parametrize(("lease", "is_warned"), [(600, True), (3600, False)])

@@ -248,17 +248,22 @@ def _error_in(reply: Reply, *, believed: tuple[type[MythosError], ...]) -> Mytho
     try:
         document = cast("dict[str, str]", strict_json.loads(reply.body))
         class_name = str(document["error"])
-        message = str(document["message"])
-        details = {name: str(document[name]) for name in ("expected", "found", "advice")}
+        message = _storable(document["message"])
+        details = {name: _storable(document[name]) for name in ("expected", "found", "advice")}
     except (ValueError, KeyError, TypeError):
         return LogError(f"the service answered {reply.status}", found=repr(reply.body[:120]))
 
-    code = str(document.get("code", ""))
+    code = _storable(document.get("code", ""))
     named_class = vars(errors).get(class_name)
     if isinstance(named_class, type) and issubclass(named_class, believed):
         return named_class(message, **details, code=code)
 
     return LogError(message, **details, code=code)
+
+
+def _storable(value: object) -> str:
+    """Return text that can be written to a file or an answer. JSON can hold half of a surrogate pair."""
+    return str(value).encode(errors="replace").decode()
 
 
 def refusal(error: MythosError) -> dict[str, str]:
