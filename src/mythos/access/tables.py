@@ -97,7 +97,10 @@ def _column(cell: str) -> str:
 def _rows_below(
     titles: list[str], lines: Iterator[tuple[list[str], str]], header: list[str], *, pad: bool
 ) -> Iterator[tuple[Row, str]]:
-    """Yield the rows after the titles by column name. Titles that are repeated are skipped."""
+    """Yield the rows after the titles by column name. Titles that are repeated are skipped.
+
+    `titles` are the columns as the file spells them, and `header` has their names in Mythos.
+    """
     width = max(number for number, name in enumerate(header, 1) if name)
     is_below_titles = False
 

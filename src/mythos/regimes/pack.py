@@ -135,6 +135,8 @@ class Pack:
     def with_files(self, files: Iterable[Path], *, user: bool) -> Pack:
         """Return a copy of this pack with the instruments in these files added.
 
+        `user` marks them as a user's own rules, which are neither shipped nor signed.
+
         Raises:
             RegimeError: a file is wrong, or an id is duplicated: nothing is overridden silently.
         """

@@ -147,8 +147,8 @@ class ServerScorer(Scorer):
     Args:
         peer: the server.
         key: its API key, or nothing.
-        fixed_text: see `Scorer`.
-        size: the number of the model's tokens, if that is known.
+        fixed_text: what the model's templates may add to a prompt.
+        vocabulary_size: the number of the model's tokens, if that is known.
         own_vocabulary: loads the model's tokenizer, for a server that has no `/tokenize`.
     """
 
@@ -157,12 +157,12 @@ class ServerScorer(Scorer):
         peer: Peer,
         key: str,
         fixed_text: KnownText,
-        size: int | None,
+        vocabulary_size: int | None,
         own_vocabulary: Callable[[], Vocabulary],
     ) -> None:
         self.fixed_text = fixed_text
         self._peer = peer
-        self._size = size
+        self._vocabulary_size = vocabulary_size
         self._headers = {"content-type": "application/json"}
         if key:
             self._headers["authorization"] = f"Bearer {key}"
@@ -190,7 +190,7 @@ class ServerScorer(Scorer):
         """Spell tokens, as `Scorer.text` describes."""
         if self._vocabulary:
             return _spell(self._vocabulary, tokens)
-        if self._size and max(tokens, default=0) >= self._size:
+        if self._vocabulary_size and max(tokens, default=0) >= self._vocabulary_size:
             raise UnknownTokenError
 
         text = self._detokenise(tokens)
@@ -265,7 +265,7 @@ class ServerScorer(Scorer):
 
         with self._peer.stream(method, path, data, headers=self._headers) as response:
             if response.status == HTTPStatus.BAD_REQUEST:
-                raise TooLongError
+                raise TooLongError  # That is how a server refuses a prompt beyond its context.
             if response.status == HTTPStatus.OK:
                 with contextlib.suppress(ValueError):
                     return strict_json.loads(response.read())

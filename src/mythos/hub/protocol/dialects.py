@@ -111,9 +111,7 @@ def fitted_to(abilities: Abilities) -> list[str]:
     return [name for name in _SWITCHES if getattr(abilities, name)]
 
 
-def reread(
-    receipt: str, raw: bytes, fitted: Collection[str] | None, *, before_0_6: bool = False
-) -> Request:
+def reread(receipt: str, raw: bytes, fitted: Collection[str] | None, *, before_0_6: bool = False) -> Request:
     """Parse a request that was answered earlier, as the hub parsed it then. Images are not filled in.
 
     `receipt` is the receipt's id, and `fitted` its list from `fitted_to`; receipts of 0.1 and 0.2 have none.

@@ -373,7 +373,7 @@ class Readings(Phrases):
 
         # Two steps may give their columns one name, as nine months and six months of one figure.
         beside = (one.parent_select or one).find_all(exp.Column)
-        is_ambiguous = any(other.name == one.name and other.table != one.table for other in beside)
+        is_ambiguous = any(other.name == one.name and other.table != one.text("table") for other in beside)
         if is_ambiguous and earlier.parent_select is not None:
             return self._either("“{0}” of {1}", "{1}の“{0}”").format(name, self._step(earlier.parent_select))
         return f"“{name}”"
