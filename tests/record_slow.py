@@ -13,11 +13,11 @@ CASE = 0.15
 """Seconds from which one case of a test makes the test slow."""
 TEST = 0.5
 """Seconds from which all cases of a test together do."""
-ALWAYS_QUICK = tuple(
-    f"tests/{name}"
-    for name in ("custody", "evidence", "protocol", "pod", "dossier", "services", "hub/test_auth")
-)
-"""The tests of the trusted core, which have to notice each refusal that `bench/refusals.py` removes."""
+TRUSTED_CORE = ("custody", "evidence", "protocol", "pod", "services", "hub/test_auth")
+"""These have to notice each refusal that `bench/refusals.py` removes."""
+VERDICTS = ("regimes", "dossier", "access", "watch", "client")
+ALWAYS_QUICK = tuple(f"tests/{name}" for name in (*TRUSTED_CORE, *VERDICTS, "test_style"))
+"""Of these tests, `make test` leaves out only those that are marked in their source."""
 
 
 def slow_tests(reports: list[Path]) -> list[str]:

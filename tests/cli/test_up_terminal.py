@@ -18,7 +18,7 @@ def running(home, _given, progress, **_options):
         progress.command(["compute", "declare"])
         progress.detail("an example")
         life.say("warning: no replica")
-        fact("1614180096000000000000 FLOP")
+        fact("1.61 × 10²¹ operations")
     raise InputError("enough")
     yield
 
@@ -38,7 +38,7 @@ def test_a_terminal_gets_ticks_and_warnings(is_terminal, options, is_short, caps
     ]
     assert "     warning: no replica" in lines
     if is_short:
-        assert lines[1:] == ["✓  3 Compute            1.61e+21 FLOP", ""]
+        assert lines[1:] == ["✓  3 Compute            1.61 × 10²¹ operations", ""]
     else:
         assert lines[:3] == [" 3  Compute", "     $ mythos compute declare", "     an example"]
-        assert lines[4].startswith("     ✓ 1614180096000000000000 FLOP")
+        assert lines[4].startswith("     ✓ 1.61 × 10²¹ operations")

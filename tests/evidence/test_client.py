@@ -62,9 +62,7 @@ def _server(*answers):
 
 
 def _http(status, body, kind="application/json"):
-    return (
-        f"HTTP/1.1 {status} X\r\ncontent-type: {kind}\r\ncontent-length: {len(body.encode())}\r\n\r\n{body}".encode()
-    )
+    return f"HTTP/1.1 {status} X\r\ncontent-type: {kind}\r\ncontent-length: {len(body.encode())}\r\n\r\n{body}".encode()
 
 
 def test_a_connection_that_went_stale_is_opened_anew():

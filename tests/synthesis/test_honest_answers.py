@@ -17,7 +17,8 @@ from mythos.synthesis.gate import check, parse
 from mythos.synthesis.readers.form import sql_of
 from mythos.synthesis.readers.prompt import messages
 from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
-from mythos.synthesis.reports.pages import html, markdown
+from mythos.synthesis.reports.html import html
+from mythos.synthesis.reports.markdown import markdown
 from mythos.synthesis.reports.report import Asked, Report
 from mythos.synthesis.sql.constants import check_constants
 from mythos.synthesis.tables.catalog import read_catalog
