@@ -1,6 +1,7 @@
 """Two owners' sealed models behind one front. `large` has one hub, and `small` two replicas."""
 
 import contextlib
+import io
 import json
 import os
 import re
@@ -224,15 +225,30 @@ def test_one_statement_has_the_sums_of_the_receipts_of_all_models_and_replicas(s
     assert usage.total.output_tokens == len(answers)
 
 
-def test_usage_is_refused_if_the_settings_miss_a_replica_or_count_one_twice(site, tmp_path):
+def test_usage_is_refused_if_the_settings_miss_a_replica_or_lead_to_another(site, tmp_path):
     large, small, _ = site.front.settings["peers"]
-    twin = large.replace("large=127.0.0.1", "small=localhost")
-    for peers, cause in (([large, small], "may be incomplete"), ([large, twin], "count twice")):
+    twin = f"localhost:{large.rpartition(':')[2]}"
+    for name, channel, cause in (
+        ("small", small.removeprefix("small="), "the front lists 1"),
+        ("small", twin, "has no model small"),
+        (site.owners["large"].weights, twin, "count twice"),
+    ):
+        models = [f"large={site.large.url}", f"{name}={site.small.url}"]
         with (
-            Server(tmp_path / "front", models=site.front.settings["models"], peers=peers) as front,
+            Server(tmp_path / "front", models=models, peers=[large, f"{name}={channel}"]) as front,
             pytest.raises(InputError, match=cause),
         ):
             front.run("serve-usage", "show")
+
+
+def test_a_statement_names_a_hub_that_was_removed_in_its_month(site):
+    settings = dict(site.front.settings)
+    site.front.configure(models=settings["models"][1:], peers=settings["peers"][1:])
+    try:
+        usage = site.front.run("serve-usage", "show")["tenants"][0]
+    finally:
+        site.front.configure(**settings)
+    assert usage["instance"] == "the front of small, without replica 0 of large"
 
 
 @pytest.mark.parametrize("mistake", ["closed port", "other hub", "channel", "scheme"])
@@ -330,12 +346,12 @@ def pod(site, tmp_path):
 
 def test_the_charts_front_refuses_the_largest_requests_clearly_within_its_memory(site, pod):
     keys = [site.front.new_key(f"heavy-{number}") for number in range(4)]
-    start, end = b'{"input": "config', b'", "model": "small"}'
+    start, end = b'{"input": "hello",', b'"model": "small"}'
     largest = start.ljust((32 << 20) - len(end)) + end
 
     def post(key, body=largest):
         with client(pod.url, key) as tenant:
-            return refusal(tenant.post("/v1/responses", content=body))
+            return refusal(tenant.post("/v1/responses", content=io.BytesIO(body), timeout=300))
 
     soon(lambda: post(keys[-1], start + end) == (200, None))
     assert post(keys[0], largest + b" ") == (413, "body_too_large")
@@ -351,7 +367,6 @@ def test_the_charts_front_refuses_the_largest_requests_clearly_within_its_memory
     soon(lambda: post(keys[0]) == (200, None))
 
     peak_kilobytes = int(re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{pod.pid}/status").read_text())[1])
-    print("PEAK", peak_kilobytes, outcomes)
     assert peak_kilobytes < int(pod.limit.removesuffix("Gi")) << 20
 
 

@@ -266,7 +266,8 @@ async def serve(
         open_load = settings.gateway_metrics
         if settings.peers:
             more = (*more, readiness_route(keeper, store, unready, settings.peers))
-            reporter = Reporter(parts, store, settings.peers, partial(readiness, keeper, store, unready))
+            state = partial(readiness, keeper, store, unready)
+            reporter = Reporter(parts, store, settings.peers, state, enforcement)
             settings.peers.handlers |= reporter.handlers
         app: ASGIApp = EgressMiddleware(
             create_app(parts, store, hosts, more, callers=callers, unready=unready, open_load=open_load),

@@ -31,7 +31,9 @@ def faults_of(hub: ModelHub, hubs: Sequence[ModelHub]) -> Iterator[Fault]:
         if report.problem and report.problem.code != "starting":
             message = f"{replica_name(hub, number)} refuses all requests: {report.problem.message}"
             yield Fault(message, code="hub_refusing")
-        if mismatch := wrong_count(hub, report) or _wrong_names(hub, report):
+        if failure := hub.key_failures.get(number):
+            yield Fault(f"{replica_name(hub, number)} gets no API keys: {failure}", code="service_failing")
+        if mismatch := wrong_count(hub, report) or wrong_names(hub, report):
             yield Fault(f"{replica_name(hub, number)} {mismatch}", code="service_failing")
 
     for other in hubs[: hubs.index(hub)]:
@@ -56,7 +58,8 @@ def wrong_count(hub: ModelHub, report: StateReport) -> str | None:
     return f"has {report.replicas} in its setting peers, and the front lists {listed}. List the same at both."
 
 
-def _wrong_names(hub: ModelHub, report: StateReport) -> str | None:
+def wrong_names(hub: ModelHub, report: StateReport) -> str | None:
+    """Say so if the hub has an open model, and lacks one that the front lists."""
     unknown = [name for name in hub.address.names if name not in report.entries]
     if not report.entries or not unknown:
         return None

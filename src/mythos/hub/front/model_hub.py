@@ -46,6 +46,8 @@ class ModelHub:
         missed: why each of the others did not.
         entries: the last known entries of `/v1/models`. They outlast an outage, since a tenant's proxy pins
             the first list that it sees.
+        deactivated: the persons whom its directory last had as not active.
+        key_failures: why the last exchange of API keys failed, by replica; empty if it did not.
         running: a deadline for each request that is under way.
     """
 
@@ -58,6 +60,8 @@ class ModelHub:
         self.reports: dict[int, StateReport] = {}
         self.missed: dict[int, str] = {}
         self.entries: dict[str, Json] = {}
+        self.deactivated: frozenset[str] = frozenset()
+        self.key_failures: dict[int, str] = {}
         self.api_fault: ApiFault | None = None
         self.running: set[asyncio.Timeout] = set()
 
@@ -108,7 +112,10 @@ class ModelHub:
             return
 
         self.missed.pop(number, None)
-        self.entries = self.reports[number].entries or self.entries
+        self.deactivated = self.reports[number].deactivated
+        if entries := self.reports[number].entries:
+            # MessagePack has values that JSON lacks, and one of those would break the list of all models.
+            self.entries = msgspec.json.decode(msgspec.json.encode(entries))
 
     def _is_probe_due(self) -> bool:
         if self.api_fault and self.api_fault.kind != "wrong":

@@ -13,6 +13,7 @@ from mythos.hub.http.app import NO_RECEIPT
 from mythos.hub.protocol.errors import ApiError, Problem
 
 _REMEMBERED: Final = 50_000
+_LONGEST_NAME: Final = 100
 _MAYBE_ELSEWHERE: Final = Problem(
     503,
     "A hub that may keep this receipt does not answer now.",
@@ -31,7 +32,7 @@ class ReceiptFinder:
 
     def remember(self, receipt: str, hub: ModelHub) -> None:
         """Note the hub that made a receipt."""
-        self._makers.setdefault(receipt, hub)
+        self._makers.setdefault(receipt[:_LONGEST_NAME], hub)
         if len(self._makers) > _REMEMBERED:
             self._makers.popitem(last=False)
 

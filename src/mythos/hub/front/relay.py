@@ -59,7 +59,7 @@ class Relay:
             async with deadline:
                 await self._exchange(scope, send)
         except OSError as error:
-            if not leaving.done():
+            if not (leaving.done() and self._has_begun):  # a client may have given up on a silent hub
                 self.hub.doubt()
 
             # A response that has begun stays incomplete, and so the server breaks its connection.

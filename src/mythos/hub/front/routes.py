@@ -25,9 +25,11 @@ from mythos.hub.http.guard import guarded_app
 from mythos.hub.http.memory import HeldMemory, RequestMemory
 from mythos.hub.http.openapi import openapi_document
 from mythos.hub.http.readiness import STOPPING
+from mythos.hub.policy.directives import DEPROVISIONED
 from mythos.hub.protocol.dialects import DIALECTS, dialect_at
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import parse_json, text
+from mythos.hub.protocol.questions import ASK
 from mythos.hub.serving.answer import Limits, problem_of, send_problem
 from mythos.hub.serving.model_list import for_client, model_entry, model_page
 from mythos.hub.storage.store import Store
@@ -67,10 +69,10 @@ class FrontRoutes:
         metrics: FrontMetrics,
         stop: asyncio.Event,
     ) -> None:
-        self._first_hub = hubs[0]
+        self._hubs = hubs
         self._hubs_by_model = {name: hub for hub in hubs for name in hub.address.names}
         self._receipts = ReceiptFinder(hubs)
-        self._callers = Authenticator(store)
+        self._callers = Authenticator(store, self._refusal)
 
         self._limits = limits
         self._memory = RequestMemory(limits.body)
@@ -83,10 +85,11 @@ class FrontRoutes:
         """Make the application, which answers under these host names."""
         paths = ["/v1/messages/count_tokens", *(dialect.path for dialect in DIALECTS.values())]
         prompts = {path: Route(path, _DirectRoute(self._prompt), methods=["POST"]) for path in paths}
+        prompts["/v1/ask"] = Route("/v1/ask", _DirectRoute(self._question), methods=["POST"])
         routes = [
             *prompts.values(),
-            Route("/v1/ask", self._for_first_hub),
-            Route("/v1/mcp", self._for_first_hub, methods=["POST"]),
+            Route("/v1/ask", self._about_data),
+            Route("/v1/mcp", self._about_data, methods=["POST"]),
             Route("/v1/models", self._models),
             Route("/v1/models/{name:path}", self._model),
             Route("/v1/receipts/{name}", self._receipt, methods=["GET", "DELETE"]),
@@ -101,8 +104,21 @@ class FrontRoutes:
         body = await self._read(http)
         return self._relay(http, self._hub_of(model_named_in(body)), body)
 
-    async def _for_first_hub(self, http: Request) -> ASGIApp:
-        return self._relay(http, self._first_hub, await self._read(http))
+    async def _question(self, http: Request) -> ASGIApp:
+        body = await self._read(http)
+        named_hub = self._hubs_by_model.get(f"{ASK}{parse_json(body).get('data')}")
+        return self._relay(http, named_hub or self._first_with_data(), body)
+
+    async def _about_data(self, http: Request) -> ASGIApp:
+        return self._relay(http, self._first_with_data(), await self._read(http))
+
+    def _first_with_data(self) -> ModelHub:
+        with_data = (hub for name, hub in self._hubs_by_model.items() if name.startswith(ASK))
+        return next(with_data, self._hubs[0])
+
+    def _refusal(self, tenant: str) -> Problem | None:
+        """Refuse a person whom any hub's directory has deactivated, since their key is valid at all hubs."""
+        return DEPROVISIONED if any(tenant in hub.deactivated for hub in self._hubs) else None
 
     async def _read(self, http: Request) -> bytes:
         caller = await self._callers.require(http, "use")  # before a stranger's body takes any memory
@@ -148,7 +164,7 @@ class FrontRoutes:
 
     def _hub_of(self, model: str | None) -> ModelHub:
         if model is None:
-            return self._first_hub
+            return self._hubs[0]
         if model in self._hubs_by_model:
             return self._hubs_by_model[model]
 

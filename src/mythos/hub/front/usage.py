@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 from mythos.errors import InputError, NetworkError
-from mythos.hub.front.faults import replica_name, wrong_count
+from mythos.hub.front.faults import replica_name, wrong_count, wrong_names
 from mythos.hub.front.model_hub import ModelHub, closing_hubs
 from mythos.hub.replicas.reports import UsageReport
 from mythos.hub.storage.store import UsageRow
@@ -17,7 +18,7 @@ async def collect_usage(hubs: Sequence[ModelHub], start: Instant, end: Instant) 
 
     Raises:
         NetworkError: a replica does not answer.
-        InputError: the settings leave out a replica, or list one twice.
+        InputError: the settings leave out a replica, list one twice, or lead to another hub.
     """
     rows: list[UsageRow] = []
     names_by_process: dict[str, str] = {}
@@ -28,7 +29,7 @@ async def collect_usage(hubs: Sequence[ModelHub], start: Instant, end: Instant) 
                 name = replica_name(hub, number)
                 report = await _ask(hub, number, [start.micros, end.micros])
 
-                if mismatch := wrong_count(hub, report.state):
+                if mismatch := _mismatch(hub, report):
                     raise InputError(f"the usage may be incomplete, because {name} {mismatch}")
                 if twin := names_by_process.get(report.state.process):
                     raise InputError(
@@ -39,6 +40,15 @@ async def collect_usage(hubs: Sequence[ModelHub], start: Instant, end: Instant) 
                 rows += report.rows
 
     return rows
+
+
+def _mismatch(hub: ModelHub, report: UsageReport) -> str | None:
+    """Say why a report cannot be that of this hub, if so."""
+    if not all(0 <= amount < math.inf for row in report.rows for amount in row[4:]):
+        return "reports an impossible amount"
+
+    is_other_hub = report.state.entries.keys().isdisjoint(hub.address.names)
+    return wrong_count(hub, report.state) or (wrong_names(hub, report.state) if is_other_hub else None)
 
 
 async def _ask(hub: ModelHub, number: int, period: list[int]) -> UsageReport:

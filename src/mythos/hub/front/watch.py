@@ -14,8 +14,10 @@ from mythos.errors import HubError
 from mythos.hub.front.faults import Fault, faults_of
 from mythos.hub.front.model_hub import ModelHub
 from mythos.hub.front.relay import cut
+from mythos.hub.front.roster import Roster
 from mythos.hub.replicas.keys import SharedKeys
 from mythos.hub.storage.store import Store
+from mythos.units import Instant
 
 _LOG: Final = logging.getLogger("mythos.hub")
 _ENTRIES: Final = "entries of "
@@ -30,6 +32,7 @@ class HubWatch:
     def __init__(self, hubs: Sequence[ModelHub], store: Store) -> None:
         self._hubs = hubs
         self._store = store
+        self._roster = Roster(store)
         self._examined = {hub: asyncio.Event() for hub in hubs}
 
     async def run(self) -> None:
@@ -49,6 +52,9 @@ class HubWatch:
         keys = SharedKeys(self._store, hub.replicas)
         while True:
             failure = await keys.exchange_with(number)
+            hub.key_failures[number] = (
+                failure if number in hub.reports else ""
+            )  # an outage is reported anyway
             await asyncio.sleep(_OUTAGE_TURN_SECONDS if failure else _TURN_SECONDS)
 
     async def _examine(self, hub: ModelHub) -> None:
@@ -74,12 +80,13 @@ class HubWatch:
             await asyncio.sleep(_TURN_SECONDS)
 
     async def _refresh(self, hub: ModelHub) -> None:
-        """Refresh a hub, and store its entries in case the front restarts during its outage."""
+        """Refresh a hub. Store that it ran, and its entries in case the front restarts during its outage."""
         names = set(hub.entries)  # the digest of its weights is among them
         await hub.refresh()
 
-        if set(hub.entries) != names:
-            with contextlib.suppress(HubError):  # a full disk must not stop the front
-                await self._store.run(
-                    self._store.set_fact, _ENTRIES + hub.name, json.dumps(hub.entries).encode()
-                )
+        with contextlib.suppress(HubError):  # a full disk must not stop the front
+            if set(hub.entries) != names:
+                entries = json.dumps(hub.entries).encode()
+                await self._store.run(self._store.set_fact, _ENTRIES + hub.name, entries)
+            if hub.reports:
+                await self._roster.note(hub, Instant.now())

@@ -13,7 +13,7 @@ import itertools
 import logging
 from typing import Any, Final
 
-from msgspec import msgpack
+from msgspec import DecodeError, convert, msgpack
 
 from mythos.errors import HubError, NetworkError
 from mythos.hub.replicas.peers import Handler, ReplicaPeers
@@ -57,8 +57,9 @@ class SharedKeys:
         try:
             if await self._peers.ask(number, "key-digest", None) != await self._digest():
                 own = await self._store.run(self._store.key_table)
-                await self._merge(await self._peers.ask(number, "keys", own))
-        except (NetworkError, HubError) as error:
+                reply = await self._peers.ask(number, "keys", own)
+                await self._merge(convert(reply, list[list[Any]]))
+        except (NetworkError, HubError, DecodeError, OverflowError) as error:
             return str(error)
         return ""
 

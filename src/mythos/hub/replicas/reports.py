@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 from mythos.hub.backends.lifecycle import Serving
+from mythos.hub.policy.directives import Enforcement
 from mythos.hub.protocol.errors import Problem
 from mythos.hub.protocol.fields import Json
 from mythos.hub.replicas.peers import Handler, ReplicaPeers
@@ -32,6 +33,7 @@ class StateReport:
         replicas: how many the hub has.
         entries: the entry of `/v1/models` for each name to which it answers; none while no model is open.
         problem: why it serves nobody, if so.
+        deactivated: the holders of API keys whom its directory (SCIM) does not list as active.
     """
 
     process: str
@@ -39,6 +41,7 @@ class StateReport:
     replicas: int
     entries: dict[str, Json]
     problem: Problem | None
+    deactivated: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,10 +61,12 @@ class Reporter:
         store: Store,
         peers: ReplicaPeers,
         readiness: Callable[[], Awaitable[Serving | Problem]],
+        enforcement: Enforcement | None,
     ) -> None:
         self._parts = parts
         self._store = store
         self._readiness = readiness
+        self._enforcement = enforcement
         self._replicas = len(peers.others) + 1
         self._process = secrets.token_hex(16)
         self._since = int(time.time())
@@ -74,7 +79,17 @@ class Reporter:
     async def _state(self, _document: None = None) -> StateReport:
         state = await self._readiness()
         problem = state if isinstance(state, Problem) else None
-        return StateReport(self._process, self._parts.hub, self._replicas, self._entries(), problem)
+        deactivated = await self._deactivated()
+        return StateReport(
+            self._process, self._parts.hub, self._replicas, self._entries(), problem, deactivated
+        )
+
+    async def _deactivated(self) -> frozenset[str]:
+        if self._enforcement is None:
+            return frozenset()
+
+        tenants = {key.caller.tenant for key in await self._store.run(self._store.issued_keys)}
+        return frozenset(filter(self._enforcement.key_refusal, tenants))
 
     def _entries(self) -> dict[str, Json]:
         serving = self._parts.keeper.state

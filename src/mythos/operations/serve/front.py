@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import socket
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
@@ -20,6 +21,7 @@ from mythos.home.settings import HomeSettings, read_settings
 from mythos.hub import Store, listen, open_store
 from mythos.hub.front.metrics import FrontMetrics
 from mythos.hub.front.model_hub import ModelHub, closing_hubs
+from mythos.hub.front.roster import Roster
 from mythos.hub.front.routes import FrontRoutes
 from mythos.hub.front.usage import collect_usage
 from mythos.hub.front.watch import HubWatch
@@ -34,6 +36,7 @@ from mythos.operations.serve.listening import own_url, request_limits, start_obs
 from mythos.operations.serve.replicas import hubs_behind
 from mythos.units import Instant
 
+_LOG: Final = logging.getLogger(__name__)
 _START_SECONDS: Final = 3.0
 """How long the start waits for the hubs' first reports. A hub that takes longer must not delay the others."""
 
@@ -89,6 +92,11 @@ def front_usage(
 
     covered = f"the front of {', '.join(hub.name for hub in hubs)}"
     with open_store(hub_folder(home, party, instance), exclusive=False) as store:
+        # A hub may be lost for good, and that must not prevent every statement of its last month.
+        if removed := ", ".join(Roster(store).removed(hubs, start)):
+            _LOG.warning("this usage lacks %s, which ran in that month and is no longer in peers", removed)
+            covered += f", without {removed}"
+
         return summarise(store, start, end, covered, rows)
 
 
