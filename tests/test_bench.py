@@ -168,10 +168,10 @@ def test_streams_are_measured_beside_another_release(program):
 def test_a_front_is_measured_beside_litellm(program):
     options = [f"--litellm={path}" for path in peer("MYTHOS_TEST_LITELLM")]
     printed = program.run(*options, "--rounds", 1, "--streams", 1)
-    assert printed.count("front, times the hub's") == 3
+    assert printed.count("front, times the hub's") == 2
 
     skip_without("MYTHOS_TEST_LITELLM", "LiteLLM")
-    assert printed.count("LiteLLM, times the hub's") == 3
+    assert printed.count("LiteLLM, times the hub's") == 2
 
 
 @runs("hub/beside_router.py")

@@ -1,6 +1,6 @@
 """The CPU time that a front, LiteLLM's proxy and the hub behind both spend on a stream.
 
-    python bench/hub/beside_litellm.py [--litellm PROGRAM] [--rounds 3] [--streams 32]
+    python bench/hub/beside_litellm.py [--litellm PROGRAM] [--rounds 3] [--streams 8]
 
 The hub is `mythos serve --upstream` before a scripted server, with a real log. The front and LiteLLM take
 turns. LiteLLM checks only a master key, and has its downloads and its telemetry switched off.
@@ -28,7 +28,7 @@ from tests.estate import free_port
 from tests.front.servers import behind_a_front
 from tests.waiting import wait_until
 
-STREAMS = {"short": "2 tokens", "paced": "100 tokens, 20 ms apart", "burst": "2,000 tokens at once"}
+STREAMS = {"short": "2 tokens", "paced": "100 tokens, 20 ms apart"}
 LOCAL_FILES = (
     "MODEL_COST_MAP",
     "ANTHROPIC_BETA_HEADERS",
@@ -67,7 +67,7 @@ def litellm(program: str, folder: Path, hub_url: str, key: str) -> Iterator[tupl
 async def measure(pids: list[int], port: int, key: str, prompt: str, streams: int) -> list[float]:
     """Return each process's milliseconds of CPU for one of so many simultaneous streams."""
     before = [cpu(pid) for pid in pids]
-    await asyncio.gather(*(stream(port, key, prompt, 2000, model="m") for _ in range(streams)))
+    await asyncio.gather(*(stream(port, key, prompt, 100, model="m") for _ in range(streams)))
     return [(cpu(pid) - used) * 1000 / streams for pid, used in zip(pids, before, strict=True)]
 
 
@@ -75,7 +75,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--litellm", metavar="PROGRAM")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--streams", type=int, default=32)
+    parser.add_argument("--streams", type=int, default=8)
     arguments = parser.parse_args()
 
     with contextlib.ExitStack() as stack:
@@ -89,11 +89,10 @@ def main() -> None:
             gateways["LiteLLM"] = stack.enter_context(litellm(arguments.litellm, folder, hub.url, key))
 
         for prompt, title in STREAMS.items():
-            streams = min(arguments.streams, 2) if prompt == "burst" else arguments.streams
             rounds: dict[str, list[list[float]]] = {name: [] for name in gateways}
             for _ in range(1 + arguments.rounds):  # the first warms up
                 for name, (pid, port, gateway_key) in gateways.items():
-                    measuring = measure([pid, hub.process.pid], port, gateway_key, prompt, streams)
+                    measuring = measure([pid, hub.process.pid], port, gateway_key, prompt, arguments.streams)
                     rounds[name].append(asyncio.run(measuring))
 
             for name, (_, *times) in rounds.items():
