@@ -130,6 +130,11 @@ def test_an_unknown_id_and_an_empty_folder_say_so(tmp_path: Path) -> None:
         shipped().with_folder(tmp_path)
 
 
+def test_a_rule_is_read_under_either_ending_of_yaml(tmp_path: Path) -> None:
+    (tmp_path / "rule.yml").write_bytes((MINE / "in-house.yaml").read_bytes())
+    assert shipped().with_folder(tmp_path)["MY-EXPORT-BOARD"].user
+
+
 def test_the_digest_follows_the_files(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text((MINE / "in-house.yaml").read_text(encoding="utf-8"), encoding="utf-8")
     first = shipped().with_folder(tmp_path).digest

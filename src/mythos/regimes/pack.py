@@ -169,7 +169,8 @@ class Pack:
 
     def with_folder(self, folder: Path) -> Pack:
         """Return a copy of this pack with the instruments in a user's folder added."""
-        files = sorted(path for path in folder.glob("*.yaml") if path.is_file())
+        paths = [*folder.glob("*.yaml"), *folder.glob("*.yml")]
+        files = sorted(path for path in paths if path.is_file())
         if not files:
             raise RegimeError(f"{folder} holds no instrument", expected="files named *.yaml")
 
