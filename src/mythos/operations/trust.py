@@ -345,8 +345,6 @@ def sign(
     keys = _keys_for_roots(party, name, offline)
     history = _history_to_sign(party, or_stored=True) if root.version > 1 else RootHistory()
     current = history.roots[-1] if history.roots else None
-    if current:
-        _refuse_skipped_version(current, root)
 
     # Whoever signs first names the predecessor. Later signers cannot change the bytes, and check them.
     # What an earlier release signed without one can serve as a draft for another file.
@@ -358,14 +356,18 @@ def sign(
         existing = Envelope.parse(out.read_bytes())
     if is_draft and existing and existing.statement().predicate == statement.predicate:
         statement = existing.statement()
-    elif is_draft:
+    elif is_draft and history.trust:
         statement = _statement_of(root, history.trust)
+    elif is_draft:
+        statement = _naming_predecessor(root, _noted_predecessor(file))
 
     payload = statement.to_bytes()
     if existing is not None and existing.payload != payload:
         raise InputError(
             f"{out} contains signatures for a different trust root", advice="Choose another --out."
         )
+    if current:
+        _refuse_skipped_version(current, root)
 
     signers = _signers(party, keys, root, current)
     after = Trust.parse(root.to_dict()).succeeding(history.trust)
@@ -447,11 +449,36 @@ def _refuse_skipped_version(current: TrustRoot, root: TrustRoot) -> None:
 
 def _statement_of(root: TrustRoot, before: Trust | None) -> Statement:
     """Return the statement to sign for a trust root, which names the root that it changes (protocol 5.2)."""
+    return _naming_predecessor(root, before.digest if before else None)
+
+
+def _naming_predecessor(root: TrustRoot, previous: Digest | None) -> Statement:
     statement = root.statement()
-    if before is None or before.digest is None or _is_announcement(root):
+    if previous is None or root.version == 1 or _is_announcement(root):
         return statement
 
-    return replace(statement, subjects=(*statement.subjects, Subject(PREVIOUS, before.digest)))
+    return replace(statement, subjects=(*statement.subjects, Subject(PREVIOUS, previous)))
+
+
+def note_predecessor(party: Party, draft: Path) -> None:
+    """Write beside a draft the digest of the root in force, for a signer that has never read the log.
+
+    A false digest gains nothing: such a signer is shown the whole root, and every reader checks the digest.
+    """
+    if digest := trust_in_force(party).digest:
+        write_atomic(_predecessor_file(draft), f"{digest}\n".encode())
+
+
+def _noted_predecessor(draft: Path) -> Digest | None:
+    path = _predecessor_file(draft)
+    if not path.is_file():
+        return None
+
+    return Digest.parse(path.read_text(encoding="utf-8-sig", errors="replace").strip())
+
+
+def _predecessor_file(draft: Path) -> Path:
+    return draft.with_name(f"{draft.name}.previous")
 
 
 def _is_announcement(root: TrustRoot) -> bool:
@@ -479,9 +506,11 @@ def _require_predecessor(statement: Statement, before: Trust | None) -> None:
         advice = (
             "Add --out NEW_FILE to sign a copy that names it. The others then sign that, with any release."
         )
+        if before is None:
+            advice = "Put the draft's file .previous beside it, or let a party that reads the log sign first."
         raise NotTrustedError(
             "this trust root does not name the one that it changes, so a signature could be used on another",
-            advice=advice if before else "Have a party that can read the log sign it first.",
+            advice=advice,
         )
 
 

@@ -100,7 +100,7 @@ def add(actor: Party, name: str, earlier: Path | None, out: Path, without: Seque
     mythos trust sign next.json --out next.dsse
     """
     root = trust_changes.begin(actor, earlier)
-    drafted(trust_changes.add(actor, root, name, **key), out, without)
+    drafted(actor, trust_changes.add(actor, root, name, **key), out, without)
 
 
 @click.command()
@@ -117,7 +117,7 @@ def remove(actor: Party, name: str, earlier: Path | None, out: Path, without: Se
     mythos trust remove auditor --out next.json
     mythos trust remove approver-b --without Ministry --out next.json
     """
-    drafted(trust_changes.remove(trust_changes.begin(actor, earlier), name), out, without)
+    drafted(actor, trust_changes.remove(trust_changes.begin(actor, earlier), name), out, without)
 
 
 @click.command()
@@ -143,7 +143,7 @@ def rotate(
     mythos trust sign next.json --as approver-b --out next.dsse     # with both keys
     """
     root = trust_changes.begin(actor, earlier)
-    drafted(trust_changes.rotate(actor, root, name, cards), out, without)
+    drafted(actor, trust_changes.rotate(actor, root, name, cards), out, without)
 
 
 @click.command()
@@ -219,7 +219,7 @@ def enact(actor: Party, announced: Path, out: Path) -> None:
     mythos trust sign now.json --as owner --out now.dsse
     """
     enacted = trust_changes.enact(actor, announced)
-    drafted(enacted, out, enacted.root.without)
+    drafted(actor, enacted, out, enacted.root.without)
 
 
 def describe(signed: trust.SignedRoot) -> dict[str, Any]:
@@ -242,8 +242,10 @@ def describe(signed: trust.SignedRoot) -> dict[str, Any]:
     return document
 
 
-def drafted(made: trust_changes.Draft, out: Path, without: Sequence[str]) -> None:
+def drafted(actor: Party, made: trust_changes.Draft, out: Path, without: Sequence[str]) -> None:
     """Write an unsigned draft and print what it changes."""
     made.write(out, without)
+    trust.note_predecessor(actor, out)
+
     document = {"version": made.root.version, "path": str(out), "roles": list(made.roles)}
     emit(document, f"{out}: version {made.root.version}; {made.summary}")

@@ -120,7 +120,7 @@ def platform(
     """
     root = trust_changes.begin(actor, earlier)
     if remove:
-        changes.drafted(platforms.remove(root, name), out, without)
+        changes.drafted(actor, platforms.remove(root, name), out, without)
         return
     if not all("=" in item for item in least):
         raise InputError(
@@ -144,4 +144,4 @@ def platform(
         tolerated=tolerate,
         **rules,
     )
-    changes.drafted(platforms.define(root, name, change), out, without)
+    changes.drafted(actor, platforms.define(root, name, change), out, without)
