@@ -30,6 +30,11 @@ def server(start, rest=b"", pause=0.0):
                 connection.sendall(piece)
                 time.sleep(pause)
 
+            # Closing with a part of the request unread would reset the connection.
+            connection.shutdown(socket.SHUT_WR)
+            while connection.recv(1 << 16):
+                pass
+
     with socket.create_server(("127.0.0.1", 0)) as listener:
         threading.Thread(target=answer, daemon=True).start()
         yield f"http://127.0.0.1:{listener.getsockname()[1]}"

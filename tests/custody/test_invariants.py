@@ -676,7 +676,11 @@ FAULTS = {
     ),
     "a withdrawn request reads as a revoked grant": (
         "4: no grant ended",
-        {"mythos.dossier.build.fold": Edit("if act.index in ending", 'if act.kind == "revocation"')},
+        {
+            "mythos.dossier.build.fold": Edit(
+                "if act.index in revocation_indices", 'if act.kind == "revocation"'
+            )
+        },
     ),
     "a slow clock closes the weights": (
         "4: (a lease runs past the time that the list gave|No lease is open)",

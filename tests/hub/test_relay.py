@@ -23,7 +23,7 @@ from mythos.hub.protocol.fields import ParseContext
 from mythos.hub.protocol.fitting import fit
 from mythos.hub.serving import outlet
 from mythos.hub.storage.quotas import Quota
-from mythos.operations.serve import run
+from mythos.operations.serve.listening import request_limits
 from mythos.units import Instant
 
 CHAT, RESPONSES, MESSAGES = "/v1/chat/completions", "/v1/responses", "/v1/messages"
@@ -391,5 +391,5 @@ def test_a_limit_on_tokens_holds_for_requests_sent_at_once(hub):
 
 
 def test_a_homes_default_settings_are_the_hubs_default_limits():
-    assert run._limits(HomeSettings()) == Limits()
-    assert run._limits(HomeSettings(max_messages=5, tenant_share=1)) == Limits(messages=5, tenant_share=1)
+    assert request_limits(HomeSettings()) == Limits()
+    assert request_limits(HomeSettings(max_messages=5, tenant_share=1)) == Limits(messages=5, tenant_share=1)

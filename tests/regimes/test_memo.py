@@ -254,6 +254,7 @@ def verdicts_of(result):
     return {row["customer"]: row["verdict"] for row in result["customers"]}
 
 
+@pytest.mark.extra("place")
 def test_a_column_that_was_not_understood_keeps_its_customers_from_a_clear_verdict(memo):
     result = memo(SCREENED, table=OFFICE)
     assert [name for name, verdict in verdicts_of(result).items() if verdict != "needs_fact"] == ["Shop"]

@@ -16,3 +16,12 @@ cases:
   - {set: {origin: CN, us_developer: null, subject_to_ear: null}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: out_of_scope}]}
   - {set: {origin: CN, us_developer: true}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
   - {set: {origin: CN, subject_to_ear: true}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: RU}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: BY}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: IR}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: KP}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: VE}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: needs_review}]}
+  - {set: {dest: KR}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: out_of_scope}]}
+  - {set: {dest: TW}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: out_of_scope}]}
+  - {set: {dest: DE}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: out_of_scope}]}
+  - {set: {dest: AE}, expect: [{instrument: ANY-UNPUBLISHED-WEIGHTS, outcome: out_of_scope}]}
