@@ -100,7 +100,8 @@ def _value(components: Sequence[Any], variables: Mapping[str, list[Any]]) -> str
         if component.type == "function" and component.lower_name == "var":
             name, *fallback = _between_commas(component.arguments)
             own = variables.get("".join(part.serialize() for part in name).strip())
-            parts.append(_value(own or next(iter(fallback), []), {}))
+            default = fallback[0] if fallback else ()
+            parts.append(_value(own or default, {}))
         elif component.type not in _WITHOUT_TEXT:
             parts.append(component.serialize())
     return "".join(parts)
