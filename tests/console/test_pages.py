@@ -63,7 +63,8 @@ def test_chat_and_its_receipt_by_the_link_of_the_terminal(see: See, tmp_path: Pa
             assert judge(page, axe()) == []
             page.evaluate("localStorage.setItem('mythos-policy', 'of an earlier hub at this address')")
             page.evaluate(check)
-            page.until(f"{told}.startsWith('Not checked. The hub')")
+            page.until("!!document.querySelector('.assistant [role=status] button')")
+            assert not re.search("^Checked|NOT the answer", page.evaluate(told))
             page.evaluate("document.querySelector('.assistant [role=status] button').click()")
             page.until(f"{told}.startsWith('Checked')")
             page.evaluate("open.turns[1].content += '!'")
@@ -86,13 +87,13 @@ def test_the_case_is_moved_by_its_controls(see: See, tmp_path: Path) -> None:
         with Browser(tmp_path) as page:
             page.visit(f"{url}/console/case")
             assert "No bar in the law examined" in page.evaluate(
-                "document.querySelector('.verdict').textContent"
+                "document.querySelector('.days ~ .verdict').textContent"
             )
             page.evaluate(
                 "(s => { s.value = 'CN'; s.dispatchEvent(new Event('change', {bubbles: true})) })"
                 "(document.querySelector('[name=owners]'))"
             )
-            page.until("!!document.querySelector('.verdict.barred')")
+            page.until("!!document.querySelector('.days ~ .verdict.barred')")
             assert page.complaints == []
 
     see(seen)

@@ -59,13 +59,15 @@ def desk(lived: Lived, tmp_path: Path) -> Path:
 
 def test_an_auditor_types_the_page(desk: Path) -> None:
     said = run(typed(DOCS / "compliance" / "check-the-evidence.md", "mythos ", "python3 "), desk)
-    assert [line.split()[1] for line in said.splitlines()[:3]] == ["dossier,", "receipt,", "log,"]
+    verdicts = [line.split()[1] for line in said.splitlines() if line.startswith("verified: ")]
+    assert verdicts == ["dossier,", "receipt,", "log,"]
+    assert "never been audited" in said
     assert '"verified": true' in said
 
 
 def test_a_lawyer_has_the_page_made_anew(desk: Path) -> None:
     run(typed(DOCS / "compliance" / "read-a-dossier.md", "mythos "), desk)
-    assert "Verdicts" in (desk / "checked" / "dossier.html").read_text(encoding="utf-8")
+    assert "never been audited" in (desk / "checked" / "dossier.html").read_text(encoding="utf-8")
 
 
 def test_a_regime_of_ones_own_is_added(tmp_path: Path) -> None:
