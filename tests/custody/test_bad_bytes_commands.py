@@ -17,6 +17,7 @@ import pytest
 from tests.waiting import wait_until
 
 from mythos.errors import MythosError
+from mythos.errors import GrantError
 from mythos.evidence.client import LogClient
 from mythos.units import Instant
 
@@ -93,7 +94,12 @@ class Deployment:
         self.type("developer", f"grant request {terms} --lease {LEASE} --opens 1 --out request.json {LOG}")
         for name, machine in MACHINES.items():
             self.type(machine, f"grant approve request.json --as {name} --yes {LOG}")
-        return self.type("developer", f"grant issue request.json {RELEASES} {LOG}")["grant"]
+
+        # A service may still wait for the log that stalled in the last sequence. The advice is to repeat.
+        issue = f"grant issue request.json {RELEASES} {LOG}"
+        with contextlib.suppress(GrantError):
+            return self.type("developer", issue)["grant"]
+        return self.type("developer", issue)["grant"]
 
     def hub_is_ready(self):
         with contextlib.suppress(httpx.HTTPError):

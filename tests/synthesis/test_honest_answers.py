@@ -19,7 +19,7 @@ from mythos.synthesis.readers.prompt import messages
 from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
 from mythos.synthesis.reports.html import html
 from mythos.synthesis.reports.markdown import markdown
-from mythos.synthesis.reports.report import Asked, Report
+from mythos.synthesis.reports.report import report
 from mythos.synthesis.sql.constants import check_constants
 from mythos.synthesis.tables.catalog import read_catalog
 from mythos.synthesis.tables.columns import adds_up
@@ -258,11 +258,13 @@ def test_a_broken_document_is_named(view: View, tmp_path: Path) -> None:
         assert "minutes.docx is not a Word document" in asker.answer("What was decided?")["why"]
 
 
-def test_a_report_shows_the_warnings_of_its_answers(ask: Ask) -> None:
-    answer = ask("SELECT COUNT(*) FROM customers WHERE region = 'Knato'")
-    report = Report("", "en", "boss", "", "", (), (Asked("How many?", answer, (), None),))
-    assert "matches no cell" in html(report)
-    assert "matches no cell" in markdown(report)
+def test_a_report_shows_the_warnings_of_its_answers(view: View, tmp_path: Path) -> None:
+    reply = json.dumps({"sql": "SELECT COUNT(*) FROM customers WHERE region = 'Knato'"})
+    with Asker(view, cache=tmp_path / "cache", model=lambda *_: reply) as asker:
+        written = report(["What is it?"], asker, view, print)
+
+    assert "matches no cell" in html(written)
+    assert "matches no cell" in markdown(written)
 
 
 def test_rounding_is_not_a_second_reading(ask: Ask) -> None:
