@@ -25,13 +25,15 @@ from mythos.evidence.note import SigningKey
 from mythos.evidence.verify import canonical_receipt, verify
 from mythos.units import Digest, Instant
 
-openai = pytest.importorskip("openai", reason="extra missing: make test-all installs it")
-
 F = {"name": "files", "parameters": {"type": "object"}}
 
 
+def openai():
+    return pytest.importorskip("openai", reason="extra missing: make test-all installs it")
+
+
 def client(url, hub):
-    return openai.OpenAI(base_url=f"{url}/v1", api_key=hub.key, max_retries=0, timeout=EVER)
+    return openai().OpenAI(base_url=f"{url}/v1", api_key=hub.key, max_retries=0, timeout=EVER)
 
 
 @pytest.mark.slow
@@ -61,7 +63,7 @@ def test_official_clients_change_one_address_and_every_answer_is_proven(hub, log
                 ),
             ):
                 assert "moment." in str(list(reply))
-        with pytest.raises(openai.NotFoundError, match="no model 'x'"):
+        with pytest.raises(openai().NotFoundError, match="no model 'x'"):
             gpt.chat.completions.create(model="x", messages=HI)
         assert httpx.post(f"{proxy.url}/v1/audit", trust_env=False).status_code == 404
         assert "does not relay MCP" in httpx.post(f"{proxy.url}/v1/mcp", trust_env=False).text
@@ -116,11 +118,11 @@ def test_the_proxy_stops_relaying_after_an_answer_fails_verification(
     hub.server.script = hello
     with relay(hub, **lie) as between:
         with proxied(url := between.url, **demands) as proxy, client(proxy.url, hub) as gpt:
-            with contextlib.suppress(openai.APIError):
+            with contextlib.suppress(openai().APIError):
                 list(gpt.chat.completions.create(model="m", messages=HI, stream=stream))
             wait_until((proxy.folder / "FAILED").exists)
             asked = len(hub.server.got)
-            with pytest.raises(openai.InternalServerError, match=f"stopped relaying.*{code}"):
+            with pytest.raises(openai().InternalServerError, match=f"stopped relaying.*{code}"):
                 gpt.chat.completions.create(model="m", messages=HI)
         assert (proxy.error.code, proxy.verified, len(hub.server.got)) == (code, [], asked)
         with pytest.raises(EvidenceError, match=code), proxied(url):

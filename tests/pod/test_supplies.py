@@ -22,7 +22,7 @@ from mythos.custody.hardware.evidence import encoded, read
 from mythos.custody.hardware.machine import SavedReport
 from mythos.custody.sources import FolderSource
 from mythos.home.certificates import identity_for, renew
-from mythos.operations import platforms
+from mythos.operations import attesting
 from mythos.operations.pod import makers_files
 from mythos.operations.pod.identity import LIMIT, OperatorIdentity
 from mythos.units import Instant
@@ -224,7 +224,7 @@ def test_a_bare_report_is_completed_outside_the_pod(tmp_path, monkeypatch):
     monkeypatch.setattr(hardware_commands, "examined", partial(examined, makers=machine.guest.makers))
     answer = SimpleNamespace(status=200, body=machine.gpu.status())
     responder = SimpleNamespace(request=lambda *_request, **_more: answer)
-    monkeypatch.setattr(platforms, "Peer", lambda _address: nullcontext(responder))
+    monkeypatch.setattr(attesting, "Peer", lambda _address: nullcontext(responder))
 
     report = tmp_path / "pod.report"
     collateral = tmp_path / "home/host/hardware/collateral.json"

@@ -77,7 +77,9 @@ def test_an_odd_answer_of_an_honest_hub_raises_no_alarm_wherever_its_client_leav
             assert verdict(honest, b"".join(events[:count]), finish="client_left") is None, (honest, count)
 
 
-@pytest.mark.parametrize("compressed", [b"not gzip", gzip.compress(b"12345")[:-3], gzip.compress(bytes(101))])
+@pytest.mark.parametrize(
+    "compressed", [b"not gzip", gzip.compress(b"12345", mtime=0)[:-3], gzip.compress(bytes(101), mtime=0)]
+)
 def test_a_damaged_or_huge_response_does_not_open(monkeypatch, compressed):
     monkeypatch.setattr(hub_client, "_MAX_RESPONSE", 100)
     with pytest.raises(InputError, match="the response"):
