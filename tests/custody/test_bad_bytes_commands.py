@@ -16,8 +16,7 @@ import httpx
 import pytest
 from tests.waiting import wait_until
 
-from mythos.errors import MythosError
-from mythos.errors import GrantError
+from mythos.errors import GrantError, MythosError
 from mythos.evidence.client import LogClient
 from mythos.units import Instant
 
