@@ -15,6 +15,7 @@ from tests.waiting import EVER, wait_until
 from mythos._base.files import write_atomic
 from mythos.approvals.app import Console
 from mythos.errors import InputError, MythosError, NotTrustedError
+from mythos.evidence.client import LogClient
 from mythos.home.layout import Home
 from mythos.home.party import Party
 
@@ -70,7 +71,11 @@ def test_everybody_sees_the_same_trust_root(estate: Homes) -> None:
 @pytest.mark.slow
 def test_one_organisation_cannot_add_or_remove_the_keys_of_another(estate: Homes) -> None:
     """Two keys of the developer add a key under the ministry's name, and then remove the real one."""
+    with LogClient(estate.address()) as client:
+        client.wait(client.status()["acknowledged"], "witnessed", 60)
     force = show(estate)
+    assert show(estate, "officer") == force  # Both sign without the log, by the root that they saw last.
+
     estate.type("developer", "keys new --as approver-x --hpke")
     disk = estate.folder / "disk"  # another test may have taken the officer's key offline
     officer = ("officer", "approver-a" + f" --offline {disk}" * disk.exists())

@@ -164,6 +164,17 @@ def test_an_acknowledgement_of_a_later_order_confirms_the_earlier_ones(story, do
     assert [notice.tone for notice in (lead.headline, *lead.further)] == ["good", "plain"]
 
 
+def test_a_later_order_does_not_hide_the_acknowledgement_of_an_earlier_one(story, passport):
+    sound_life(story)
+    story.directive()
+    body = {"hub": "host", "index": len(story.entries) - 1, "head": str(digest("head")), "clock": story.now}
+    counts = {"streamsCut": 0, "personsRefused": 0, "acknowledgedAt": story.now}
+    story.add("directive-acknowledgement", "host", body | counts, Subject("test-1", digest("order")))
+    story.directive()
+
+    assert "directive-acknowledgement" in [act.kind for act in passport(story).acts]
+
+
 ANY_JSON = st.none() | st.integers() | st.lists(st.integers() | st.just(str(digest("0"))), max_size=2)
 STATEMENTS = st.tuples(
     st.sampled_from(["audit", "incident", "unopened"]),

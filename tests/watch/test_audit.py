@@ -216,6 +216,9 @@ def test_only_its_own_auditor_withdraws_an_incident():
         history = history_of(alarm, incident(WITHDRAWAL, by, (Digest(leaf_hash(alarm)),)))
         assert standing(report, history).verdict == verdict
 
+        later_alarm = replace(report, audited_at=WHEN.plus(3600))
+        assert standing(later_alarm, history).verdict == "changed-model"
+
 
 def test_the_covered_share_is_of_bytes_and_a_limit_is_advised_only_if_the_hub_can_live_with_it():
     entries = [batch(1), usage(3_000_000), batch(2, hour=1), usage(1_000_000, 1)]
