@@ -19,7 +19,8 @@ def test_the_changes_lead_step_by_step_from_the_first_days_outcomes_to_the_last_
     assert outcomes != outcomes_on(last)
 
     for change in changed_outcomes(FACTS, (), first, last, shipped()):
-        assert outcomes[change.instrument] == change.was
-        outcomes[change.instrument] = change.becomes
+        if change.leg.act == "weights":
+            assert outcomes[change.instrument] == change.was
+            outcomes[change.instrument] = change.becomes
 
     assert outcomes == outcomes_on(last)
