@@ -15,7 +15,7 @@ CATALOG = """
 people: [{id: p}]
 tables:
 - {name: targets, file: targets.csv, primary_key: [region],
-   columns: [{name: region}, {name: target, type: integer, unit: USD}, {name: head}, {name: easter}]}
+   columns: [{name: region}, {name: target, type: integer, unit: USD}, {name: head}, {name: easter, description: {en: st}}]}
 - {name: sales, file: sales.csv, foreign_keys: [{column: region, references: targets.region}],
    columns: [{name: region}, {name: day, type: date}, {name: amount, type: integer, unit: USD},
              {name: balance, type: integer}, {name: fee, type: integer, unit: JPY}, {name: clerk, type: code}]}

@@ -102,7 +102,9 @@ def doubts(tree: exp.Query, question: str, tables: dict[str, Table], texts: Text
             )
     names = called(used)
     for phrase in sorted(_covered_phrases(tree, used), key=len, reverse=True):
-        normalized = normalized.replace(phrase, "|")  # `shipped weight` is not the status `shipped`
+        # `shipped weight` is not the status `shipped`, and `age` covers no part of `manager`.
+        word_start = "(?<![a-z])" if phrase.isascii() else ""
+        normalized = re.sub(word_start + re.escape(phrase), "|", normalized)
     for name in (fold(column.name).lower() for table in used for column in table.columns):
         begun = (name[:end] for end in range(len(name), 5, -1) if name[:end] in normalized)
         if not name.isascii() and (phrase := next(begun, "")):  # a survey's headings are sentences
