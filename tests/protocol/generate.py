@@ -353,7 +353,7 @@ def grant_terms():
 
 
 def approvals():
-    s = Scenario("approvals", "Section 7.2, checks 1 to 4 and 23 to 38.")
+    s = Scenario("approvals", "Section 7.2, checks 1 to 4 and 23 to 39.")
     s.refuse("an unknown grant", "not_witnessed", replace(s.grant(), leaf=ZERO))
     for name, code, changes in (
         ("an approval of another request", "other_request", {"of_request": ZERO}),
@@ -391,6 +391,13 @@ def approvals():
     request = s.request()
     both = [s.approve(request, name) for name in ("approver-a", SERVICE)]
     s.refuse("a grant about another model", "grant_differs", s.issue(request, both, model="other"))
+    for name, change in (
+        ("a share for somebody who did not approve", {"approver": KEYS["approver-d"].id}),
+        ("a share in the name of another organisation", {"organisation": "D"}),
+    ):
+        request = s.request()
+        a, b = s.approve(request, "approver-a"), s.approve(request, SERVICE)
+        s.refuse(name, "grant_differs", s.issue(request, [a, b], holders=[replace(a, **change), b]))
     request = s.request()
     late = s.issue(request, [s.approve(request, name) for name in ("approver-a", SERVICE)])
     s.log.held[-2:] = reversed(s.log.held[-2:])

@@ -138,7 +138,7 @@ class Scenario:
         key = self.signer if name == SERVICE else KEYS[name]
         return Approved(self.add(envelope(act, key, *others, model=request.model)), key.id, act.organisation)
 
-    def issue(self, request, approvals, *, epoch=1, info=None, model=None):
+    def issue(self, request, approvals, *, epoch=1, info=None, model=None, holders=None):
         bound = request_digest(request) if epoch else request.manifest
         wrapped = HPKE[SERVICE].public.wrap(
             SHARE.encode(), info or deposit_info(bound, self.signer.id, epoch)
@@ -147,7 +147,7 @@ class Scenario:
             Share(
                 one.approver, one.organisation, Digest.of(wrapped) if one.approver == self.signer.id else ZERO
             )
-            for one in approvals
+            for one in holders or approvals
         )
         keyring = Keyring.wrap(
             {"1.0": bytes(32)},
