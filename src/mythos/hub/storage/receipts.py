@@ -37,10 +37,18 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from mythos._base import strict_json
 from mythos._base.bucket import TokenBucket
 from mythos._base.periodic import FailureLog
-from mythos.errors import EvidenceError, HubError, LogError, NetworkError, NotTrustedError, QuotaError
+from mythos.errors import (
+    EvidenceError,
+    HubError,
+    InputError,
+    LogError,
+    MythosError,
+    NetworkError,
+    NotTrustedError,
+)
 from mythos.evidence.client import MAX_BATCH as MAX_ENTRIES
 from mythos.evidence.client import Appended, LogClient
-from mythos.evidence.merkle import leaf_hash, root
+from mythos.evidence.merkle import leaf_hash, root, verify_inclusion
 from mythos.evidence.monitor import Monitor, act_of
 from mythos.evidence.note import Checkpoint, Note, SigningKey, encode64
 from mythos.evidence.predicates import ReceiptBatch, TrustRoot
@@ -308,9 +316,13 @@ class Receipts:
         return len(rows)
 
     async def run(self) -> None:
-        """Publish what is due until cancelled. Retry if the log does not answer or the disk is full."""
+        """Publish what is due until cancelled. Retry whatever the log answers, and if the disk is full.
+
+        Raises:
+            NotTrustedError: the witnessed log shows that this hub's key was removed.
+        """
         message = "receipts are not witnessed, which pauses the tenants that use mythos connect"
-        failures = FailureLog(_LOG, message, NetworkError, LogError, QuotaError, HubError)
+        failures = FailureLog(_LOG, message, NetworkError, LogError, InputError, EvidenceError, HubError)
         rest = 0.0
         while True:
             with contextlib.suppress(TimeoutError):
@@ -318,16 +330,33 @@ class Receipts:
                     await self._has_work.wait()
             await asyncio.sleep(_GATHER)
             self._has_work.clear()
-            try:
-                with failures:
+
+            refusal: NotTrustedError | None = None
+            with failures:
+                try:
                     rest = 0.0 if self._held else await self.publish_due()
                     continue
-                await asyncio.sleep(_RETRY_SECONDS)
-            except NotTrustedError:  # a trust root that replaces this hub's key is being witnessed
-                await asyncio.sleep(_RETRY_SECONDS)
-                if not await self._store.run(self._store.rewrite_pending, self._sign_with_current_key):
+                except NotTrustedError as error:
+                    refusal = error
                     raise
+
+            await asyncio.sleep(_RETRY_SECONDS)
+            if refusal is not None and not await self._has_listed_key():
+                raise refusal
             self._has_work.set()
+
+    async def _has_listed_key(self) -> bool:
+        """After a refusal, sign what is queued with the present key. Return False if this hub has none."""
+        if await self._store.run(self._store.rewrite_pending, self._sign_with_current_key):
+            return True
+
+        # Nobody has signed the refusal, and a hub that stops needs an opening to start again.
+        with contextlib.suppress(MythosError):
+            checkpoint = await asyncio.to_thread(self._log.checkpoint, "witnessed")
+            roots = await asyncio.to_thread(self._roots, checkpoint)
+            _, newest_root = roots[-1]
+            return self._signer.id in TrustRoot.of(Envelope.parse(newest_root).statement()).keys
+        return True
 
     def unwitnessed_seconds(self) -> float:
         """Return the age of the oldest receipt that is not witnessed yet, or 0 if all are."""
@@ -494,16 +523,21 @@ class Receipts:
         """Append a batch's statement, perhaps for the second time, and collect its inclusion proofs."""
         place = self._append([pending.entry])[0]
         text = self._log.wait(place.index + 1, "witnessed", 20)
-        size = Checkpoint.parse(Note.parse(text).text).size
-        roots = [
-            {"index": i, "entry": encode64(e), "proof": self._inclusion(i, size)}
-            for i, e in self._roots(text)
-        ]
-        proof = {"index": place.index, "proof": self._inclusion(place.index, size), "trust": roots}
-        return json.dumps({**proof, "checkpoint": text}).encode()
+        head = Checkpoint.parse(Note.parse(text).text)
 
-    def _inclusion(self, index: int, size: int) -> list[str]:
-        return [encode64(hash_) for hash_ in self._log.inclusion(index, size)]
+        roots = [
+            {"index": index, "entry": encode64(entry), "proof": self._inclusion(index, entry, head)}
+            for index, entry in self._roots(text)
+        ]
+        hashes = self._inclusion(place.index, pending.entry, head)
+        proof = {"index": place.index, "proof": hashes, "trust": roots, "checkpoint": text}
+        return json.dumps(proof).encode()
+
+    def _inclusion(self, index: int, entry: bytes, head: Checkpoint) -> list[str]:
+        """Fetch an entry's inclusion proof, and verify it. A stored one is never asked for again."""
+        hashes = self._log.inclusion(index, head.size)
+        verify_inclusion(leaf_hash(entry), index, head.size, hashes, head.root)
+        return [encode64(hash_) for hash_ in hashes]
 
     def _roots(self, checkpoint: str) -> list[tuple[int, bytes]]:
         """Every trust root that a checkpoint covers."""
