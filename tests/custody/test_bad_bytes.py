@@ -465,7 +465,7 @@ DEFECTS = {
         "2",
         {
             "mythos.operations.revocation.revoke": Edit(
-                "    try:\n        stored =", "    read_log_or_cache(view)\n    try:\n        stored ="
+                "    stored = _store_first(", "    read_log_or_cache(view)\n    stored = _store_first("
             )
         },
     ),

@@ -10,6 +10,7 @@ import random
 import subprocess
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import httpx
@@ -18,7 +19,10 @@ from tests.waiting import wait_until
 
 from mythos.errors import GrantError, MythosError
 from mythos.evidence.client import LogClient
-from mythos.units import Instant
+from mythos.evidence.predicates import Approval, Grant, Revocation
+from mythos.evidence.statement import Envelope
+from mythos.home.party import Party
+from mythos.units import Digest, Instant
 
 from .homes import LOG, homes, sample
 from .parties import FACTS
@@ -121,6 +125,32 @@ class Deployment:
             output, _ = process.communicate(timeout=120)
         return json.loads(output), seconds
 
+    def flood(self, grant, count):
+        """Log so many approvals and revocations of the auditor, and a tenth as many void grants of the owner."""
+        auditor = Party(self.estate.home("auditor"), "auditor", self.estate.address())
+        owner = Party(self.estate.home("developer"), "owner")
+        with auditor:
+            record = auditor.follower().update()
+        entry, granted = record.act(Digest.parse(grant), Grant)
+        approval = record.all(Approval)[-1][1]
+
+        acts = []
+        for number in range(count):
+            nothing = Digest.of(b"%d" % number)
+            acts.append((replace(approval, request=nothing), auditor.key))
+            acts.append((Revocation(nothing, "a flood", Instant.now()), auditor.key))
+            if number % 10 == 0:
+                acts.append(
+                    (replace(granted, request=replace(granted.request, max_opens=number + 2)), owner.key)
+                )
+
+        entries = [
+            Envelope.sign(act.statement(*entry.statement.subjects), key).to_bytes() for act, key in acts
+        ]
+        with LogClient(self.estate.address(), timeout=300) as client:
+            for start in range(0, len(entries), 4096):
+                client.append(entries[start : start + 4096])
+
     def play(self, number):
         chance = random.Random(number)
         faulty = FAULTY[number % len(FAULTY)]
@@ -193,8 +223,8 @@ class Deployment:
         assert ("YOU LOSE: Ministry no longer has a veto" in done.stderr) == has_veto
 
 
-@pytest.fixture(scope="module")
-def deployment():
+@contextlib.contextmanager
+def deployed():
     with homes() as estate, contextlib.ExitStack() as stack:
         relays = {}
         for name, port in PORTS.items():
@@ -205,6 +235,12 @@ def deployment():
 
         made = Deployment(estate, relays)
         made.found()
+        yield made
+
+
+@pytest.fixture(scope="module")
+def deployment():
+    with deployed() as made:
         yield made
 
 
@@ -223,3 +259,19 @@ def test_one_partys_bad_bytes_break_nothing(deployment, number):
             relay.mend()
         with contextlib.suppress(MythosError, KeyError):
             deployment.estate.household.end("hub-serve")
+
+
+@pytest.mark.soak
+def test_a_flood_of_statements_does_not_delay_a_binding_revocation():
+    with deployed() as deployment:
+        grant = deployment.grant("--required Ministry")
+        deployment.flood(grant, 10_000)
+        deployment.settle()
+
+        # This makes the command's own view as long as the log, and stores each revocation in it.
+        deployment.type("ministry", f"grant approve request.json --as approver-b --yes {LOG}")
+        assert len(list(deployment.estate.home("ministry").path.glob("revocations/*.dsse"))) == 10_000
+
+        result, seconds = deployment.revoke_as_ministry("my-model", tell=())
+        assert (result["kind"], result["ended"]) == ("binding", [grant])
+        assert seconds < 5

@@ -12,7 +12,7 @@ import httpx
 import pytest
 
 from mythos._base.http import Peer, Reply
-from mythos.custody import EngineRelease, Record, owner, request_digest, sign_message
+from mythos.custody import EngineRelease, owner, request_digest, sign_message
 from mythos.custody.hardware.quote import Quote
 from mythos.custody.messages import Renewal
 from mythos.errors import GrantError, HubError, InputError, LeaseError, LogError, NetworkError
@@ -188,21 +188,6 @@ def test_a_service_stores_a_revocation_while_all_its_threads_wait_for_the_log(es
             return await client.post("http://service/v1/revoke", content=signed)
 
     assert asyncio.run(revoke()).status_code == 200
-
-
-def test_the_stored_view_is_verified_once_before_a_revocation_is_stored(estate, monkeypatch):
-    grant = estate.grant()
-    folder = estate.party("approver-b").home.path / "revocations"
-    was_stored = []
-
-    def follow(record, reading):
-        was_stored.append(any(folder.glob("*.dsse")))
-        return real_follow(record, reading)
-
-    real_follow = Record.follow
-    monkeypatch.setattr(Record, "follow", follow)
-    estate.revoke("approver-b", grant)
-    assert was_stored.count(False) == 1
 
 
 # --- the log's refusals

@@ -19,8 +19,11 @@ def withdraw(world, request, folder, address="unix:unknown"):
     file = folder / "request.json"
     file.write_bytes(canonical(request.to_dict()))
     (folder / "trust.policy").write_text(POLICY_TEXT)
-    home = SimpleNamespace(path=folder, policy=folder / "trust.policy", address=address.format)
+    home = SimpleNamespace(
+        path=folder, policy=folder / "trust.policy", address=address.format, party=lambda _name: folder
+    )
     party = SimpleNamespace(
+        name="approver-b",
         home=home,
         client=lambda *_: world,
         follower=lambda log: Follower(log, POLICY),

@@ -37,7 +37,7 @@ from mythos.errors import InputError, MythosError
 from mythos.evidence.predicates import GrantRequest, TrustRoot
 from mythos.evidence.trust import Trust
 from mythos.home import names
-from mythos.home.party import Party
+from mythos.home.party import Party, policy_of
 from mythos.home.stored_view import stored_record
 from mythos.hub.http.sessions import same_origin
 from mythos.operations import grants, inbox, revocation, thresholds, trust, trust_review
@@ -157,22 +157,26 @@ class Console:
         values: dict[str, Any] = {"me": "", "silent": None}
 
         # Pages take turns, because what a party has read of the log is kept in one file. A revocation waits
-        # neither for them nor for the log.
+        # neither for them, nor for the log, nor for a view to be verified.
         is_revocation = handle == self._revoke
         with contextlib.nullcontext() if is_revocation else self._busy, replace(self.party) as party:
             try:
-                visit = _RequestContext(party, language, *_view_of(party, at_once=is_revocation), form)
-                values = {"me": visit.organisation, "silent": visit.silent}
-                digests = (
-                    [Digest.parse(f"sha256:{request.path_params['digest']}")]
-                    if "digest" in request.path_params
-                    else []
-                )
+                if is_revocation:
+                    visit = _RequestContext(party, language, Record.empty(policy_of(party.home)), None, form)
+                else:
+                    visit = _RequestContext(party, language, *_view_of(party), form)
+                    values = {"me": visit.organisation, "silent": visit.silent}
+
+                digests = _digests_in(request)
                 with officials.on_record(party, official, action, digests):
                     answer = handle(visit, *digests)
             except MythosError as error:
                 answer = ("failed", {"error": error})
                 status = 409
+
+            if is_revocation:
+                values["me"] = _stored_organisation(party)
+
         if isinstance(answer, str):
             return RedirectResponse(f"{base}{answer}?language={language}", 303, FORMS)
         page = _TEMPLATES.get_template(f"approver/{answer[0]}.html")
@@ -306,11 +310,23 @@ class Console:
         return "signed", {"waiting": waiting, "signed": signed}
 
 
-def _view_of(party: Party, *, at_once: bool) -> tuple[Record, MythosError | None]:
-    """Return the view to act on, and why the log could not be read. With `at_once`, a stored one will do."""
-    if at_once and (stored := stored_record(party)).trust is not None:
-        return stored, None
+def _digests_in(request: Request) -> list[Digest]:
+    """Return the digest in a request's path, if its route has one."""
+    if "digest" not in request.path_params:
+        return []
+    return [Digest.parse(f"sha256:{request.path_params['digest']}")]
 
+
+def _stored_organisation(party: Party) -> str:
+    """Return the party's organisation by its stored view, or nothing if that cannot be told."""
+    with contextlib.suppress(MythosError):
+        record = stored_record(party)
+        return record.organisation(party.key_in(record).id)
+    return ""
+
+
+def _view_of(party: Party) -> tuple[Record, MythosError | None]:
+    """Return the view to act on, and why the log could not be read."""
     record, failure = revocation.read_log_or_cache(party.follower(party.client(5)))
     return (stored_record(party) if failure else record), failure
 

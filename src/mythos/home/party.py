@@ -7,6 +7,7 @@ with Party(Home(Path(".mythos")), "owner") as owner:
 from __future__ import annotations
 
 import hashlib
+import threading
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
@@ -25,6 +26,7 @@ from mythos.evidence.statement import Envelope, Statement
 from mythos.home.keys import own_keys, signing_key
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers, remember_peers
+from mythos.home.revocable import store_revocable
 
 WITNESSED_LOG_CACHE: Final = "judged-log.json"
 """The file in a party's folder that caches the log as read up to a witnessed checkpoint."""
@@ -110,7 +112,7 @@ def release_services(home: Home) -> dict[str, str]:
 
 
 class _HomeFollower(Follower):
-    """A log reader that stores the hosts of each new trust root in its home, for connecting to them."""
+    """A log reader that stores what commands need without verifying a view: hosts, and grants in force."""
 
     def __init__(self, home: Home, client: LogClient, cache: Path) -> None:
         super().__init__(
@@ -121,17 +123,33 @@ class _HomeFollower(Follower):
             reread=lambda: policy_of(home),
         )
         self._home = home
+        self._cache = cache
         self._trust_of_stored_hosts: Trust | None = None
+        self._listed: Record | None = None  # the view whose grants in force are stored
+        self._listing = threading.Lock()
 
     def update(self, *, at_least: int = 0) -> Record:
-        """Refresh the view, and store the hosts if it has another trust root than before."""
+        """Refresh the view, and store its hosts and its grants in force where those may have changed."""
         record = super().update(at_least=at_least)
 
         if record.trust is not self._trust_of_stored_hosts:
             remember_peers(self._home, record.trust)
             self._trust_of_stored_hosts = record.trust
 
+        with self._listing:
+            if self._has_news(record):
+                store_revocable(self._cache, record)
+                self._listed = record
+
         return record
+
+    def _has_news(self, record: Record) -> bool:
+        """Tell whether a view has a statement of custody or a trust root that the listed one lacks."""
+        if self._listed is None:
+            return True
+
+        # A view keeps the same `acts` object until such an entry arrives. Another thread's may be older.
+        return record.size > self._listed.size and record.acts is not self._listed.acts
 
 
 def follower(
@@ -190,6 +208,12 @@ def read_log(home: Home, log: str | None, *, decisions: bool = False) -> Reading
         return monitor.read(client.checkpoint("acknowledged"))
 
 
+def outbox_file(home: Home, party: str, name: str) -> Path:
+    """Return the file for the statement of a party's action. A repeat of the action finds it there."""
+    outbox = private_folder(home.party(party) / "outbox")
+    return outbox / f"{hashlib.sha256(name.encode()).hexdigest()}.dsse"
+
+
 def act_once(
     home: Home, party: str, log: str | None, name: str, make: Callable[[], bytes], *, signer: SigningKey
 ) -> Appended:
@@ -206,10 +230,8 @@ def act_once(
         make: builds and signs the envelope; called only when the outbox has none.
         signer: the key that `make` signs with.
     """
-    outbox = private_folder(home.party(party) / "outbox")
-    file_name = hashlib.sha256(name.encode()).hexdigest()
-    envelope_path = outbox / f"{file_name}.dsse"
-    key_path = outbox / f"{file_name}.idempotency"
+    envelope_path = outbox_file(home, party, name)
+    key_path = envelope_path.with_suffix(".idempotency")
 
     # The idempotency key is saved too, because it derives from the signer, which may be replaced.
     if not envelope_path.exists():

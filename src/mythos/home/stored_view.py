@@ -6,9 +6,13 @@ goodwill, such as a revocation or the signing of a trust root, starts from the n
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from mythos.custody.follower import Follower
 from mythos.custody.record import Record
+from mythos.home.layout import Home
 from mythos.home.party import REVOCATIONS, WITNESSED_LOG_CACHE, Party, policy_of
+from mythos.home.revocable import Revocable, read_revocable
 
 
 def stored_view(party: Party) -> Follower:
@@ -20,14 +24,23 @@ def stored_view(party: Party) -> Follower:
     policy = policy_of(home)
     client = party.client()
 
-    caches = [home.path / WITNESSED_LOG_CACHE, *sorted(home.path.glob(f"*/{WITNESSED_LOG_CACHE}"))]
-    followers = [Follower(client, policy, cache, revocations=home.path / REVOCATIONS) for cache in caches]
+    revocations = home.path / REVOCATIONS
+    followers = [Follower(client, policy, cache, revocations=revocations) for cache in _caches(home)]
     return max(followers, key=_progress)
 
 
 def stored_record(party: Party) -> Record:
     """Return the home's longest witnessed view, with the revocations that are pending here."""
     return stored_view(party).remembered()
+
+
+def stored_grants(party: Party) -> list[Revocable]:
+    """Return the grants that were in force when the home last read the log. No view is read for this."""
+    return read_revocable(_caches(party.home))
+
+
+def _caches(home: Home) -> list[Path]:
+    return [home.path / WITNESSED_LOG_CACHE, *sorted(home.path.glob(f"*/{WITNESSED_LOG_CACHE}"))]
 
 
 def _progress(follower: Follower) -> tuple[int, int]:

@@ -25,16 +25,16 @@ from mythos.errors import GrantError, InputError, MythosError, NetworkError
 from mythos.evidence.client import LogClient
 from mythos.evidence.grants import GrantStatus
 from mythos.evidence.merkle import leaf_hash
-from mythos.evidence.note import SigningKey
 from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Approval, Grant, GrantRequest, Revocation
-from mythos.evidence.statement import Envelope, Subject
 from mythos.home import names
 from mythos.home.party import Party
+from mythos.home.revocable import services_of
 from mythos.home.stored_view import stored_view
 from mythos.operations.grants import post, release_address
 from mythos.operations.request_review import grant_name, grants_in_force
 from mythos.operations.revocation_kinds import will_need
+from mythos.operations.revocation_signing import SignedRevocation, sign_by_view, store_at_once
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
@@ -87,21 +87,29 @@ class _Stored:
     """A signed revocation that this home's services obey.
 
     Attributes:
-        leaf: the grant that it names, or the digest of a request that is not granted.
-        before: the view by which it was signed.
-        record: that view with the revocation.
+        record: the home's view with the revocation.
+        told: the organisation's services that confirmed it before that view was read.
     """
 
-    leaf: Digest
-    request: GrantRequest
-    signer: str
-    data: bytes
-    before: Record
+    signed: SignedRevocation
     record: Record
+    told: frozenset[str] = frozenset()
+
+    @property
+    def leaf(self) -> Digest:
+        return self.signed.target.leaf
+
+    @property
+    def request(self) -> GrantRequest:
+        return self.signed.target.request
+
+    @property
+    def data(self) -> bytes:
+        return self.signed.data
 
     @property
     def organisation(self) -> str:
-        return self.record.organisation(self.signer)
+        return self.record.organisation(self.signed.signer)
 
 
 def revoke(
@@ -109,7 +117,7 @@ def revoke(
 ) -> RevocationResult:
     """Revoke a grant, and every other grant of the same weights to the same hub. Safe to repeat.
 
-    The revocation is signed by this home's stored view, and stored here. Only then does it go to the
+    The revocation is signed by what this home has stored, and stored here. Only then does it go to the
     organisation's other release services and those in `releases`, to the log, and to the remaining services.
 
     Args:
@@ -121,27 +129,24 @@ def revoke(
     Raises:
         MythosError: neither the log nor any release service has it.
     """
+    releases = releases or {}
     client = party.client(_PATIENCE)
     view = party.follower(client)
 
-    try:
-        stored = _store(party, stored_view(party), target, reason)
-    except MythosError:  # The grant, or the right to revoke it, may be newer than that view.
-        _, failure = read_log_or_cache(view)
-        stored = _store(party, view, target, reason, failure)
+    stored = _store_first(party, view, target, reason, releases)
 
     try:
-        result, after = _spread(party, stored, client, view, releases or {})
+        result, after = _spread(party, stored, client, view, releases)
     except MythosError:
         # The log refuses a key that was replaced since the stored view.
         after, failure = read_log_or_cache(view)
-        if failure or party.key_in(after).id == stored.signer:
+        if failure or party.key_in(after).id == stored.signed.signer:
             raise
-        result, after = _spread(party, _store(party, view, target, reason), client, view, releases or {})
+        result, after = _spread(party, _store(party, view, target, reason), client, view, releases)
 
     if _is_outdated(party, target, stored, result, after):
         try:
-            again, after = _spread(party, _store(party, view, target, reason), client, view, releases or {})
+            again, after = _spread(party, _store(party, view, target, reason), client, view, releases)
             result = replace(again, ended=tuple(dict.fromkeys(result.ended + again.ended)))
         except GrantError as error:
             if not result.told:
@@ -154,15 +159,31 @@ def revoke(
     return result
 
 
+def _store_first(
+    party: Party, view: Follower, target: str, reason: str, releases: Mapping[str, str]
+) -> _Stored:
+    """Store a revocation by the first that knows its target: the list of grants, the view, or the log."""
+    # Others can make a view slow to verify, so the organisation's own services are not kept waiting for that.
+    if signed := store_at_once(party, target, reason):
+        told = _send_quietly(party, signed.data, signed.target.revokers[signed.signer], releases)
+        with contextlib.suppress(MythosError):  # The view is damaged, or newer than the list.
+            return _Stored(signed, stored_view(party).keep(signed.data), told)
+
+    try:
+        return _store(party, stored_view(party), target, reason)
+    except MythosError:  # The grant, or the right to revoke it, may be newer than that view.
+        _, failure = read_log_or_cache(view)
+        return _store(party, view, target, reason, failure)
+
+
 def _store(
     party: Party, view: Follower, target: str, reason: str, failure: MythosError | None = None
 ) -> _Stored:
     """Sign a revocation by what a view remembers, and store it in this home. Nobody is asked."""
-    before = view.remembered()
-    leaf, request = _target(target, before, failure)
-    key = party.key_in(before)
-    data = _signed(key, leaf, request, reason, before)
-    return _Stored(leaf, request, key.id, data, before, view.keep(data))
+    record = view.remembered()
+    leaf, request = _target(target, record, failure)
+    signed = sign_by_view(party, leaf, request, reason, record)
+    return _Stored(signed, view.keep(signed.data))
 
 
 def _spread(
@@ -170,21 +191,19 @@ def _spread(
 ) -> tuple[RevocationResult, Record]:
     """Send a stored revocation to the services and the log. Return what it achieved, and the newest view."""
     holders = _holders(stored.request, stored.record)
-    own_services = _services_of(stored.organisation, stored.record)
+    own_services = services_of(stored.organisation, stored.record)
 
     # A service of this home reads the home's revocations before every decision, running or not.
     told = {name for name in holders | own_services if _runs_here(party, name, stored)}
 
     # This home may be a copy of the one from which such a service runs.
-    for name in sorted(told - releases.keys()):
-        if _has_host(party, name, {}):
-            with contextlib.suppress(MythosError):
-                post(release_address(party, name, {}), "/v1/revoke", stored.data, _PATIENCE)
+    _send_quietly(party, stored.data, told - stored.told - releases.keys(), {})
+    told |= stored.told
 
     own_untold = {
         name for name in own_services - told if _has_host(party, name, releases) or _has_keys(party, name)
     }
-    asked = [*sorted(own_untold), *sorted(releases.keys() - own_untold)]
+    asked = [*sorted(own_untold), *sorted(releases.keys() - own_untold - stored.told)]
     told |= _notify_services(party, stored.data, asked, releases)
 
     try:
@@ -226,12 +245,12 @@ def _newest(view: Follower, stored: Record) -> Record:
 
 def _is_outdated(party: Party, target: str, stored: _Stored, result: RevocationResult, after: Record) -> bool:
     """Tell whether the log has shown that the stored view led to another grant or key than is meant."""
-    if result.index is None and party.key_in(after).id != stored.signer:
+    if result.index is None and party.key_in(after).id != stored.signed.signer:
         return True
 
     status = after.status(stored.leaf)
     has_ended_a_grant = stored.leaf in result.ended and status is not None and status.replacement is None
-    if has_ended_a_grant or after.size == stored.before.size:
+    if has_ended_a_grant or after.size == stored.signed.target.log_size:
         return False
 
     try:
@@ -293,7 +312,7 @@ def _result(
         _warn_of_untold_services(stored, told, after)
 
     # A grant was valid until now if it still is without this revocation.
-    without = stored.before if after.size == stored.before.size else _without(stored, after)
+    without = _without(stored, after)
     valid = [status.grant for status in ended if not isinstance(check(status.grant, without, now), Refused)]
     remaining = grants_in_force(Relations.of(stored.request, after), after).values()
     return RevocationResult(
@@ -303,11 +322,10 @@ def _result(
 
 def _without(stored: _Stored, record: Record) -> Record:
     """Return a view as it would be if this run had not made its revocation."""
-    leaf = Digest(leaf_hash(stored.data))
-    was_known = any(entry.data == stored.data for entry, _ in stored.before.revocations(stored.request))
-    if was_known:
+    if not stored.signed.is_new:
         return record
 
+    leaf = Digest(leaf_hash(stored.data))
     acts = {other: entry for other, entry in (record.acts or {}).items() if other != leaf}
     pending = tuple(entry for entry in record.early if entry.data != stored.data)
     return replace(record, acts=acts, early=pending)
@@ -317,7 +335,7 @@ def _end_after_withdrawal(
     stored: _Stored, told: Collection[str], record: Record, now: Instant
 ) -> Instant | None:
     """Return when a lease ends by the organisation's own services alone, even if the request was granted."""
-    are_all_told = _services_of(stored.organisation, record).issubset(told)
+    are_all_told = services_of(stored.organisation, record).issubset(told)
     if not are_all_told or not will_need(stored.organisation, stored.request, record):
         return None
 
@@ -327,7 +345,7 @@ def _end_after_withdrawal(
 
 def _warn_of_untold_services(stored: _Stored, told: Collection[str], record: Record) -> None:
     """Say which of the organisation's own services keep a revocation from being binding."""
-    for name in sorted(_services_of(stored.organisation, record).difference(told)):
+    for name in sorted(services_of(stored.organisation, record).difference(told)):
         _LOG.warning(
             "the revocation is not binding until %s has it: repeat it with --release %s=ADDRESS", name, name
         )
@@ -342,11 +360,6 @@ def _holders(request: GrantRequest, record: Record) -> set[str]:
 
     # The owner writes a grant's shares, so only the names of the trust root's keys count.
     return {keyid.partition("+")[0] for keyid in keyids} & {key.name for key in record.verify_keys}
-
-
-def _services_of(organisation: str, record: Record) -> set[str]:
-    """Return the key names of an organisation's approvers."""
-    return {key.partition("+")[0] for key in record.approvers_of(organisation)}
 
 
 def _runs_here(party: Party, name: str, stored: _Stored) -> bool:
@@ -429,20 +442,21 @@ def _target(text: str, record: Record, failure: MythosError | None) -> tuple[Dig
     raise InputError("the log contains no such grant", found=text, advice="See: mythos grant list")
 
 
-def _signed(key: SigningKey, leaf: Digest, request: GrantRequest, reason: str, record: Record) -> bytes:
-    """Sign the revocation, or find the one that this key has signed before."""
-    if not record.may_end([key.id], request):
-        others = ", or an organisation that approved it" * request.approvers_revoke
-        if record.trust:
-            others += "".join(f", or {name}" for name in record.trust.veto)
-        raise GrantError(
-            f"{key.id} may not revoke this grant", expected=f"the owner{others}", code="other_role"
-        )
-    for entry, earlier in record.revocations(request):
-        if earlier.grant == leaf and earlier.binds_hub and entry.signers == (key.id,):
-            return entry.data
-    act = Revocation(leaf, reason, max(Instant.now(), record.time), binds_hub=True)
-    return Envelope.sign(act.statement(Subject(request.model, request.weights)), key).to_bytes()
+def _send_quietly(
+    party: Party, data: bytes, names: Collection[str], releases: Mapping[str, str]
+) -> frozenset[str]:
+    """Send a revocation to those of these services whose hosts are known, and return those that have it."""
+    told: set[str] = set()
+
+    for name in sorted(names):
+        if not _has_host(party, name, releases):
+            continue
+
+        with contextlib.suppress(MythosError):
+            post(release_address(party, name, releases), "/v1/revoke", data, _PATIENCE)
+            told.add(name)
+
+    return frozenset(told)
 
 
 def _notify_services(

@@ -1,0 +1,173 @@
+"""`revoke` stores the revocation of a grant in force before it reads a view, whose length others decide."""
+
+import contextlib
+import random
+import shutil
+
+import pytest
+from starlette.testclient import TestClient
+from tests.weights.test_formats import GOOD
+
+from mythos.approvals.app import Console
+from mythos.errors import GrantError, InputError, MythosError
+from mythos.evidence.monitor import Monitor
+from mythos.home import names
+from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.home.stored_view import stored_grants, stored_record
+from mythos.operations import revocation, revocation_signing
+
+from .parties import APPROVERS, LEASE, stage
+
+
+@pytest.fixture(scope="module")
+def made():
+    with stage() as made:
+        yield made
+
+
+@pytest.fixture
+def estate(made):
+    return made.estate(auditor=True)
+
+
+class ViewIsReadError(Exception):
+    """Stands for a view that takes hours to verify."""
+
+
+@contextlib.contextmanager
+def until_a_view_is_read():
+    def read(*_):
+        raise ViewIsReadError
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Monitor, "_load", read)
+        with pytest.raises(ViewIsReadError):
+            yield
+
+
+def revocation_files(estate):
+    return set((estate.party("approver-b").home.path / "revocations").glob("*.dsse"))
+
+
+@pytest.mark.parametrize("spelling", ["digest", "prefix", "name", "file"])
+def test_the_revokers_service_stops_renewing_before_a_view_is_read(estate, spelling):
+    file = estate.request()
+    for name in APPROVERS[:2]:
+        estate.approve(name, file)
+    grant = estate.issue(file)
+    _, engine = estate.open(grant)
+
+    targets = {"digest": grant, "prefix": names.short(grant), "name": "model", "file": file}
+    with until_a_view_is_read():
+        estate.revoke("approver-b", targets[spelling])
+    assert "approver-b" not in estate.renew(engine)
+
+
+def test_the_consoles_button_stops_the_renewals_before_a_view_is_read(estate):
+    grant = estate.grant()
+    _, engine = estate.open(grant)
+    console = Console(estate.party("approver-b"))
+    browser = TestClient(console.app(), f"http://127.0.0.1/{console.secret}/")
+
+    with until_a_view_is_read():
+        browser.post(
+            f"revoke/{grant.hex}", data={"reason": "ended"}, headers={"sec-fetch-site": "same-origin"}
+        )
+    assert "approver-b" not in estate.renew(engine)
+
+
+def test_the_revokers_service_on_another_machine_is_told_before_a_view_is_read(estate):
+    grant = estate.grant()
+    _, engine = estate.open(grant)
+    laptop = shutil.copytree(estate.party("approver-b").home.path, estate.folder / "laptop")
+
+    with until_a_view_is_read():
+        ministry = Party(Home(laptop), "approver-b", "log")
+        revocation.revoke(ministry, str(grant), "ended", releases={"approver-b": "approver-b"})
+    assert "approver-b" not in estate.renew(engine)
+
+
+def test_a_repeat_without_the_log_signs_no_second_revocation(estate):
+    grant = estate.grant()
+    estate.open(grant)
+    estate.network.away = True
+
+    first = estate.revoke("approver-b", grant)
+    estate.wait(10)
+    second = estate.revoke("approver-b", grant, "another reason")
+
+    assert (first.ended, second.ended) == ((grant,), ())
+    assert len(revocation_files(estate)) == 1
+
+
+def test_nothing_is_stored_for_a_party_that_may_not_revoke(estate):
+    grant = estate.grant(revoked_by="owner")
+
+    with pytest.raises(GrantError, match="may not revoke"):
+        estate.revoke("approver-b", grant)
+    assert revocation_files(estate) == set()
+
+
+def test_nothing_is_stored_for_a_name_that_two_grants_have(estate):
+    estate.grant()
+    estate.grant(**estate.seal("model", GOOD + bytes(32), release=2))
+
+    with pytest.raises(InputError, match="matches several"):
+        estate.revoke("approver-b", "model")
+    assert revocation_files(estate) == set()
+
+
+@pytest.mark.parametrize("content", [None, b"", b"[]", b'{"grants":[{}],"logSize":99}', b"\xff"])
+def test_a_home_with_a_damaged_list_or_none_revokes_by_its_view(estate, content):
+    grant = estate.grant()
+    estate.open(grant)
+    lists = list(estate.party("approver-b").home.path.rglob("revocable.json"))
+    for path in lists:
+        path.unlink()
+        if content is not None:
+            path.write_bytes(content)
+
+    estate.network.away = True
+    result = estate.revoke("approver-b", "model")
+    assert lists
+    assert (result.ended, result.binding, result.readable_until) == ((grant,), True, estate.now.plus(LEASE))
+
+
+def test_a_list_is_not_used_once_its_view_was_discarded(estate):
+    estate.grant()
+    ministry = estate.party("approver-b")
+    assert stored_grants(ministry)
+
+    for cache in ministry.home.path.rglob("judged-log.json"):
+        cache.unlink()
+    assert stored_grants(ministry) == []
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(1, 40))])
+def test_the_list_and_the_view_take_a_target_for_the_same_grant(estate, seed):
+    chance = random.Random(seed)
+    models = [{}, estate.seal("Model", GOOD + bytes(32), 1), estate.seal("other", GOOD + bytes(64), 1)]
+    ministry = estate.party("approver-b")
+    grants = [estate.grant()]
+
+    compared = 0
+    for _ in range(8):
+        estate.wait(0)
+        for target in ("model", "Model", "MODEL", "other", "", *map(names.short, grants)):
+            if listed := revocation_signing._find(target, stored_grants(ministry)):
+                assert listed.leaf == names.grant(target, lambda: stored_record(ministry), to_revoke=True)
+                compared += 1
+
+        with contextlib.suppress(MythosError):
+            match chance.choice(["grant", "grant", "replace", "revoke", "wait"]):
+                case "grant":
+                    grants.append(estate.grant(**chance.choice(models)))
+                case "replace":
+                    grants.append(estate.grant(**chance.choice(models), replaces=str(chance.choice(grants))))
+                case "revoke":
+                    estate.revoke(chance.choice(["owner", "approver-b"]), chance.choice(grants))
+                case "wait":
+                    estate.wait(50_000)
+
+    assert compared
