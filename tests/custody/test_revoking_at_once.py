@@ -1,21 +1,27 @@
 """`revoke` stores the revocation of a grant in force before it reads a view, whose length others decide."""
 
 import contextlib
+import os
 import random
 import shutil
+from unittest.mock import patch
 
 import pytest
 from starlette.testclient import TestClient
 from tests.weights.test_formats import GOOD
 
+from mythos._base.files import lock
 from mythos.approvals.app import Console
 from mythos.errors import GrantError, InputError, MythosError
 from mythos.evidence.monitor import Monitor
+from mythos.evidence.predicates import Revocation
 from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party
+from mythos.home.revocable import RevocableListWriter
 from mythos.home.stored_view import stored_grants, stored_record
 from mythos.operations import revocation, revocation_signing
+from mythos.units import Digest
 
 from .parties import APPROVERS, LEASE, stage
 
@@ -86,6 +92,75 @@ def test_the_revokers_service_on_another_machine_is_told_before_a_view_is_read(e
         ministry = Party(Home(laptop), "approver-b", "log")
         revocation.revoke(ministry, str(grant), "ended", releases={"approver-b": "approver-b"})
     assert "approver-b" not in estate.renew(engine)
+
+
+def test_a_reader_that_the_log_held_up_does_not_replace_a_newer_list(estate):
+    ministry = estate.party("approver-b")
+    older_view = ministry.follower().update()
+    grant = estate.grant()
+
+    RevocableListWriter(ministry.home.party("approver-b") / "judged-log.json").follow(older_view)
+    assert [listed.leaf for listed in stored_grants(ministry)] == [grant]
+
+
+def test_a_grant_that_begins_after_the_last_entry_is_revoked_before_a_view_is_read(estate):
+    estate.skew = {"owner": 120, "approver-a": 120}
+    grant = estate.grant()
+    estate.skew = {}
+    estate.restart("approver-b")
+    (estate.party("approver-b").home.party("approver-b") / "revocable.json").unlink()
+    estate.wait(200)
+
+    with until_a_view_is_read():
+        estate.revoke("approver-b", grant)
+    assert "approver-b" not in estate.open(grant)[0]
+
+
+def test_a_name_means_the_remaining_grant_after_a_revocation_that_the_log_lacks(estate):
+    first = estate.grant()
+    second = estate.grant(**estate.seal("model", GOOD + bytes(32), release=2))
+    estate.network.away = True
+    estate.revoke("approver-b", first)
+    estate.wait(0)
+
+    assert (
+        revocation_signing.store_at_once(estate.party("approver-b"), "model", "ended").target.leaf == second
+    )
+
+
+def test_a_list_that_could_not_be_written_is_written_at_the_next_refresh(estate):
+    ministry = estate.party("approver-b")
+    with contextlib.closing(os.fdopen(lock(ministry.home.party("approver-b") / "revocable.lock"))):
+        grant = estate.grant()
+        assert stored_grants(ministry) == []
+
+    estate.wait(0)
+    assert [listed.leaf for listed in stored_grants(ministry)] == [grant]
+
+
+def test_a_damaged_view_does_not_keep_a_stored_revocation_from_the_log(estate):
+    grant = estate.grant()
+    for cache in estate.party("approver-b").home.path.rglob("judged-log.json"):
+        cache.unlink()
+        cache.write_bytes(b"damaged")
+
+    result = estate.revoke("approver-b", "model")
+    assert (result.ended, estate.state(grant)) == ((grant,), "revoked")
+
+
+def test_revocations_of_nothing_add_no_work_to_the_status_of_a_grant(estate):
+    grant = estate.grant()
+
+    def comparisons():
+        history = estate.party("owner").follower().update().history
+        with patch.object(Digest, "__eq__", autospec=True, side_effect=Digest.__eq__) as compare:
+            history.status(grant, None)
+        return compare.call_count
+
+    before = comparisons()
+    for number in range(10):
+        estate.log(Revocation(Digest.of(bytes(number)), "a flood", estate.now), "auditor")
+    assert comparisons() == before
 
 
 def test_a_repeat_without_the_log_signs_no_second_revocation(estate):

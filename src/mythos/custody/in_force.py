@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from mythos.custody.approval import head_seconds
+from mythos.custody.approval import ORGANISATIONS, head_seconds, request_digest
 from mythos.custody.grant import Granted, check
 from mythos.custody.record import Record
-from mythos.evidence.predicates import Grant
+from mythos.evidence.policy import Entry
+from mythos.evidence.predicates import Approval, Grant
 from mythos.units import Digest, Instant
 
 GRANT_NOTICE: Final = 7 * 86_400.0
@@ -18,19 +19,44 @@ GRANT_NOTICE: Final = 7 * 86_400.0
 
 def grants_in_force(record: Record, now: Instant) -> list[Granted]:
     """Return the grants that are valid now, and that no later grant replaces."""
-    in_force: list[Granted] = []
-    for entry, grant in record.all(Grant):
-        leaf = Digest(entry.leaf)
+    now = max(now, record.time)
+    return [granted for granted in present_and_coming_grants(record, now) if granted.not_before <= now]
 
+
+def present_and_coming_grants(record: Record, now: Instant) -> list[Granted]:
+    """Return the grants that are valid now, or will be at their start if nothing else is logged."""
+    grants: list[Granted] = []
+    for entry, grant in record.all(Grant):
         # `check` would refuse these too. Skipping them only saves its work.
-        if now >= grant.request.not_after or record.replacement(leaf) is not None:
+        if now >= grant.request.not_after or not was_approved(entry, grant, record):
             continue
 
-        verdict = check(leaf, record, now)
+        starts = [approval.not_before for _, approval in _approvals_of(grant, record)]
+        verdict = check(Digest(entry.leaf), record, max(now, grant.request.not_before, *starts))
         if isinstance(verdict, Granted):
-            in_force.append(verdict)
+            grants.append(verdict)
 
-    return in_force
+    return grants
+
+
+def was_approved(entry: Entry, grant: Grant, record: Record) -> bool:
+    """Tell whether a grant can ever have been valid. The owner alone can log one that never was."""
+    approvals = _approvals_of(grant, record)
+
+    organisations = {record.organisation_at(approval_entry) for approval_entry, _ in approvals}
+    if len(organisations) < ORGANISATIONS:
+        return False
+
+    # Approvals of release 0.2.0 and earlier allow several grants of one request.
+    allows_several = all(approval.revocations is None for _, approval in approvals)
+    return allows_several or record.grant_of(grant.request) == entry
+
+
+def _approvals_of(grant: Grant, record: Record) -> list[tuple[Entry, Approval]]:
+    """Return the logged approvals that a grant names, if they are of its request."""
+    digest = request_digest(grant.request)
+    logged = [record.act(approved.leaf, Approval) for approved in grant.approvals]
+    return [pair for pair in logged if pair is not None and pair[1].request == digest]
 
 
 def opens_left(granted: Granted, record: Record) -> int:

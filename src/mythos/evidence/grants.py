@@ -12,6 +12,7 @@ grant's approvals make it valid in the first place is decided by `mythos.custody
 from __future__ import annotations
 
 import contextlib
+import itertools
 import math
 from bisect import bisect_left
 from collections import Counter
@@ -235,8 +236,9 @@ class GrantHistory:
         self._confirmed_stops: dict[str, dict[str, Instant]] = {}
         self._released_grants: set[str] = set()
 
-        # Each revocation stands beside the leaf or digest that it names.
-        self._revocations: list[tuple[Digest, GrantAct]] = []
+        # These are keyed by the leaf or digest that they name. Each has its position among all revocations.
+        self._revocations: dict[Digest, list[tuple[int, GrantAct]]] = {}
+        self._positions = itertools.count()
 
         self.unreadable: list[GrantAct] = []
         for act in acts:
@@ -244,6 +246,12 @@ class GrantHistory:
                 self._add(act)
             except (MythosError, KeyError, TypeError, AttributeError):
                 self.unreadable.append(act)
+
+        # Anybody can log revocations that name nothing, and a grant's status must not cost more for them.
+        self._revoked_at_hub: dict[tuple[Digest, str], list[Digest]] = {}
+        for leaf in self._revocations.keys() & self._grants.keys():
+            terms = self._grants[leaf].terms
+            self._revoked_at_hub.setdefault((terms.weights, terms.hub), []).append(leaf)
 
     def _add(self, act: GrantAct) -> None:
         """Record what one statement says. A malformed one raises an error."""
@@ -299,7 +307,8 @@ class GrantHistory:
             "reason": reason if isinstance(reason, str) else "the reason cannot be read",
             "bindsHub": act.body.get("bindsHub") is True,
         }
-        self._revocations.append((target, replace(act, body=readable_body)))
+        revocation = replace(act, body=readable_body)
+        self._revocations.setdefault(target, []).append((next(self._positions), revocation))
 
         with contextlib.suppress(MythosError, KeyError, TypeError):
             self._stated_times[act.leaf] = Instant.parse(act.body["revokedAt"])
@@ -368,23 +377,18 @@ class GrantHistory:
 
         These are the ones that an approver is shown. `ending_revocations` picks those that end the request.
         """
-        revocations: list[GrantAct] = []
+        # Protocol 7.3: the target is the request of the grant that is named, or the request itself.
+        targets = {terms.digest: terms}
+        for leaf in self._revoked_at_hub.get((terms.weights, terms.hub), ()):
+            targets[leaf] = self._grants[leaf].terms
 
-        for named_digest, revocation in self._revocations:
-            # Protocol 7.3: the target is the request of the grant that is named, or the request itself.
-            named_grant = self._grants.get(named_digest)
-            if named_grant is not None:
-                target = named_grant.terms
-            elif named_digest == terms.digest:
-                target = terms
-            else:
-                continue
+        by_position: dict[int, GrantAct] = {}
+        for named_digest, target in targets.items():
+            for position, revocation in self._revocations.get(named_digest, ()):
+                if self.may_end(revocation.signers, target, revocation.index):
+                    by_position[position] = revocation
 
-            is_related = target.weights == terms.weights and target.hub == terms.hub
-            if is_related and self.may_end(revocation.signers, target, revocation.index):
-                revocations.append(revocation)
-
-        return revocations
+        return [by_position[position] for position in sorted(by_position)]
 
     def ending_revocations(self, terms: RequestTerms, shown: Collection[Collection[str]]) -> list[GrantAct]:
         """List the revocations that end a request, given the revocations that each approver was `shown`.
@@ -474,8 +478,8 @@ class GrantHistory:
 
     def withdrawal_by(self, organisation: str, terms: RequestTerms) -> GrantAct | None:
         """Return an organisation's withdrawal of a request, whether it came before the grant or after it."""
-        for named_digest, revocation in self._revocations:
-            if named_digest == terms.digest and organisation in self._signing_organisations(revocation):
+        for _, revocation in self._revocations.get(terms.digest, ()):
+            if organisation in self._signing_organisations(revocation):
                 return revocation
         return None
 

@@ -7,7 +7,6 @@ with Party(Home(Path(".mythos")), "owner") as owner:
 from __future__ import annotations
 
 import hashlib
-import threading
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
@@ -17,7 +16,7 @@ from typing import Final, Self
 from mythos._base.files import private_folder, write_private
 from mythos.custody.follower import Follower
 from mythos.custody.record import Record
-from mythos.errors import MalformedError, NoTrustError
+from mythos.errors import EvidenceError, LogError, MalformedError, NetworkError, NoTrustError
 from mythos.evidence.client import Appended, LogClient, idempotency_key
 from mythos.evidence.monitor import Monitor, Reading
 from mythos.evidence.note import SigningKey
@@ -26,7 +25,7 @@ from mythos.evidence.statement import Envelope, Statement
 from mythos.home.keys import own_keys, signing_key
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers, remember_peers
-from mythos.home.revocable import store_revocable
+from mythos.home.revocable import RevocableListWriter
 
 WITNESSED_LOG_CACHE: Final = "judged-log.json"
 """The file in a party's folder that caches the log as read up to a witnessed checkpoint."""
@@ -123,33 +122,24 @@ class _HomeFollower(Follower):
             reread=lambda: policy_of(home),
         )
         self._home = home
-        self._cache = cache
         self._trust_of_stored_hosts: Trust | None = None
-        self._listed: Record | None = None  # the view whose grants in force are stored
-        self._listing = threading.Lock()
+        self._revocable = RevocableListWriter(cache)
 
     def update(self, *, at_least: int = 0) -> Record:
         """Refresh the view, and store its hosts and its grants in force where those may have changed."""
-        record = super().update(at_least=at_least)
+        try:
+            record = super().update(at_least=at_least)
+        except (LogError, NetworkError):
+            with suppress(EvidenceError):  # A revocation that is stored meanwhile changes the list too.
+                self._revocable.follow(self.remembered())
+            raise
 
         if record.trust is not self._trust_of_stored_hosts:
             remember_peers(self._home, record.trust)
             self._trust_of_stored_hosts = record.trust
 
-        with self._listing:
-            if self._has_news(record):
-                store_revocable(self._cache, record)
-                self._listed = record
-
+        self._revocable.follow(record)
         return record
-
-    def _has_news(self, record: Record) -> bool:
-        """Tell whether a view has a statement of custody or a trust root that the listed one lacks."""
-        if self._listed is None:
-            return True
-
-        # A view keeps the same `acts` object until such an entry arrives. Another thread's may be older.
-        return record.size > self._listed.size and record.acts is not self._listed.acts
 
 
 def follower(

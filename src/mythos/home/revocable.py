@@ -9,14 +9,16 @@ The list is a cache. Without it, `revoke` verifies the view first.
 from __future__ import annotations
 
 import contextlib
+import os
+import threading
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Self
 
 from mythos._base import strict_json
-from mythos._base.files import write_private
-from mythos.custody.in_force import grants_in_force
+from mythos._base.files import lock, write_private
+from mythos.custody.in_force import present_and_coming_grants
 from mythos.custody.record import Record
 from mythos.errors import MythosError
 from mythos.evidence import predicates
@@ -62,34 +64,67 @@ class _RevocableList(predicates.Record):
     log_size: int
     grants: tuple[Revocable, ...]
 
+    @classmethod
+    def of(cls, record: Record) -> Self:
+        """List a view's grants. One that begins later is listed now, since no entry marks its start."""
+        grants = present_and_coming_grants(record, Instant.now())
+        return cls(record.size, tuple(Revocable.of(grant.leaf, grant.request, record) for grant in grants))
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        """Read the file. One that is missing or damaged lists nothing."""
+        try:
+            return cls.from_dict(strict_json.loads(path.read_bytes()))
+        except (OSError, MythosError):
+            return cls(0, ())
+
 
 def services_of(organisation: str, record: Record) -> set[str]:
     """Return the key names of an organisation's approvers."""
     return {key.partition("+")[0] for key in record.approvers_of(organisation)}
 
 
-def store_revocable(cache: Path, record: Record) -> None:
-    """Write the list of a view's grants in force beside the view's cache file."""
-    in_force = grants_in_force(record, Instant.now())
-    grants = tuple(Revocable.of(granted.leaf, granted.request, record) for granted in in_force)
-    document = _RevocableList(record.size, grants).to_dict()
+class RevocableListWriter:
+    """Keeps the list beside one view's cache file current. Safe to share between threads."""
 
-    with contextlib.suppress(OSError):  # A full or read-only disk must not stop a reader of the log.
-        write_private(cache.with_name(_FILE_NAME), canonical(document))
+    def __init__(self, cache: Path) -> None:
+        self._path = cache.with_name(_FILE_NAME)
+        self._lock = threading.Lock()
+        self._listed: Record | None = None
+
+        if not cache.exists():  # A view that was discarded may have been longer than the next.
+            with contextlib.suppress(OSError):
+                self._path.unlink()
+
+    def follow(self, record: Record) -> None:
+        """Write a view's list, unless it cannot have changed. After a failure, the next call tries again."""
+        with self._lock, contextlib.suppress(OSError):  # A full disk must not stop a reader of the log.
+            if record.trust is not None and self._has_news(record):
+                self._write(_RevocableList.of(record))
+                self._listed = record
+
+    def _has_news(self, record: Record) -> bool:
+        # A view keeps the same `acts` object until a statement of custody or a trust root arrives.
+        listed = self._listed
+        return listed is None or record.acts is not listed.acts or len(record.early) != len(listed.early)
+
+    def _write(self, new: _RevocableList) -> None:
+        """Replace the file, unless it has a longer view's list. The log can make a reader come late."""
+        descriptor = lock(self._path.with_suffix(".lock"))
+        try:
+            stored = _RevocableList.read(self._path)
+            if new.log_size >= stored.log_size and new != stored:
+                write_private(self._path, canonical(new.to_dict()))
+        finally:
+            os.close(descriptor)
 
 
 def read_revocable(caches: Iterable[Path]) -> list[Revocable]:
-    """Return the grants in force by the longest of the views in these cache files, without reading those."""
-    longest = _RevocableList(0, ())
+    """Return the grants that are or will be in force by the longest of these views, without reading them."""
+    lists = [_RevocableList.read(cache.with_name(_FILE_NAME)) for cache in caches if cache.exists()]
+    if not lists:
+        return []
 
-    for cache in caches:
-        if not cache.exists():  # Whoever discards a view discards what follows from it.
-            continue
-
-        with contextlib.suppress(OSError, MythosError):
-            listed = _RevocableList.from_dict(strict_json.loads(cache.with_name(_FILE_NAME).read_bytes()))
-            if listed.log_size > longest.log_size:
-                longest = listed
-
+    longest = max(lists, key=lambda listed: listed.log_size)
     now = Instant.now()
     return [grant for grant in longest.grants if now < grant.request.not_after]

@@ -16,16 +16,15 @@ from typing import Any, Final
 
 from mythos._base.http import time_limit
 from mythos.custody import Follower, Record, Refused, read_request, request_digest
-from mythos.custody.approval import ORGANISATIONS
 from mythos.custody.approver_files import ApproverFiles
 from mythos.custody.grant import Granted, check
+from mythos.custody.in_force import was_approved
 from mythos.custody.record import hub_name
 from mythos.custody.related import Relations
 from mythos.errors import GrantError, InputError, MythosError, NetworkError
 from mythos.evidence.client import LogClient
 from mythos.evidence.grants import GrantStatus
 from mythos.evidence.merkle import leaf_hash
-from mythos.evidence.policy import Entry
 from mythos.evidence.predicates import Approval, Grant, GrantRequest, Revocation
 from mythos.home import names
 from mythos.home.party import Party
@@ -166,8 +165,12 @@ def _store_first(
     # Others can make a view slow to verify, so the organisation's own services are not kept waiting for that.
     if signed := store_at_once(party, target, reason):
         told = _send_quietly(party, signed.data, signed.target.revokers[signed.signer], releases)
-        with contextlib.suppress(MythosError):  # The view is damaged, or newer than the list.
+        with contextlib.suppress(MythosError):  # The view may be damaged.
             return _Stored(signed, stored_view(party).keep(signed.data), told)
+
+        read_log_or_cache(view)
+        with contextlib.suppress(MythosError):  # The key may have been replaced since the list was written.
+            return _Stored(signed, view.keep(signed.data), told)
 
     try:
         return _store(party, stored_view(party), target, reason)
@@ -392,25 +395,10 @@ def _at_hub(request: GrantRequest, record: Record) -> dict[Digest, Grant]:
 
     for entry, grant in record.all(Grant):
         is_related = grant.request.weights == request.weights and hub_name(grant.request) == hub_name(request)
-        if is_related and _was_approved(entry, grant, record):
+        if is_related and was_approved(entry, grant, record):
             grants[Digest(entry.leaf)] = grant
 
     return grants
-
-
-def _was_approved(entry: Entry, grant: Grant, record: Record) -> bool:
-    """Tell whether a grant can ever have been valid. The owner alone can log one that never was."""
-    digest = request_digest(grant.request)
-    logged = [record.act(approved.leaf, Approval) for approved in grant.approvals]
-    approvals = [pair for pair in logged if pair is not None and pair[1].request == digest]
-
-    organisations = {record.organisation_at(approval_entry) for approval_entry, _ in approvals}
-    if len(organisations) < ORGANISATIONS:
-        return False
-
-    # Approvals of release 0.2.0 and earlier allow several grants of one request.
-    allows_several = all(approval.revocations is None for _, approval in approvals)
-    return allows_several or record.grant_of(grant.request) == entry
 
 
 def read_log_or_cache(view: Follower) -> tuple[Record, MythosError | None]:

@@ -57,9 +57,11 @@ def _find(target: str, in_force: Sequence[Revocable]) -> Revocable | None:
         request = read_request(Path(target).read_bytes())
         return next((grant for grant in in_force if grant.request == request), None)
 
-    # The grants of the same weights to the same hub are revoked together, so the newest stands for all.
     named = [grant for grant in in_force if grant.request.model == target]
-    newest = {(grant.request.weights, hub_name(grant.request)): grant.leaf for grant in named}
+    begun = [grant for grant in named if grant.request.not_before <= Instant.now()]
+
+    # The grants of the same weights to the same hub are revoked together, so the newest stands for all.
+    newest = {(grant.request.weights, hub_name(grant.request)): grant.leaf for grant in begun or named}
 
     by_leaf = {grant.leaf: grant for grant in in_force}
     candidates = [(leaf, target if leaf in newest.values() else "") for leaf in by_leaf]
