@@ -13,8 +13,10 @@ from tests.weights.test_formats import GOOD
 from mythos._base.files import lock
 from mythos.approvals.app import Console
 from mythos.errors import GrantError, InputError, MythosError
+from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.monitor import Monitor
 from mythos.evidence.predicates import Revocation
+from mythos.evidence.statement import Envelope
 from mythos.home import names
 from mythos.home.layout import Home
 from mythos.home.party import Party
@@ -161,6 +163,19 @@ def test_revocations_of_nothing_add_no_work_to_the_status_of_a_grant(estate):
     for number in range(10):
         estate.log(Revocation(Digest.of(bytes(number)), "a flood", estate.now), "auditor")
     assert comparisons() == before
+
+
+def test_twice_the_pending_revocations_are_recalled_with_twice_the_work(estate):
+    record = estate.party("owner").follower().update()
+    acts = [Revocation(Digest.of(bytes(number)), "a flood", estate.now) for number in range(40)]
+    signed = [Envelope.sign(act.statement(), estate.party("auditor").key).to_bytes() for act in acts]
+
+    def hashes(revocations):
+        with patch("mythos.evidence.policy.leaf_hash", side_effect=leaf_hash) as hashing:
+            assert len(record.recall(revocations).early) == len(revocations)
+        return hashing.call_count
+
+    assert hashes(signed) == 2 * hashes(signed[:20])
 
 
 def test_a_repeat_without_the_log_signs_no_second_revocation(estate):

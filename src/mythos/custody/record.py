@@ -286,16 +286,16 @@ class Record:
         later_root_indices = [index for index, _ in self.trusts[1:]]
         indices_to_try = [self.size, *reversed(later_root_indices)]
 
-        record = self
-        for data in revocations:
-            leaf = leaf_hash(data)
-            if Digest(leaf) in self._entries:
-                continue
+        by_leaf = {leaf_hash(data): data for data in revocations}
+        unlogged = {leaf: data for leaf, data in by_leaf.items() if Digest(leaf) not in self._entries}
 
-            for index in indices_to_try:
-                if any(entry.leaf == leaf for entry in record.early):
-                    break
-                record = record.hear([(index, data)])
+        record = self
+        for index in indices_to_try:
+            for entry in record.early:
+                unlogged.pop(entry.leaf, None)
+            if not unlogged:
+                break
+            record = record.hear((index, data) for data in unlogged.values())
 
         return record
 
