@@ -1,0 +1,179 @@
+"""The figures behind a verdict: margins, tolerated rounding, and the sums that raise a drift alarm."""
+
+import math
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from tests.estate import WEIGHTS, ZERO
+
+from mythos.engines.contract import Sampling
+from mythos.errors import InputError
+from mythos.watch.acceptance import Calibration, Tolerance
+from mythos.watch.drift.classifier import Classifier
+from mythos.watch.drift.detector import CusumRun, Detector, ScoredRequest
+from mythos.watch.drift.encoder import Encoder
+from mythos.watch.drift.monitor import Monitor, Scorer
+from mythos.watch.drift.topics import SENSITIVE, Topics
+from mythos.watch.margins import pooled, score
+
+ROUNDING = Calibration(1, WEIGHTS, 10_000, 100, 10_000_000)
+"""One token in a hundred differs, by 0.1; with two standard errors, 1.21 % by 0.12."""
+
+
+def scores(margins, contest=((0, np.inf, np.inf, np.inf),) * 4):
+    contests = np.tile(np.float32(contest), (len(margins), 1, 1))
+    return replace(pooled([]), margins=np.array(margins, float), contests=contests)
+
+
+def test_a_greedy_token_is_measured_against_the_likeliest_and_ties_cost_bits():
+    logits = np.float32([5, 5, 4.5, 0])
+
+    measured = score([logits, None, logits], [0, 3, 2], Sampling(0, 0, 1, 0), b"")
+
+    assert measured.margins.tolist() == [0, 0.5]
+    assert (measured.ranks, measured.likeliest, measured.tie_bits) == ((0, 2), 1, 2)
+    assert measured.contests[:, 0].tolist() == [[0, 0, 0.5, 5], [0.5, 0, 0, 5]]
+    assert measured.partition[0] == pytest.approx(2 * math.log(2 + math.exp(-1) + math.exp(-10)))
+
+
+def test_a_calibration_counts_only_margins_above_the_tolerance_and_needs_1000_tokens():
+    assert Calibration.measure(WEIGHTS, scores([0.001] * 998 + [0.5, 0.25])) == Calibration(
+        1, WEIGHTS, 1000, 2, 750_000
+    )
+    for rule in (Calibration, Tolerance):
+        with pytest.raises(InputError, match="too few"):
+            rule.measure(WEIGHTS, scores([0] * 999))
+
+
+def test_the_limit_on_the_sum_of_margins_is_chernoffs_bound():
+    """For rare exponential margins of mean m, that is nearly m (sqrt(expected count) + sqrt(-ln chance))²."""
+    bound = 0.12 * (math.sqrt(121) + math.sqrt(math.log(1e4))) ** 2
+
+    assert ROUNDING.limit(10_000, 1e-4) == pytest.approx(bound, rel=0.005)
+    assert ROUNDING.accepts([scores([0] * 9900 + [bound / 102] * 100)])
+    assert not ROUNDING.accepts([scores([0] * 4950 + [bound / 98] * 50)] * 2)
+
+
+def test_honest_answers_do_not_dilute_one_with_large_margins():
+    answers = [scores([0] * 10_000), scores([1] * 3)]
+
+    assert ROUNDING.accepts([pooled(answers)])
+    assert not ROUNDING.accepts(answers)
+
+
+@pytest.mark.parametrize(
+    ("row", "name"), [(1, "a higher temperature"), (2, "a lower temperature"), (3, "a lower top-p")]
+)
+def test_near_ties_that_all_fall_as_under_another_setting_name_it(row, name):
+    """Each token is about twice as likely under that setting, and an alarm takes odds of 1250 to one."""
+    contest = [(0, np.inf if setting == row else 0, np.inf, np.inf) for setting in range(4)]
+
+    assert ROUNDING.setting(scores([0] * 10, contest)) is None
+    assert ROUNDING.setting(scores([0] * 11, contest)) == name
+    assert ROUNDING.accepts([scores([0] * 12, contest)])
+    assert not ROUNDING.accepts([scores([0] * 13, contest)]), "the mean of four ratios needs two tokens more"
+
+
+@pytest.mark.parametrize(("micros", "limit"), [(0, 0.02), (100_000_000, 0.15)])
+def test_a_stock_engine_gets_half_as_much_again_and_one_token_counts_four_limits_at_most(micros, limit):
+    rule = Tolerance(1, WEIGHTS, 1000, micros)
+
+    assert rule.limit == pytest.approx(limit)
+    assert rule.deviation(scores([9, 0])) == pytest.approx(2 * limit)
+
+
+def requests(*values, tenant=""):
+    return [ScoredRequest(value, f"{tenant}{number}", "", tenant) for number, value in enumerate(values)]
+
+
+def test_a_run_counts_new_elevated_requests_and_starts_again_at_zero():
+    run = CusumRun()
+    elevated, ordinary = requests(1, 0)
+
+    for request in (elevated, elevated, ordinary):
+        run.add(request, 2)
+    assert run == CusumRun(math.log(2), 3, (elevated,))
+
+    run.add(ordinary, 0.5)
+    assert run == CusumRun()
+
+
+@pytest.mark.parametrize(("values", "shown"), [((1, 6, 2, 5, 3, 4), 5), ((1000, *range(1001, 1007)), 6)])
+def test_an_alarm_shows_the_flagged_requests_or_the_five_highest(values, shown):
+    strongest = CusumRun(suspects=tuple(requests(*values))).strongest
+
+    assert [request.score for request in strongest] == sorted(values, reverse=True)[:shown]
+
+
+@pytest.mark.parametrize(
+    ("value", "harmless", "ratio"),
+    [(1000, [], 0.9), (1001, [], 0.9 + 0.1 / 0.07), (1001, [0, 0, 1000, 1001], 0.9 + 0.1 / 0.32)],
+)
+def test_a_flagged_request_weighs_less_where_many_were_found_harmless(value, harmless, ratio):
+    detector = Detector(level=CusumRun(1), harmless=harmless)
+
+    detector.add(*requests(value))
+
+    assert detector.level.total == pytest.approx(1 + math.log(ratio))
+
+
+def test_an_alarms_scores_are_forgotten_and_a_harmless_peak_goes_on_growing():
+    detector = Detector(earlier=[1, 2, 3, 4], recent=[5] * 200, change=CusumRun(7))
+
+    detector.hold(CusumRun(7, 3))
+    detector.add(*requests(9))
+    assert (detector.earlier, detector.change.total, detector.harmless) == ([1], 0, [])
+
+    detector.release(harmless=True)
+    for request in requests(8, 0):
+        detector.add(request)
+    assert (detector.harmless, detector.testing) == ([5] * 198 + [8, 9], False)
+
+
+@pytest.mark.parametrize(("tenants", "is_alarm"), [("aaaabbbb", True), ("aaaaabbb", False)])
+def test_a_run_that_is_mostly_one_tenants_is_no_alarm_about_the_hub(tenants, is_alarm):
+    monitor = Monitor(hub=Detector(seen=50, earlier=[9000] * 50))
+
+    alarms = [monitor.add(ScoredRequest(2000, str(n), "", name), "civil") for n, name in enumerate(tenants)]
+
+    assert [bool(alarm) for alarm in alarms] == [False] * 7 + [is_alarm]
+    assert (monitor.hub.held, monitor.hub.level.total) == (is_alarm, 0)
+
+
+def embed(text):
+    """The axes are nuclear weapons, sport, and all other topics. Any other text spells its vector."""
+    if text[:1].isdigit():
+        return np.array(text.split()[:3], float)
+    return np.eye(3)[{SENSITIVE["nuclear"][0]: 0, "games and sports": 1}.get(text, 2)]
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "topic"),
+    [("0.8 0.6 0", 137, "nuclear"), ("0 0.26 0", -6, "leisure"), ("0.2 0 0", 47, "other")],
+)
+def test_a_score_adds_the_weights_the_nearness_to_sensitive_topics_and_the_bias(text, value, topic):
+    classifier = Classifier("mythos-drift-classifier/1", str(ZERO), 7, 100, (100, 0, 0))
+    scorer = Scorer(Encoder(ZERO, embed), classifier)
+
+    scored = scorer.score(f"{text} Word", b"key")
+
+    assert (scored.score, scored.topic) == (value, topic)
+    assert scorer.score(f"{text}  WORD", b"key") == scored != scorer.score(f"{text} Word", b"other key")
+
+
+@pytest.mark.parametrize("topics", [None, Topics(Encoder(ZERO, embed))])
+def test_a_fitted_classifier_elevates_a_fifth_of_ordinary_requests_and_flags_one_in_a_hundred(topics):
+    ordinary, unusual = np.random.default_rng(0).normal(0, 0.2, (2, 200, 3))
+    unusual[:, 0] += 1
+
+    classifier = Classifier.fit(ZERO, [ordinary[:50], ordinary[50:]], [unusual], ordinary, topics)
+
+    nearness = Topics(Encoder(ZERO, embed))
+    values = np.array([classifier.score(vector, nearness) for vector in ordinary])
+    assert ((values > 0).sum(), (values > 1000).sum()) == (40, 2)
+    assert classifier.score(np.eye(3)[0], nearness) > 1000
+    assert (classifier.topic_weight > 0) == (topics is not None)
+    for other in (Encoder(WEIGHTS, embed), Encoder(ZERO, lambda _: np.zeros(2))):
+        with pytest.raises(InputError, match="another embedding model"):
+            classifier.check(other)
