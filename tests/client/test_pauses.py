@@ -1,0 +1,275 @@
+"""When the proxy asks for a receipt, pauses for it and gives it up, and what it relays meanwhile."""
+
+import asyncio
+import json
+import os
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+from tests.client.checkers import VECTORS
+from tests.client.scripted import START, ScriptedHub, now, reply, run
+from tests.estate import WEIGHTS
+
+from mythos.client import checker, proxy
+from mythos.client.checker import ReceiptChecker
+from mythos.client.connection import MAX_BODY, Requirements
+from mythos.client.exchange import Exchange
+from mythos.client.memory import BodyMemory, HeldBytes
+from mythos.client.preflight import Preflight
+from mythos.client.proofs import ProofStore
+from mythos.errors import EvidenceError
+from mythos.evidence.policy import Policy
+from mythos.hub.protocol.errors import ApiError
+from mythos.units import Digest
+
+FILE = json.loads(VECTORS.read_text(encoding="utf-8"))
+VECTOR = FILE["exchanges"][0]
+RECEIPT = FILE["receipts"][VECTOR["receipt"]]
+REQUEST = VECTOR["request"].encode()
+RESPONSE = VECTOR["response"].encode()
+PROVEN = Exchange(id=RECEIPT["id"], caller="a", ended="complete", request=REQUEST, response=RESPONSE)
+LOST = replace(PROVEN, id="chatcmpl-" + "0" * 16)
+ERASED = b'{"error": {"code": "receipt_erased"}}'
+DEMANDS = Requirements(policy=Policy.parse(FILE["policy"]), patience=40)
+
+
+class Tenant:
+    """A checker whose hub has the receipt of `PROVEN` alone, and whose patience is 40 seconds."""
+
+    def __init__(self, folder):
+        self.hub = ScriptedHub(self.honest)
+        self.store = ProofStore(folder)
+        self.verified = []
+
+    def honest(self, request):
+        if request.path == f"/v1/receipts/{PROVEN.id}":
+            return reply(200, json.dumps(RECEIPT).encode())
+        return reply(202)
+
+    def start(self, *exchanges, callers="a"):
+        self.checker = ReceiptChecker(self.hub, DEMANDS, self.store, self.verified.append, Mock())
+        for caller in callers:
+            self.checker.note_key(caller, {"x-api-key": caller})
+        self.follow(*exchanges)
+
+    def follow(self, *exchanges):
+        for exchange in exchanges:
+            self.checker.follow(exchange, HeldBytes(BodyMemory(1)))
+
+    async def pause(self, caller="a"):
+        """The seconds for which a prompt is held, or the status with which it is refused."""
+        began = now()
+        try:
+            await self.checker.admit(caller)
+        except ApiError as refusal:
+            return refusal.problem.status
+        return now() - began
+
+    def verdict(self, exchange):
+        return json.loads((self.store.folder / f"{exchange.id}.json").read_bytes())["verdict"]
+
+
+@pytest.fixture
+def tenant(tmp_path, monkeypatch):
+    for module in (checker, proxy):
+        monkeypatch.setattr(module, "time", SimpleNamespace(time=now))
+    return Tenant(tmp_path / "proofs")
+
+
+def test_an_overdue_receipt_pauses_the_relay_for_as_long_again_and_still_counts_when_it_comes(tenant):
+    async def day():
+        tenant.hub.answer = lambda _: reply(202)
+        tenant.start(PROVEN)
+        await asyncio.sleep(39)
+        assert await tenant.pause() == 0
+
+        await asyncio.sleep(2)
+        assert await tenant.pause() == 503
+        await asyncio.sleep(START + 79 - now())
+        assert not tenant.store.is_given_up(PROVEN.id)
+
+        await asyncio.sleep(9)
+        assert tenant.verdict(PROVEN).startswith("not proven")
+        assert await tenant.pause() == 0
+
+        tenant.hub.answer = tenant.honest
+        await asyncio.sleep(300)
+        await tenant.checker.finish()
+
+    run(day())
+    assert (tenant.verdict(PROVEN), len(tenant.verified)) == ("proven", 1)
+
+
+def test_a_receipt_is_given_up_at_once_if_a_later_one_has_come_and_the_run_ends_with_an_error(tenant):
+    async def day():
+        tenant.start(LOST)
+        await asyncio.sleep(1)
+        tenant.follow(PROVEN)
+        await asyncio.sleep(41)
+        assert tenant.store.is_given_up(LOST.id)
+        await tenant.checker.finish()
+
+    with pytest.raises(EvidenceError, match="1 receipts overdue, 0 erased"):
+        run(day())
+
+
+@pytest.mark.parametrize(("status", "others_pause"), [(404, 0), (401, 0), (403, 0), (451, 0), (500, 503)])
+def test_a_receipt_is_tried_with_other_keys_and_holds_back_no_other_tenant(tenant, status, others_pause):
+    async def day():
+        tenant.hub.answer = lambda request: reply(401 if request.headers["x-api-key"] == "a" else status)
+        tenant.start(LOST, callers="ab")
+        await asyncio.sleep(41)
+        return await tenant.pause("b"), await tenant.pause("a")
+
+    assert run(day()) == (others_pause, 503)
+    assert [request.headers["x-api-key"] for request in tenant.hub.asked[:2]] == ["a", "b"]
+
+
+def test_the_pause_doubles_with_each_incident_within_an_hour(tenant):
+    async def day():
+        tenant.hub.answer = lambda _: reply(410, ERASED)
+        tenant.start()
+        pauses = []
+        for number, quiet in enumerate([0, 0, 0, 0, 0, 3600]):
+            await asyncio.sleep(quiet + 0.25)
+            tenant.follow(*(replace(LOST, id=f"{LOST.id}{number}{twin}") for twin in "ab"))
+            await asyncio.sleep(0.75)
+            pauses.append(await tenant.pause())
+
+        assert pauses == [0.75, 1.75, 3.75, 7.75, 503, 0.75]
+        await tenant.checker.finish()
+
+    with pytest.raises(EvidenceError, match="0 receipts overdue, 12 erased"):
+        run(day())
+
+
+@pytest.mark.parametrize(("days", "verdict"), [(6.9, "proven"), (7.1, "not proven")])
+def test_the_next_run_asks_for_a_receipt_for_a_week_once_it_has_a_key(tenant, days, verdict):
+    tenant.store.add_pending(PROVEN)
+    tenant.store.give_up(PROVEN.id, "not proven")
+    os.utime(tenant.store.unjudged_file(PROVEN.id), (START - days * 86_400,) * 2)
+
+    async def day():
+        tenant.start(callers="")
+        await asyncio.sleep(100)
+        assert await tenant.pause() == 0
+        tenant.checker.note_key("b", {"x-api-key": "b"})
+        await asyncio.sleep(0.1)
+
+    run(day())
+    assert (tenant.verdict(PROVEN), tenant.store.left_over()) == (verdict, [])
+
+
+def test_the_first_lie_stops_the_relay_and_is_written_down(tenant):
+    async def day():
+        tenant.start(replace(PROVEN, request=b"{}"))
+        await tenant.checker.stopped.wait()
+        tenant.checker.caught(EvidenceError("another lie"), "")
+        await tenant.checker.finish()
+
+    with pytest.raises(EvidenceError, match="another request"):
+        run(day())
+    assert (tenant.verdict(PROVEN), tenant.verified) == ("failed: other_request", [])
+    assert PROVEN.id in tenant.store.alarm.read_text()
+
+
+def connect(tenant, answer):
+    """Return a function that sends a request through the proxy, and gives its status, headers and body."""
+    models = {"data": [{"id": "m", "mythos": {"weights": str(WEIGHTS), "country": "JP"}}]}
+
+    def hub(request):
+        if request.path.startswith("/v1/models"):
+            return reply(200, json.dumps(models).encode())
+        return tenant.honest(request) if request.method == "GET" else answer()
+
+    tenant.hub.answer = hub
+    tenant.start(callers="")
+    app = proxy.Proxy(tenant.hub, Preflight(tenant.hub, DEMANDS, Mock()), tenant.checker, Mock())
+
+    async def ask(method="POST", path="/v1/chat/completions", headers=()):
+        received = asyncio.Queue()
+        received.put_nowait({"type": "http.request", "body": REQUEST})
+        sent = asyncio.Queue()
+        scope = {
+            "type": "http",
+            "method": method,
+            "path": path,
+            "raw_path": path.encode(),
+            "query_string": b"q=1",
+        }
+        await app(scope | {"headers": [(b"authorization", b"Bearer key"), *headers]}, received.get, sent.put)
+
+        start, *pieces = [sent.get_nowait() for _ in range(sent.qsize())]
+        return start["status"], dict(start["headers"]), b"".join(piece["body"] for piece in pieces)
+
+    return ask
+
+
+@pytest.mark.parametrize(("rest", "ended"), [(b"", "complete"), (OSError(), "broken")])
+def test_an_answer_is_relayed_with_the_apis_headers_alone_and_stored_with_its_terms(tenant, rest, ended):
+    async def day():
+        headers = {"x_mythos_receipt": LOST.id, "content_type": "text/plain", "set_cookie": "hub"}
+        ask = connect(tenant, lambda: reply(201, RESPONSE[:9], RESPONSE[9:], rest, **headers))
+        answer = await ask(headers=[(b"cookie", b"own"), (b"x-mythos-country", b"DE")])
+        await asyncio.sleep(1)
+        return answer
+
+    returned = {b"x-mythos-receipt": LOST.id.encode(), b"content-type": b"application/json"}
+    assert run(day()) == (200, returned, RESPONSE)
+
+    _, prompt, poll, *_ = tenant.hub.asked
+    key = {"authorization": "Bearer key"}
+    assert (prompt.path, prompt.body, poll.headers) == ("/v1/chat/completions?q=1", REQUEST, key)
+    assert prompt.headers == key | {"x-mythos-weights": str(WEIGHTS), "x-mythos-country": "DE"}
+    terms = {"weights": (str(WEIGHTS),), "countries": ("JP",), "sent": int(START)}
+    assert tenant.store.read_unjudged(LOST.id) == replace(
+        LOST, caller=str(Digest.of(b"key")), ended=ended, **terms
+    )
+
+
+@pytest.mark.parametrize(
+    ("status", "headers", "relayed", "is_lie"),
+    [
+        (400, {}, 400, False),
+        (300, {}, 502, False),
+        (200, {"content_type": "text/html"}, 502, False),
+        (200, {}, 502, True),
+        (200, {"x_mythos_receipt": "msg_" + "0" * 16}, 502, True),
+        (200, {"x_mythos_receipt": LOST.id + "/x"}, 502, True),
+        (200, {"x_mythos_receipt": LOST.id}, 502, True),
+    ],
+)
+def test_an_answer_without_a_new_receipt_of_its_api_stops_the_relay(tenant, status, headers, relayed, is_lie):
+    tenant.store.settle(LOST, "proven", b"{}")
+
+    async def day():
+        ask = connect(tenant, lambda: reply(status, b"{}", **headers))
+        return [await ask(), await ask()]
+
+    for code, returned, _ in run(day()):
+        assert (code, returned.get(b"x-should-retry")) == (relayed, b"false" if is_lie else None)
+    assert [request.method for request in tenant.hub.asked].count("POST") == (1 if is_lie else 2)
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "headers", "status"),
+    [
+        ("POST", "/v1/mcp", [], 404),
+        ("GET", "/v1/chat/completions", [], 404),
+        ("POST", "/v1/completions", [(b"content-length", b"%d" % (MAX_BODY + 1))], 413),
+        ("POST", "/v1/messages/count_tokens", [], 503),
+        ("DELETE", f"/v1/receipts/{LOST.id}", [], 409),
+        ("DELETE", f"/v1/receipts/{PROVEN.id}", [], 204),
+    ],
+)
+def test_a_pause_holds_back_prompts_and_the_erasure_of_its_receipt(tenant, method, path, headers, status):
+    async def day():
+        ask = connect(tenant, lambda: reply(204))
+        tenant.follow(LOST)
+        await asyncio.sleep(41)
+        return await ask(method, path, headers)
+
+    assert run(day())[0] == status
+    assert any(request.method != "GET" for request in tenant.hub.asked) == (status == 204)

@@ -1,0 +1,154 @@
+"""What is demanded of a hub before a prompt leaves, and how its replies are fetched."""
+
+import asyncio
+import gzip
+import json
+from unittest.mock import Mock
+
+import pytest
+from tests.client.scripted import ScriptedHub, reply, run
+from tests.estate import POLICY
+
+from mythos.client import connection
+from mythos.client.connection import Requirements
+from mythos.client.memory import SMALL_BYTES, BodyMemory, HeldBytes
+from mythos.client.preflight import Preflight, Terms
+from mythos.hub.protocol.errors import ApiError
+from mythos.units import Digest
+
+A, B = (str(Digest.of(name)) for name in (b"a", b"b"))
+
+
+def model(name, weights, country="JP", **more):
+    return {"id": name, "mythos": {"weights": weights, "country": country, **more}}
+
+
+def outcomes(name, *listings, embeddings=False, log=None, **demands):
+    """The terms, or the code of the refusal, for one request under each list of models."""
+    hub = ScriptedHub(None)
+    preflight = Preflight(hub, Requirements(policy=POLICY, **demands), log or Mock())
+
+    async def check(models):
+        hub.answer = lambda _: reply(200, json.dumps({"data": models}).encode())
+        try:
+            return await preflight.check("caller", {}, name, embeddings=embeddings)
+        except ApiError as refusal:
+            return refusal.problem.code
+
+    return [run(check(models)) for models in listings]
+
+
+@pytest.mark.parametrize(
+    ("name", "later", "outcome"),
+    [
+        ("m", [model("m", B)], "other_model"),
+        ("m", [model("m", A, "DE")], "other_country"),
+        ("m", [model("m", A, None)], "other_country"),
+        (None, [model("n", B, "DE"), model("m", A)], Terms((A,), ("JP",))),
+        ("former", [model("m", A)], Terms((A,), ("JP",))),
+        ("former", [model("m", A), model("n", A)], "other_model"),
+    ],
+)
+def test_what_a_hub_states_first_is_pinned(name, later, outcome):
+    assert outcomes(name, [model("m", A)], later) == [Terms((A,), ("JP",)), outcome]
+
+
+def test_a_refused_request_pins_nothing():
+    listings = ([model("m", B, "DE")], [model("m", A)])
+
+    assert outcomes("m", *listings, weights=(A,)) == ["other_model", Terms((A,), ("JP",))]
+
+
+def test_embeddings_have_weights_of_their_own_and_the_country_of_the_hub():
+    listings = ([model("m", A)], [model("e", B, None, embeddings=True), model("m", A)])
+
+    assert outcomes("e", *listings, embeddings=True) == ["embeddings_not_available", Terms((B,), ("JP",))]
+
+
+@pytest.mark.parametrize(
+    ("name", "weights", "allowed", "warnings"),
+    [
+        ("n", (A, B), (A, B), 1),
+        ("n", (f"m={A}", B), (B,), 0),
+        ("unlisted", (f"m={A}", B), (B,), 0),
+        (B, (f"m={A}", f"n={B}"), (B,), 0),
+        ("n", (f"n={A}", B), None, 0),
+        ("unlisted", (A,), None, 0),
+    ],
+)
+def test_a_name_is_answered_by_its_own_weights_and_bare_digests_warn_once(name, weights, allowed, warnings):
+    listing = [model("m", A), model("n", B)]
+    log = Mock()
+
+    outcome = Terms(allowed, ("JP",)) if allowed else "other_model"
+    assert outcomes(name, listing, listing, weights=weights, log=log) == [outcome] * 2
+    assert log.warning.call_count == warnings
+
+
+def test_the_hubs_refusal_of_a_key_is_passed_on_whole():
+    error = {"message": "No.", "code": "refused", "type": "permission_error", "param": None, "cite": "order"}
+    hub = ScriptedHub(lambda _: reply(451, json.dumps({"error": error}).encode(), retry_after="7"))
+
+    with pytest.raises(ApiError) as refusal:
+        run(Preflight(hub, Requirements(policy=POLICY), Mock()).check("", {}, "m", embeddings=False))
+
+    problem = refusal.value.problem
+    assert (problem.status, problem.retry, problem.to_dict()) == (451, 7, {"error": error})
+
+
+@pytest.mark.parametrize(
+    ("status", "headers", "attempts"),
+    [
+        (502, {}, 2),
+        (502, {"content_type": "application/json"}, 1),
+        (503, {}, 1),
+        (503, {"x_should_retry": "true"}, 31),
+        (503, {"x_should_retry": "true", "x_mythos_receipt": "id"}, 1),
+        (429, {"x_should_retry": "true"}, 1),
+    ],
+)
+def test_a_request_is_sent_again_only_if_no_replica_worked_on_it(status, headers, attempts):
+    hub = ScriptedHub(lambda _: reply(status, b"body", **headers))
+
+    response, body = run(hub.get("/", {}))
+
+    assert (response.status, body, len(hub.asked)) == (status, b"body", attempts)
+
+
+@pytest.mark.parametrize(("encoding", "encode"), [("identity", bytes), ("GZIP", gzip.compress)])
+def test_a_response_is_read_up_to_the_limit_however_it_is_compressed(monkeypatch, encoding, encode):
+    def fetch(body):
+        return run(
+            ScriptedHub(lambda _: reply(200, body[:5], body[5:], content_encoding=encoding)).get("/", {})
+        )
+
+    monkeypatch.setattr(connection, "MAX_BODY", 10)
+
+    assert fetch(encode(b"x" * 10))[1] == b"x" * 10
+    with pytest.raises(ConnectionError, match="over 10 bytes"):
+        fetch(encode(b"x" * 11))
+
+
+@pytest.mark.parametrize(
+    ("others", "size", "has_room"),
+    [(4, 4, True), (5, 4, False), (2, 99, True), (3, 99, False), (11, 1, True), (12, 1, False)],
+)
+def test_small_bodies_have_extra_room_and_a_huge_one_waits_until_it_is_nearly_alone(others, size, has_room):
+    memory = BodyMemory(8 * SMALL_BYTES)
+    earlier = HeldBytes(memory)
+    earlier.add(others * SMALL_BYTES)
+    held = HeldBytes(memory)
+    held.add(1)
+
+    async def grow():
+        growing = asyncio.create_task(held.grow_to(size * SMALL_BYTES))
+        successor = earlier.hand_over()
+        earlier.release()
+        await asyncio.sleep(1)
+        assert growing.done() == has_room
+
+        successor.release()
+        await growing
+
+    run(grow())
+    assert memory.total == size * SMALL_BYTES
