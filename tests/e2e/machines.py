@@ -13,14 +13,16 @@ import shutil
 import signal
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
 from tests.e2e.hosts import Shell, network
+from tests.manual import ROOT
 from tests.waiting import wait_until
 
 _SYSTEMD = "/lib/systemd/systemd"
-_PATH = f"/usr/local/bin:{Path(sys.executable).parent}:/usr/sbin:/usr/bin:/sbin:/bin"
+_PATH = "/usr/local/bin:/opt/checkout/venv/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _KEPT = ("home", "var/lib", "mnt")
 """The folders that lie outside the copy-on-write view, where `scp` and the test can reach them."""
 
@@ -44,6 +46,15 @@ for target in sysinit basic sockets timers shutdown network-online time-sync; do
 printf '[Unit]\\nWants=systemd-journald.service timers.target\\n' > {root}/units/multi-user.target &&
 chroot {root} sh -c 'chmod 755 /root && useradd --create-home admin'
 """
+
+_LEND_MYTHOS = """
+mkdir -p {root}/opt/checkout/src {root}/opt/checkout/venv &&
+mount --bind -o ro {source} {root}/opt/checkout/src && mount --bind -o ro {venv} {root}/opt/checkout/venv &&
+for file in {venv}/bin/mythos {site}/*mythos*.pth; do
+    cp $file {changes}/ && sed -i 's|{venv}|/opt/checkout/venv|; s|{source}|/opt/checkout/src|' {changes}/${{file##*/}} &&
+    mount --bind {changes}/${{file##*/}} {root}/opt/checkout/venv${{file#{venv}}}; done
+"""
+"""A machine has its own /tmp and /home, where the checkout may lie, so it gets Mythos under another path."""
 
 _BOOT = """
 set -e
@@ -79,15 +90,19 @@ class Machine:
         self._shells = {}
         self._boot = None
 
+        changes = folder / f"{host.name}.changes"
         install = _INSTALL.format(
             root=self._root,
-            changes=folder / f"{host.name}.changes",
+            changes=changes,
             disk=self.disk,
             kept=" ".join(_KEPT),
             llama=Path(shutil.which("llama-server")).resolve().parents[1],
             scp=folder / "scp",
         )
         host.type(install.strip())
+
+        places = {"source": ROOT / "src", "venv": sys.prefix, "site": sysconfig.get_path("purelib")}
+        host.type(_LEND_MYTHOS.format(root=self._root, changes=changes, **places).strip())
 
     def boot(self):
         """Start systemd, and wait until it has started the enabled units."""
