@@ -171,7 +171,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     name = item.nodeid.partition("[")[0]
     if {"smollm2", "installed"} & set(getattr(item, "fixturenames", ())):
         item.add_marker(pytest.mark.slow)
-    elif name in SLOW or name.partition("::")[0] in SLOW:
+    if name in SLOW or name.partition("::")[0] in SLOW:
         item.add_marker(pytest.mark.slow(recorded=True))
 
 
