@@ -1,0 +1,234 @@
+"""How a download waits, resumes, fails and is cached, with a stand-in for the Hub's client."""
+
+import errno
+from contextlib import contextmanager
+from types import SimpleNamespace
+
+import pytest
+from tests.weights.made import gguf
+from tests.weights.test_gguf import part
+
+from mythos.errors import DigestError, FormatError, InputError, MachineError, NetworkError
+from mythos.units import Digest
+from mythos.weights import download, repository
+from mythos.weights.download import RemoteFile
+from mythos.weights.repository import Source, choose_files, fetch_files, fetch_repository
+
+
+class TransportError(OSError):
+    """A connection that breaks."""
+
+
+class StatusError(OSError):
+    def __init__(self, status, headers=None):
+        self.response = SimpleNamespace(status_code=status, headers=headers or {})
+
+
+class UnusedError(Exception):
+    """The client's errors that no test here raises."""
+
+
+class Client:
+    """Serves `files`. Each of `faults` spoils one download: an error, or the bytes after which it breaks."""
+
+    constants = SimpleNamespace(HF_HUB_DISABLE_XET=True, HF_HUB_DOWNLOAD_TIMEOUT=1)
+    utils = SimpleNamespace(build_hf_headers=dict, hf_raise_for_status=id)
+    errors = SimpleNamespace(
+        HfHubHTTPError=StatusError,
+        HTTPError=StatusError,
+        GatedRepoError=UnusedError,
+        RevisionNotFoundError=UnusedError,
+        RepositoryNotFoundError=UnusedError,
+    )
+
+    def __init__(self):
+        self.files = {"m.gguf": b"0123456789"}
+        self.faults, self.waits, self.asked = [], [], []
+        self.range_shift = 0
+        self.HfApi = self.get_session = lambda **_: self
+
+    def hf_hub_url(self, _repository, name, revision, **_):
+        return revision, name
+
+    def model_info(self, _repository, revision, **_):
+        files = [
+            SimpleNamespace(rfilename=name, size=len(data), lfs=SimpleNamespace(sha256=Digest.of(data).hex))
+            for name, data in self.files.items()
+        ]
+        return SimpleNamespace(sha=f"commit-of-{revision}", siblings=files)
+
+    @contextmanager
+    def stream(self, _method, url, headers, **_):
+        start = int(headers.get("Range", "bytes=0-")[6:-1])
+        self.asked.append((*url, start))
+        fault = self.faults.pop(0) if self.faults else None
+        if isinstance(fault, Exception):
+            raise fault
+
+        def chunks():
+            yield self.files[url[1]][start:][:fault]
+            if fault is not None:
+                raise TransportError
+
+        headers = {"content-range": f"bytes {start + self.range_shift}-"}
+        yield SimpleNamespace(status_code=206 if start else 200, headers=headers, iter_bytes=chunks)
+
+
+@pytest.fixture
+def hub(monkeypatch):
+    client = Client()
+    monkeypatch.setattr(download, "_hub", lambda: client)
+    monkeypatch.setattr(download, "time", SimpleNamespace(sleep=client.waits.append, time=lambda: 100))
+    return client
+
+
+def fetched(folder, size=10):
+    download.download("o/m", "c", {"m.gguf": RemoteFile(size)}, folder)
+    return (folder / "m.gguf").read_bytes()
+
+
+@pytest.mark.parametrize(
+    ("faults", "waits"),
+    [
+        ([StatusError(500), StatusError(502), StatusError(504)], [2, 4, 8]),
+        ([StatusError(503, {"retry-after": " 7 "})] * 5, [7] * 5),
+        ([StatusError(429, {"retry-after": "0"})], [1]),
+        ([StatusError(429, {"retry-after": "300"})] * 2, [300, 300]),
+        ([StatusError(429, {"retry-after": "Thu, 01 Jan 1970 00:02:00 GMT"})], [20]),
+        ([StatusError(429, {"ratelimit": '"api";r=0;t=55'})], [55]),
+        ([StatusError(429, {"ratelimit": '"api";r=10;t=55'})], [2]),
+        ([0, 0, 0, 1, 0, 0, 0], [1, 2, 3, 0, 1, 2, 3]),
+    ],
+)
+def test_a_download_waits_as_long_as_it_is_told_or_longer_each_time(hub, tmp_path, faults, waits):
+    hub.faults += faults
+    assert fetched(tmp_path) == b"0123456789"
+    assert hub.waits == waits
+
+
+@pytest.mark.parametrize(
+    ("faults", "waits"),
+    [
+        ([StatusError(503)] * 4, [2, 4, 8]),
+        ([StatusError(429, {"retry-after": "301"})] * 2, [301]),
+        ([StatusError(404)], []),
+        ([0] * 4, [1, 2, 3]),
+    ],
+)
+def test_a_download_that_makes_no_progress_is_given_up(hub, tmp_path, faults, waits):
+    hub.faults += faults
+    with pytest.raises(NetworkError):
+        fetched(tmp_path)
+    assert hub.waits == waits
+
+
+def test_only_the_missing_bytes_are_asked_for_and_no_scratch_file_stays(hub, tmp_path):
+    hub.faults += [3, 4]
+
+    assert fetched(tmp_path) == fetched(tmp_path) == b"0123456789"
+    assert [start for *_, start in hub.asked] == [0, 3, 7]
+    assert list(tmp_path.iterdir()) == [tmp_path / "m.gguf"]
+
+
+def test_another_range_than_the_one_asked_for_is_not_appended(hub, tmp_path):
+    hub.faults, hub.range_shift = [3], 27
+    with pytest.raises(NetworkError, match="another range"):
+        fetched(tmp_path)
+
+
+@pytest.mark.parametrize("size", [9, 11])
+def test_a_file_of_another_size_than_the_listed_one_is_not_kept(hub, tmp_path, size):
+    with pytest.raises(DigestError):
+        fetched(tmp_path, size)
+    assert fetched(tmp_path) == hub.files["m.gguf"]
+
+
+@pytest.mark.parametrize(
+    ("fault", "error", "words"),
+    [
+        (OSError(errno.ENOSPC, "full"), MachineError, "disk space"),
+        (OSError(errno.EDQUOT, "quota"), MachineError, "disk space"),
+        (OSError(errno.EACCES, "denied", "m.gguf"), PermissionError, "denied"),
+        (OSError(errno.ECONNRESET, "reset"), NetworkError, "HTTPS_PROXY"),
+        (OSError("CERTIFICATE_VERIFY_FAILED"), NetworkError, "SSL_CERT_FILE"),
+        (OSError("at /m.gguf?Signature=secret now\nsecret"), NetworkError, "at /m.gguf now"),
+    ],
+)
+def test_a_failure_is_named_by_its_cause_and_without_a_signed_address(hub, tmp_path, fault, error, words):
+    hub.faults.append(fault)
+    with pytest.raises(error, match=words) as failure:
+        fetched(tmp_path)
+    assert "secret" not in str(failure.value)
+
+
+def test_a_listing_has_the_commit_of_the_revision_and_each_files_digest(hub):
+    listed = {"m.gguf": RemoteFile(10, Digest.of(hub.files["m.gguf"]).hex)}
+    assert download.list_files("o/m", "v2") == ("commit-of-v2", listed)
+
+
+def test_each_of_the_files_with_known_digests_is_checked(hub, tmp_path):
+    hub.files = {"a": b"1", "b": b"2"}
+    fetch_files("o/m", {"a": Digest.of(b"1"), "b": Digest.of(b"2")}, tmp_path)
+    with pytest.raises(DigestError, match="b of o/m"):
+        fetch_files("o/m", {"a": Digest.of(b"1"), "b": Digest.of(b"1")}, tmp_path)
+
+
+def test_each_file_and_revision_is_cached_apart_and_fetched_again_once_it_is_gone(hub, tmp_path):
+    hub.files = {"m-Q4_0.gguf": b"4", "m-Q8_0.gguf": b"8"}
+    names = ["o/m:Q4_0@v1", "o/m:Q8_0@v1", "o/m:Q8_0@v2", "o/m:Q4_0@v1"]
+
+    paths = [fetch_repository(name, tmp_path / "cache") for name in names]
+
+    assert [path.read_bytes() for path in paths] == [b"4", b"8", b"8", b"4"]
+    assert [commit for commit, *_ in hub.asked] == ["commit-of-v1", "commit-of-v1", "commit-of-v2"]
+    assert paths[0].parent.name == Digest.of(Digest.of(b"4").value).hex
+    paths[0].unlink()
+    assert fetch_repository(names[0], tmp_path / "cache").read_bytes() == b"4"
+
+
+def test_a_split_model_needs_room_for_its_parts_and_for_their_join(hub, tmp_path, monkeypatch):
+    hub.files = {
+        f"m-0000{place + 1}-of-00002.gguf": part(place, [], b"", count=2, total=0) for place in (0, 1)
+    }
+    size = sum(map(len, hub.files.values()))
+    disk = SimpleNamespace(free=2 * size - 1)
+    monkeypatch.setattr(repository.shutil, "disk_usage", lambda _: disk)
+
+    assert repository.offered("o/m") == ("o/m", size)
+    with pytest.raises(MachineError):
+        fetch_repository("o/m", tmp_path / "cache")
+
+    disk.free += 1
+    joined = fetch_repository("o/m", tmp_path / "cache")
+    assert (joined.name, joined.read_bytes()) == ("m.gguf", gguf([], data=0))
+
+
+@pytest.mark.parametrize(
+    ("name", "error"),
+    [
+        ("o/", InputError),
+        ("/m", InputError),
+        ("../m", FormatError),
+        ("o/m:../f", FormatError),
+        ("o/m@..", FormatError),
+    ],
+)
+def test_a_name_with_an_empty_or_an_outside_part_is_no_repository(name, error):
+    with pytest.raises(error):
+        Source.parse(name)
+
+
+@pytest.mark.parametrize(
+    ("asked", "files", "chosen"),
+    [
+        ("", "m-F16.gguf m-Q8_0.gguf", "m-Q8_0.gguf"),
+        ("", "a-Q4_K_M.gguf b-Q4_K_M.gguf m.Q8_0.gguf", "m.Q8_0.gguf"),
+        ("", "m.gguf MMPROJ.gguf", "m.gguf"),
+        ("F16", "m-BF16.gguf m_F16.gguf", "m_F16.gguf"),
+        ("b/m.gguf", "a/m.gguf b/m.gguf", "b/m.gguf"),
+        ("m", "a/m.gguf a/n.gguf", "a/m.gguf"),
+        ("m-00001-of-00001.gguf", "m-00001-of-00001.gguf n.gguf", "m-00001-of-00001.gguf"),
+    ],
+)
+def test_a_gguf_file_is_chosen_by_its_path_its_name_or_its_quantisation(asked, files, chosen):
+    assert choose_files(Source("o/m", asked), dict.fromkeys(files.split(), 1)) == [chosen]
