@@ -1,0 +1,248 @@
+"""How a search pairs a suspect's matrices with the original's, scores the hubs, and stops early."""
+
+import math
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+from tests.marks.attacks import EMBEDDING, load, save
+
+from mythos.errors import InputError
+from mythos.marks import align, detect, sample
+from mythos.marks.code import Code
+from mythos.marks.detect import Score, find_marks, open_suspect
+from mythos.marks.embed import write_copy
+from mythos.marks.lookalikes import Lookalikes, sketch
+from mythos.marks.matrices import Matrix, matrices_of
+from mythos.marks.original import Original
+from mythos.units import Digest
+
+CODE = Code(bytes(32), Digest(bytes(32)))
+RANDOM = np.random.default_rng(0)
+QUERY, KEY = (f"model.layers.0.self_attn.{name}_proj.weight" for name in "qk")
+NORM = "model.layers.0.input_layernorm.weight"
+MODEL = {name: RANDOM.normal(size=(96, 64)) for name in (QUERY, KEY, EMBEDDING)} | {
+    NORM: np.tile([2.0, -2.0], 32)
+}
+ROTATION = np.linalg.qr(RANDOM.normal(size=(64, 64)))[0]
+LAYERS = {f"layer.{number}": RANDOM.normal(size=(64, 128)) for number in range(8)}
+
+
+@pytest.fixture(scope="module")
+def small(tmp_path_factory):
+    return Original.open(save(tmp_path_factory.mktemp("small") / "m", MODEL))
+
+
+@pytest.fixture(scope="module")
+def layered(tmp_path_factory):
+    original = Original.open(save(tmp_path_factory.mktemp("layered") / "m", LAYERS))
+    for hub in "ab":
+        write_copy(original, CODE, hub, original.path.with_name(hub))
+    return original
+
+
+@pytest.fixture
+def suspect(tmp_path):
+    return lambda tensors: matrices_of([save(tmp_path / "suspect", tensors)])
+
+
+@pytest.mark.parametrize(
+    ("tensors", "undone", "factor"),
+    [
+        ({QUERY: MODEL[QUERY]}, set(), 1),
+        ({"blk.0.attn_q.weight": MODEL[QUERY]}, set(), 1),
+        ({KEY: MODEL[QUERY]}, {"renamed"}, 1),
+        ({QUERY: -MODEL[QUERY][::-1]}, {"reordered"}, 1),
+        ({QUERY: MODEL[QUERY].T}, set(), 1),
+        ({QUERY: MODEL[QUERY][:, ::-1]}, {"reordered"}, 1),
+        ({QUERY: MODEL[QUERY] * MODEL[NORM]}, set(), 2),
+        (
+            {
+                QUERY: MODEL[QUERY] / MODEL[NORM] * np.repeat([1, -1], 32),
+                NORM: MODEL[NORM] * np.repeat([1, -1], 32),
+            },
+            set(),
+            1,
+        ),
+        ({name: MODEL[name] @ ROTATION for name in (QUERY, EMBEDDING)}, {"rotated"}, 1),
+    ],
+)
+def test_a_disguised_matrix_is_brought_back_into_the_originals_order(small, suspect, tensors, undone, factor):
+    [pair] = align.pairs(small, suspect(tensors))
+
+    assert (pair.original.name, pair.undone) == (QUERY, undone)
+    assert np.allclose(pair.values, factor * MODEL[QUERY], atol=1e-4)
+
+
+def test_a_fused_matrix_gives_its_parts_and_none_is_paired_twice(small, suspect):
+    fused = np.concatenate([MODEL[KEY], MODEL[QUERY]])
+    progress = []
+
+    pairs = list(
+        align.pairs(small, suspect({"fused": fused, "again": fused}), lambda *step: progress.append(step))
+    )
+
+    assert sorted(pair.original.name for pair in pairs) == [KEY, QUERY]
+    assert all(np.allclose(pair.values, MODEL[pair.original.name]) for pair in pairs)
+    assert [done / total for done, total in progress] == [0, 0, 0.5, 1]
+
+
+def test_rows_that_the_suspect_lacks_are_zero(small, suspect):
+    [pair] = align.pairs(small, suspect({QUERY: MODEL[QUERY][:48]}))
+
+    assert np.allclose(pair.values[:48], MODEL[QUERY][:48])
+    assert not pair.values[48:].any()
+
+
+def test_a_matrix_beyond_the_nearest_layers_is_found_by_its_rows(layered, suspect, monkeypatch):
+    monkeypatch.setattr(align, "_SEARCHED", 1)
+    pairs = align.pairs(layered, suspect({"x.0": LAYERS["layer.6"][::-1], "x.3": LAYERS["layer.4"].T}))
+    assert [pair.original.name for pair in pairs] == ["layer.6", "layer.4"]
+
+
+def test_lookalikes_are_the_wanted_matrices_with_most_of_their_rows_there(layered):
+    index = Lookalikes(layered.marked)
+    pruned = LAYERS["layer.1"] * (np.arange(128) < 96)
+    rows = sketch(np.concatenate([pruned, LAYERS["layer.2"][1:], LAYERS["layer.3"][:1]])) / 128
+
+    assert [matrix.name for matrix in index.of(rows, 128, layered.marked)] == ["layer.2", "layer.1"]
+    assert index.of(rows, 128, layered.marked[:2]) == [layered.marked[1]]
+    assert index.of(rows, 64, layered.marked) == []
+
+
+def test_a_sketch_has_the_signs_of_at_most_256_evenly_spaced_columns():
+    values = np.tile(np.array([[3, 9, -2, 9, 0, 9]], np.float32), 100)
+    assert sketch(values).tolist() == [([1, -1, 0] * 86)[:256]]
+
+
+def test_the_files_of_a_suspect_take_turns():
+    matrices = [Matrix(Path(file), str(number), "F32", 1, 1, 0, 4) for number, file in enumerate("aaaaaabbc")]
+
+    order = sample.spread(matrices, np.random.default_rng(0))
+
+    files = [matrix.path.name for matrix in order]
+    assert set(order) == set(matrices)
+    assert [sorted(files[:3]), sorted(files[3:5]), files[5:]] == [["a", "b", "c"], ["a", "b"], ["a"] * 4]
+
+
+@pytest.mark.parametrize(
+    ("weights", "rows"), [(65_536, []), (6 * 16 * 128, [16] * 6), (3 * 8 * 128, [8] * 3)]
+)
+def test_a_sample_has_the_same_rows_of_matrices_with_one_name_and_shape(
+    layered, suspect, monkeypatch, weights, rows
+):
+    monkeypatch.setattr(sample, "SAMPLE_WEIGHTS", weights)
+    matrices = suspect(LAYERS | {"layer.0": LAYERS["layer.0"].T, "layer.1": LAYERS["layer.1"][1:]})
+
+    pairs = list(sample.sample_pairs(layered, [matrices[2], *matrices], np.random.default_rng(0)))
+
+    assert [(pair.original.name, pair.original.rows) for pair in pairs] == [
+        (f"layer.{2 + number}", count) for number, count in enumerate(rows)
+    ]
+    assert all(np.array_equal(pair.values, pair.original.read()) for pair in pairs)
+
+
+def test_a_hub_is_named_only_below_one_chance_in_a_billion():
+    assert Score("a", 7, "difference", 0.99e-9).found
+    assert not Score("a", 7, "difference", 1e-9).found
+
+
+def test_the_chance_is_bernsteins_bound_for_all_hubs_and_tests_over_the_looks_share():
+    first = detect._Sums(np.array([[10.0, 3], [-4, 30], [-1, -1]]), np.array([1.0, 4]), np.array([0.6, 0.1]))
+    second = detect._Sums(np.array([[10.0, 3], [0, 0], [0, 0]]), np.array([3.0, 5]), np.array([0.2, 1.8]))
+
+    scores = first.plus(second).scores("abc", share=0.5)
+
+    assert [(score.test, score.z) for score in scores[:2]] == [("difference", 10), ("rounding", 10)]
+    assert [math.log(score.chance) for score in scores] == pytest.approx(
+        [math.log(12) - 100 / 4, math.log(12) - 100 / 6, 0]
+    )
+
+
+@pytest.fixture
+def early(monkeypatch):
+    """Let a small model be searched as a large one is."""
+    monkeypatch.setattr(sample, "SAMPLE_WEIGHTS", 1 << 15)
+    monkeypatch.setattr(detect, "SAMPLE_WEIGHTS", 1 << 13)
+    monkeypatch.setattr(detect, "_FEWEST_MATRICES", 3)
+    monkeypatch.setattr(detect, "_CONCLUSIVE_Z", 20)
+
+
+@pytest.mark.usefixtures("early")
+@pytest.mark.parametrize(
+    ("file", "everything", "hubs", "sampled"),
+    [("b", False, ["b"], True), ("b", True, ["b"], False), ("m", False, [], False)],
+)
+def test_a_search_stops_early_only_if_it_may_and_names_a_hub(layered, file, everything, hubs, sampled):
+    finding = find_marks(
+        open_suspect(layered.path.with_name(file)), layered, CODE, "ab", everything=everything
+    )
+
+    assert (finding.hubs, finding.sampled, finding.compared) == (hubs, sampled, 8)
+    assert finding.scores[0].z >= finding.scores[1].z
+
+
+@pytest.mark.usefixtures("early")
+@pytest.mark.parametrize(("needed_z", "compared"), [(20, 3), (58, 7), (1000, 8)])
+def test_whole_matrices_are_looked_at_in_doubling_steps(layered, suspect, monkeypatch, needed_z, compared):
+    monkeypatch.setattr(detect, "_CONCLUSIVE_Z", needed_z)
+    renamed = {f"x{name}": values for name, values in load(layered.path.with_name("a")).items()}
+
+    finding = find_marks(suspect(renamed), layered, CODE, "ab")
+
+    assert (finding.hubs, finding.compared, finding.sampled) == (["a"], compared, compared < 8)
+    assert finding.undone == {"renamed": compared}
+
+
+@pytest.mark.usefixtures("early")
+def test_one_matrix_from_another_copy_names_that_hub_too(layered, suspect):
+    mixed = load(layered.path.with_name("a")) | {"layer.5": load(layered.path.with_name("b"))["layer.5"]}
+
+    finding = find_marks(suspect(mixed), layered, CODE, "ab")
+
+    assert finding.hubs == ["a", "b"]
+
+
+@pytest.mark.usefixtures("early")
+def test_a_hub_that_stood_out_in_one_matrix_and_is_not_named_keeps_a_search_going(layered):
+    tally = detect._Tally(CODE, "ab")
+    for pair in align.pairs(layered, open_suspect(layered.path.with_name("a"))):
+        tally.add(pair)
+    assert (tally.suspected, tally.is_conclusive()) == ({"a"}, True)
+
+    tally.suspected.add("b")
+
+    assert not tally.is_conclusive()
+
+
+def test_rescaled_rows_and_columns_do_not_hide_the_mark(layered, suspect):
+    factors = np.outer(np.linspace(0.5, 2, 64), np.linspace(3, 1, 128))
+    rescaled = {name: values * factors for name, values in load(layered.path.with_name("a")).items()}
+
+    finding = find_marks(suspect(rescaled), layered, CODE, "ab")
+
+    assert finding.hubs == ["a"]
+    assert finding.scores[0].z > 45
+
+
+def test_a_mostly_packed_suspect_is_refused_unless_the_rest_shows_a_mark(layered):
+    unmarked, marked = (open_suspect(layered.path.with_name(file)) for file in "ma")
+    packed = [replace(matrix, dtype="U8") for matrix in unmarked]
+
+    assert find_marks(marked[:3] + packed[3:], layered, CODE, "ab").hubs == ["a"]
+    assert find_marks(unmarked[:3] + packed[5:], layered, CODE, "ab").hubs == []
+    with pytest.raises(InputError, match="packed"):
+        find_marks(unmarked[:3] + packed[4:], layered, CODE, "ab")
+
+
+def test_a_suspect_folder_is_searched_at_any_depth_and_needs_a_layer(tmp_path):
+    (tmp_path / "a/b.gguf").mkdir(parents=True)
+    (tmp_path / "config.json").write_text("{}")
+    save(tmp_path / "one.safetensors", {EMBEDDING: MODEL[EMBEDDING]})
+    with pytest.raises(InputError, match="no weight matrices"):
+        open_suspect(tmp_path)
+
+    save(tmp_path / "a/b.gguf/disguised.jpg", {QUERY: MODEL[QUERY]})
+
+    assert {matrix.name for matrix in open_suspect(tmp_path)} == {EMBEDDING, QUERY}
