@@ -1,0 +1,96 @@
+"""Which replica a restored data directory reads, and when it is only a copy."""
+
+import os
+import shutil
+
+import pytest
+
+from mythos.home.backup import back_up
+from mythos.home.layout import Home, state_folder
+from mythos.home.replicas import writable_replica
+from mythos.home.restore import restore
+from mythos.home.services import ServiceStart, record_service_start, replica_to_recover
+
+
+@pytest.fixture
+def home(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "sync", lambda: None)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    made = Home(tmp_path / "home")
+    made.key("owner", "log").with_suffix(".pub").write_text("the log's key")
+    (made.path / "services/log").mkdir(parents=True)
+    return made
+
+
+def with_checkpoint(folder):
+    folder.mkdir(parents=True)
+    (folder / "checkpoint").write_text("newest")
+    return folder
+
+
+@pytest.mark.parametrize("known", [["default"], ["default", "used"], ["used", "set"], ["set", "given"]])
+def test_the_restored_log_reads_the_replica_that_is_named_most_directly(home, tmp_path, known):
+    folders = {"default": state_folder(home)} | {name: tmp_path / name for name in ("used", "set", "given")}
+    for name in known:
+        with_checkpoint(folders[name] / "log")
+    used = folders["used"] if "used" in known else folders["default"] / "log"
+    record_service_start(home, "log", ServiceStart("log", "unix:log", replica=str(used)))
+    (home.path / "mythos.toml").write_text(f'replica = "{folders["set"]}"' if "set" in known else "")
+    back_up(home, tmp_path / "backups")
+
+    again = Home(tmp_path / "again")
+    restored = restore(tmp_path / "backups", again, replica=folders["given"] if "given" in known else None)
+
+    assert restored.replica == folders[known[-1]]
+    assert replica_to_recover(again) == folders[known[-1]] / "log"
+    assert replica_to_recover(home) is None
+
+
+@pytest.mark.parametrize(("key", "is_copy"), [("the log's key", True), ("a later home's key", False)])
+def test_a_home_is_a_copy_while_its_original_has_the_same_keys(home, tmp_path, key, is_copy):
+    back_up(home, tmp_path / "backups")
+    home.key("owner", "log").with_suffix(".pub").write_text(key)
+
+    assert restore(tmp_path / "backups", Home(tmp_path / "again")).original == (
+        home.path if is_copy else None
+    )
+
+
+def test_the_original_is_the_home_that_wrote_the_replica_last(home, tmp_path):
+    back_up(home, tmp_path / "backups")
+    moved = shutil.move(home.path, tmp_path / "moved")
+    (with_checkpoint(tmp_path / "replica") / "home").write_text(str(moved))
+
+    assert restore(tmp_path / "backups", home, replica=tmp_path / "replica").original == moved
+
+
+def test_a_copy_duplicates_each_replica_once(home, tmp_path):
+    first, second = with_checkpoint(tmp_path / "first"), with_checkpoint(tmp_path / "second")
+    (home.path / "copy-of").write_text("/original")
+
+    own = writable_replica(home, first)
+    (first / "checkpoint").write_text("later")
+
+    assert writable_replica(home, first) == own != writable_replica(home, second)
+    assert (own / "checkpoint").read_text() == "newest"
+
+
+def test_a_change_that_keeps_a_files_size_and_time_is_backed_up(home, tmp_path):
+    for text in ("one", "two"):
+        (home.path / "notes").write_text(text)
+        os.utime(home.path / "notes", ns=(0, 0))
+        backup, _ = back_up(home, tmp_path / "backups")
+
+    assert (backup.folder / "notes").read_text() == "two"
+
+
+def test_a_backup_counts_the_tls_keys_that_are_not_encrypted(home, tmp_path):
+    home.tls.mkdir()
+    for name, text in (
+        ("a.key", "PRIVATE KEY"),
+        ("b.key", "PRIVATE KEY"),
+        ("c.key", "ENCRYPTED PRIVATE KEY"),
+    ):
+        (home.tls / name).write_text(text)
+
+    assert back_up(home, tmp_path / "backups")[0].plain_keys == 2

@@ -1,0 +1,136 @@
+"""What a data directory records about its services, and what their next processes inherit."""
+
+import contextlib
+import json
+import os
+import socket
+from types import SimpleNamespace
+
+import pytest
+
+from mythos._base.files import lock
+from mythos.errors import InputError, NetworkError
+from mythos.home import descriptors, hubs, processes, self_check, services
+from mythos.home.last_backup import last_backup, recording_backup
+from mythos.home.layout import Home
+from mythos.home.services import ServiceStart
+from mythos.hub.backends.sealed import MOVED
+from mythos.hub.backends.versions import NEXT, VERSION
+from mythos.hub.storage.store import open_store
+from mythos.units import Digest, Instant
+
+
+@pytest.fixture
+def home(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_RUNTIME_DIR", ".")
+    made = Home(tmp_path / "home")
+    made.party("host")
+    return made
+
+
+@pytest.mark.parametrize(("parent", "unit"), [(1, "mythos@log"), (77, None)])
+@pytest.mark.parametrize("is_usual", [True, False])
+def test_a_service_is_shown_as_running_with_its_unit(home, tmp_path, monkeypatch, parent, unit, is_usual):
+    (tmp_path / "cgroup").write_text("0::/system.slice/mythos@log.service\n")
+    monkeypatch.setattr(services, "_CGROUPS", tmp_path / "cgroup")
+    monkeypatch.setattr(os, "getppid", lambda: parent)
+    address = home.socket("log") if is_usual else "unix:typed"
+
+    with services.running_service(home, "log", ServiceStart("log", address), check=pytest.fail):
+        assert processes.is_locked(services.lock_of(home, "log"))
+        assert not (home.path / self_check.CHECKS).exists()
+
+    assert not processes.is_locked(services.lock_of(home, "log"))
+    assert services.last_starts(home) == {
+        "log": ServiceStart("log", address, unit=unit, listens_as_listed=is_usual)
+    }
+
+
+def test_a_failing_check_is_noted_and_repeated_sooner_until_it_passes(home, monkeypatch):
+    problem = home.path / "run/checks/hub/problem"
+    seen = []
+
+    def check():
+        if not seen:
+            raise NetworkError("no route")
+
+    stop = SimpleNamespace(is_set=lambda: len(seen) == 2, set=lambda: seen.append("stopped"))
+    stop.wait = lambda seconds: seen.append((seconds, problem.exists() and "no route" in problem.read_text()))
+    threads = SimpleNamespace(Event=lambda: stop, Thread=lambda target, **_: SimpleNamespace(start=target))
+    monkeypatch.setattr(self_check, "threading", threads)
+
+    with self_check.checking_itself(home, "hub", check):
+        assert processes.is_locked(problem.with_name("lock"))
+    assert seen == [(1, True), (5, False), "stopped"]
+
+
+def test_up_is_stopped_before_the_hubs_that_run(home, monkeypatch):
+    monkeypatch.setattr(processes, "_stop", lambda *_: None)
+    for name in ("idle", "second"):
+        (home.path / "host/hubs" / name).mkdir(parents=True)
+    (home.path / "host/hubs/idle/hub.lock").touch()
+
+    with contextlib.ExitStack() as stack:
+        for name in ("host/hub.lock", "host/hubs/second/hub.lock", "up.lock"):
+            stack.callback(os.close, lock(home.path / name))
+        assert processes.stop_home(home, 1) == ["up", "hub host", "hub second"]
+
+
+def test_the_last_descriptor_goes_to_the_next_process_until_its_other_end_closes(home, monkeypatch):
+    path = home.runtime / "keep"
+    monkeypatch.setenv("NOTIFY_SOCKET", str(path))
+    with contextlib.closing(descriptors.DescriptorStore(path)) as store, contextlib.ExitStack() as stack:
+        ends = [stack.enter_context(end) for _ in range(2) for end in socket.socketpair()]
+        descriptors.descriptor_sender("old")(ends[0].fileno())
+        descriptors.descriptor_sender("engine")(ends[2].fileno())
+
+        argv, _, [kept] = store.start(["serve"])
+        assert argv[-3:] == [str(kept), "engine", "serve"]
+        assert os.path.sameopenfile(kept, ends[2].fileno())
+
+        ends[3].close()
+        assert store.start(["serve"])[::2] == (["serve"], [])
+    assert not path.exists()
+
+
+@pytest.mark.parametrize(("pid", "taken", "closed"), [("7", 5, [3]), ("8", None, [])])
+def test_a_process_takes_the_last_descriptor_of_a_name_if_it_is_meant(monkeypatch, pid, taken, closed):
+    environment = {"LISTEN_PID": pid, "LISTEN_FDS": "4", "LISTEN_FDNAMES": "engine:other:engine:other"}
+    calls = []
+    system = SimpleNamespace(environ=environment, getpid=lambda: 7, close=calls.append, set_inheritable=max)
+    monkeypatch.setattr(descriptors, "os", system)
+
+    assert descriptors.left("engine") == taken
+    assert calls == closed
+
+
+def test_the_metrics_show_a_failed_backup_and_its_age(home, tmp_path, monkeypatch):
+    monkeypatch.setattr(Instant, "now", lambda: Instant(0))
+    with pytest.raises(InputError), recording_backup(home, tmp_path / "my backups", 3):
+        raise InputError("no room")
+    assert last_backup(home).command == f"mythos backup '{tmp_path}/my backups' --keep 3"
+
+    monkeypatch.setattr(Instant, "now", lambda: Instant(0).plus(90))
+    assert [gauge.value for gauge in services.home_gauges(home)][1:] == [1, 90]
+
+    with recording_backup(home, tmp_path, None):
+        pass
+    assert [gauge.value for gauge in services.home_gauges(home)][1:] == [0, 0]
+
+
+def test_a_hub_follows_its_switch_and_its_renewals_until_the_switch_is_forgotten(home):
+    folder = home.party("host")
+    first, switched, renewed, other = (Digest.of(bytes([number])) for number in range(4))
+    with open_store(folder, exclusive=False) as store:
+        store.set_fact(
+            VERSION, json.dumps({"replaces": str(first), "grant": str(switched), "sealed": "/s"}).encode()
+        )
+        store.set_fact(MOVED, json.dumps({str(switched): str(renewed)}).encode())
+        store.set_fact(NEXT, b"pending")
+
+    assert [hubs.version_in_use(folder, grant) for grant in (first, other)] == [renewed, other]
+
+    hubs.forget_version(folder)
+    assert hubs.version_in_use(folder, first) == first
+    assert hubs.fact(folder, NEXT) == b""
