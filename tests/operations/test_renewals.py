@@ -1,0 +1,158 @@
+"""Which grant follows another: by `mythos up`, by `--replaces`, and by a model's name."""
+
+import json
+import shutil
+from dataclasses import replace
+
+import pytest
+from tests.custody.parties import FACTS, stage
+from tests.estate import Notes, grant_request
+
+from mythos.errors import GrantError, InputError
+from mythos.home import names
+from mythos.operations import grants, request_defaults
+from mythos.operations.pod.model import valid_grants
+from mythos.operations.up import grant as steps
+from mythos.operations.up.journal import Journal, sealed_folder
+from mythos.operations.up.law import LegalFacts
+
+DAY = 86_400
+
+
+@pytest.fixture(scope="module")
+def first(tmp_path_factory):
+    """An estate whose owner also has the approvers' keys, after the first start of `mythos up`."""
+    facts = tmp_path_factory.mktemp("facts") / "facts.yaml"
+    facts.write_text(json.dumps({"facts": FACTS, "route": "US:JP:weights"}))
+
+    with stage() as staged, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(grants, "post", lambda *_: None)
+        estate = staged.estate()
+        home = estate.party("owner").home
+        for name in ("approver-a", "approver-b"):
+            shutil.copytree(estate.party(name).home.path / name, home.path / name)
+        shutil.copytree(estate.folder / "sealed", sealed_folder(home, str(estate.weights)))
+
+        manager = manager_of(estate, facts)
+        manager.journal.keep("serving", {"name": "model", "weights": str(estate.weights)})
+        law = manager.determine(asked=False)
+        manager.first_terms = {"opens": 5}
+        held = manager.obtain(law, asked=False)
+        yield staged, staged.set_aside(), facts, law, held
+
+
+def manager_of(estate, facts):
+    owner = estate.party("owner")
+    journal = Journal.of(owner.home, Notes())
+    return steps.GrantManager(journal, str(estate.weights), owner.follower(), LegalFacts(facts))
+
+
+@pytest.fixture
+def estate(first):
+    staged, model, facts, law, held = first
+    copy = staged.copy_of(model)
+    copy.held, copy.manager = held, manager_of(copy, facts)
+    copy.start_up = lambda asked=False: copy.manager.obtain(law, asked=asked)
+    return copy
+
+
+@pytest.mark.parametrize(("left", "is_announced"), [(7 * DAY + 1, False), (7 * DAY, True), (3601, True)])
+def test_a_grant_is_kept_until_its_last_hour_and_its_end_announced_for_a_week(estate, left, is_announced):
+    estate.now = estate.held.until.plus(-left)
+
+    assert estate.start_up().leaf == estate.held.leaf
+    assert estate.manager.renew_if_due().endswith(steps.WILL_RENEW) == is_announced
+
+
+def test_in_the_last_hour_the_hub_gets_a_successor_with_the_same_limits(estate, monkeypatch):
+    taken = []
+    monkeypatch.setattr(steps, "take", lambda _, grant: taken.append(grant))
+    estate.start_up()
+    estate.now = estate.held.until.plus(-3600)
+
+    assert estate.manager.renew_if_due() == ""
+    renewed = estate.start_up()
+    assert taken == [renewed.leaf]
+    assert (renewed.request.replaces, renewed.request.max_opens) == (estate.held.leaf, 5)
+    assert renewed.until == estate.now.plus(30 * DAY)
+
+
+def test_a_changed_egress_setting_is_applied_once(estate):
+    (estate.manager.journal.home.path / "mythos.toml").write_text("egress = 1000")
+
+    renewed = estate.start_up()
+    assert (renewed.request.egress_bytes_per_day, renewed.request.replaces) == (1000, estate.held.leaf)
+    assert estate.start_up().leaf == renewed.leaf
+
+
+def test_after_a_revocation_only_a_person_gets_a_grant_even_without_the_journal(estate):
+    estate.revoke("owner", estate.held.leaf)
+    for _ in range(2):
+        with pytest.raises(GrantError, match="was revoked"):
+            estate.start_up()
+        estate.manager.journal.notes.pop(f"grant {estate.weights}", None)
+
+    estate.now = estate.now.plus(1)
+    assert estate.start_up(asked=True).request.max_opens == 5
+
+
+def test_a_successor_that_was_issued_by_hand_is_followed_and_not_renewed(estate):
+    by_hand = estate.grant(replaces=str(estate.held.leaf))
+    assert estate.start_up().leaf == by_hand
+
+    estate.now = estate.now.plus(DAY)
+    with pytest.raises(GrantError, match="by hand") as raised:
+        estate.start_up()
+    assert raised.value.code == "expired"
+
+
+def test_a_name_means_the_one_valid_grant_but_with_a_folder_the_newest(estate):
+    older, newer = estate.held.leaf, estate.grant()
+    record, sealed = estate.manager.view.update(), estate.folder / "sealed"
+
+    def meant(**how):
+        return names.grant("model", lambda: record, **how)
+
+    with pytest.raises(InputError, match="several"):
+        meant()
+    assert meant(to_revoke=True) == newer
+
+    estate.now = estate.now.plus(2 * DAY)
+    assert (meant(), meant(sealed=sealed)) == (older, newer)
+    assert meant(waiting=[(estate.weights, "model")]) == older
+    assert valid_grants(record, "host", estate.now) == {older: estate.held.request.manifest}
+
+    estate.now = estate.now.plus(30 * DAY)
+    assert meant() == newer
+    for hub, code in (("host", "expired"), ("other", "no_grant")):
+        with pytest.raises(GrantError) as raised:
+            valid_grants(record, hub, estate.now)
+        assert raised.value.code == code
+
+
+def test_a_replacement_needs_only_the_models_name(estate):
+    terms = request_defaults.complete(estate.party("owner"), {"replaces": "model", "lease": 60})
+
+    assert (terms.weights, terms.hub, terms.replaces) == (str(estate.weights), "host", str(estate.held.leaf))
+    assert (terms.opens, terms.lease) == (5, 60)
+
+
+def test_a_successor_adds_restrictions_and_loses_only_what_is_reset():
+    old = grant_request(
+        version=3, withheld=("logprobs",), required_organisations=("Ministry",), tenant_uses={"a": "civil"},
+        hardware=("tokyo",), head_seconds=60, replicas=2, parent_tokens_per_day=9, override="A: once",
+        retention_days=4, end_use="civil", approvers_revoke=False,
+    )  # fmt: skip
+    named = {"weights": "w", "name": "m", "hub": "host", "determination": 1}
+    added = {"withhold": ("reasoning",), "tenant_uses": {"b": "defence"}, "software_only": True}
+
+    kept = grants.successor_terms(old, named)
+    assert kept == grants.Terms(
+        **named, withhold=("logprobs",), required=("Ministry",), tenant_uses={"a": "civil"}, hardware=("tokyo",),
+        head_age=60, replicas=2, parent_tokens=9, retention=4, end_use="civil", revoked_by="owner", days=1,
+        lease=3600, opens=3,
+    )  # fmt: skip
+    assert grants.successor_terms(old, named | added, reset={"required", "opens"}) == replace(
+        kept, withhold=("logprobs", "reasoning"), tenant_uses={"a": "civil", "b": "defence"}, hardware=(),
+        software_only=True, required=(), opens=1000,
+    )  # fmt: skip

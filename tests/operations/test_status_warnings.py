@@ -1,0 +1,254 @@
+"""Whom `mythos status` warns of what. The parties and their log are real, and the services' answers stand in."""
+
+import contextlib
+import json
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from tests.custody.parties import HEAD_AGE, stage
+
+from mythos._base.http import Reply
+from mythos.custody import read_request, request_digest
+from mythos.errors import NetworkError
+from mythos.evidence.addresses import Service
+from mythos.home.peers import Peers, find_peers
+from mythos.home.services import ServiceStart
+from mythos.home.settings import HomeSettings
+from mythos.operations import inbox, keys, release_service, status
+from mythos.operations.status import duties, hub, own_services, probes, services
+from mythos.operations.status.report import Status
+from mythos.operations.status.survey import Survey
+
+DAY = 86_400
+HEALTHY = {"acknowledged": 9, "witnessed": 8, "problem": None, "witnesses": {}}
+DOWN = NetworkError("no answer")
+
+
+@pytest.fixture(scope="module")
+def granted():
+    """An estate with a grant of 30 days and 10 starts."""
+    with stage() as staged:
+        estate = staged.estate()
+        grant = estate.grant(days=30, opens=10)
+        for name in estate.members:
+            estate.party(name).follower().update()
+        yield staged, staged.set_aside(), grant
+
+
+@pytest.fixture
+def estate(granted, tmp_path, monkeypatch):
+    """A copy of it. `replies` has the JSON with which each address answers."""
+    staged, model, grant = granted
+    copy = staged.copy_of(model)
+    copy.leaf, copy.replies = grant, {}
+
+    def peer(address, **_):
+        if address not in copy.replies:
+            raise NetworkError("no answer")
+        reply = Reply(200, "", json.dumps(copy.replies[address]).encode())
+        return contextlib.nullcontext(SimpleNamespace(request=lambda *_: reply))
+
+    for module in (hub, probes):
+        monkeypatch.setattr(module, "Peer", peer)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_RUNTIME_DIR", ".")
+    return copy
+
+
+def survey_of(estate, name):
+    party = estate.party(name)
+    home, record = party.home, party.follower().update()
+    return Survey(home, find_peers(home), {}, home.path / "host", {}, party.log, record, estate.now)
+
+
+def examined(examine, survey, *arguments, running=(), **options):
+    report = Status("home", list(running), {})
+    examine(report, survey, *arguments, **options)
+    return report
+
+
+def duties_of(survey, later=0):
+    survey = replace(survey, now=survey.now.plus(later))
+    codes = examined(duties.examine, survey, is_log_reachable=True).warning_codes
+    return [code for code in codes if code != "trust_root_weak"]
+
+
+def test_only_the_owner_is_warned_of_a_grants_last_week_and_of_its_lapse(estate):
+    owner, approver = survey_of(estate, "owner"), survey_of(estate, "approver-b")
+    ending, lapsed = ["grant_ending"], ["grant_lapsed"]
+    expected = {23 * DAY - 1: [], 23 * DAY: ending, 30 * DAY: lapsed, 60 * DAY - 1: lapsed, 60 * DAY: []}
+
+    assert {later: duties_of(owner, later) for later in expected} == expected
+    assert duties_of(approver, 23 * DAY) == duties_of(approver, 30 * DAY) == []
+
+    (owner.home.path / "life.json").touch()
+    assert duties_of(owner, 23 * DAY) == duties_of(owner, 30 * DAY) == []
+
+
+def test_a_revoked_grant_has_not_lapsed(estate):
+    estate.revoke("owner", estate.leaf)
+    assert duties_of(survey_of(estate, "owner"), 30 * DAY) == []
+
+
+def test_a_grant_is_listed_with_what_is_left_where_it_was_issued_or_has_a_share(estate):
+    estate.open(estate.leaf)
+    listed = {
+        name: examined(duties.examine, survey_of(estate, name), is_log_reachable=False).grants
+        for name in ("owner", "approver-b", "witness")
+    }
+
+    assert [(row["leftSeconds"], row["opensLeft"]) for row in listed["owner"]] == [(30 * DAY, 9)]
+    assert (listed["approver-b"], listed["witness"]) == (listed["owner"], [])
+
+
+@pytest.mark.parametrize(
+    ("name", "lost", "code"),
+    [("approver-b", "*/shares/*.share", "share_missing"), ("owner", "*/seals/*.keys", "seal_keys_lost")],
+)
+def test_a_party_is_told_of_the_secret_that_it_lost(estate, name, lost, code):
+    for path in list(estate.party(name).home.path.glob(lost)):
+        path.unlink()
+    assert duties_of(survey_of(estate, name)) == [code]
+
+
+def test_a_request_waits_for_each_approver_and_then_for_the_owner(estate):
+    file = estate.request()
+    estate.approve("approver-a", file)
+    names = ("owner", "approver-a", "approver-b")
+    assert [duties_of(survey_of(estate, name)) for name in names] == [[], [], ["request_waiting"]]
+
+    estate.approve("approver-b", file)
+    assert [duties_of(survey_of(estate, name)) for name in names] == [["request_approved"], [], []]
+
+
+def test_a_declined_request_concerns_the_owner_until_it_asks_again(estate):
+    digest = request_digest(read_request(estate.request().read_bytes()))
+    inbox.decline(estate.party("approver-b"), survey_of(estate, "approver-b").record, digest, "too long")
+    assert duties_of(survey_of(estate, "owner")) == ["request_declined"]
+    assert duties_of(survey_of(estate, "approver-b")) == []
+
+    estate.now = estate.now.plus(1)
+    estate.request()
+    assert duties_of(survey_of(estate, "owner")) == []
+
+
+def test_a_new_key_is_unfinished_while_the_old_one_is_here_and_unlisted_without_it(estate):
+    survey = survey_of(estate, "host")
+    keys.rotate(estate.party("host"))
+    assert duties_of(survey) == ["key_replacement_unfinished"]
+
+    survey.home.key("host", "host.former-001").unlink()
+    assert duties_of(survey) == ["key_not_listed"]
+
+
+def test_a_running_hub_is_judged_by_its_own_answer(estate):
+    survey = replace(survey_of(estate, "host"), hub_start={"url": "hub", "grant": str(estate.leaf)})
+
+    def judged(answer):
+        estate.replies["hub"] = answer
+        report = examined(hub.examine_hub, survey, HomeSettings(), None, "host", None, running=["hub"])
+        return [report.hub["state"], *report.warning_codes]
+
+    def serving(seconds, *codes):
+        absent = [{"approver": "approver-b", "code": code, "reason": ""} for code in codes]
+        return {"model": "model", "lease_until": str(estate.now.plus(seconds)), "not_renewing": absent}
+
+    assert judged(serving(1440, "network")) == ["serving"]
+    assert judged(serving(1439)) == ["serving", "lease_ending"]
+    assert judged(serving(3600, "revoked")) == ["serving", "renewal_refused"]
+    assert judged({"error": {"loading": {"stage": "decrypting"}}}) == ["loading"]
+    assert judged({"error": {"message": "no lease"}}) == ["refusing", "hub_refusing"]
+    assert judged({}) == ["unknown", "hub_unknown"]
+
+
+def test_a_stopped_hub_shows_its_grant_and_misses_its_sealed_model(estate):
+    estate.open(estate.leaf)
+    survey = replace(survey_of(estate, "host"), hub_start={"grant": str(estate.leaf), "sealed": "gone"})
+
+    report = examined(hub.examine_hub, survey, HomeSettings(), None, "host", None)
+    assert report.warning_codes == ["sealed_missing"]
+    assert [report.grant[key] for key in ("state", "leftSeconds", "opensLeft")] == ["granted", 30 * DAY, 9]
+
+    services.examine(report, survey, HEALTHY)
+    assert report.warning_codes == ["sealed_missing", "hub_stopped"]
+
+    report = examined(
+        hub.examine_hub, replace(survey, now=survey.now.plus(31 * DAY)), HomeSettings(), None, "host", None
+    )
+    services.examine(report, survey, HEALTHY)
+    assert report.warning_codes == ["sealed_missing", "grant_invalid"]
+    assert (report.grant["state"], report.grant["leftSeconds"]) == ("expired", 0)
+
+
+def test_the_logs_troubles_are_told_to_those_who_can_act(estate):
+    owner, approver = survey_of(estate, "owner"), survey_of(estate, "approver-b")
+    failing = HEALTHY | {"witnesses": {"unix:a": {"problem": "refuses"}, "unix:b": {"problem": None}}}
+    stopped = replace(owner, starts={"log": ServiceStart("log", "unix:log")})
+
+    def codes(survey, log_status):
+        return examined(services.examine, survey, log_status).warning_codes
+
+    assert (codes(owner, failing), codes(approver, failing)) == (["witness_failing"], [])
+    assert codes(approver, HEALTHY | {"problem": "disk full"}) == ["log_stopped"]
+    assert codes(replace(approver, record=None), HEALTHY | {"acknowledged": 0}) == ["log_empty"]
+    assert (codes(approver, DOWN), codes(stopped, DOWN)) == (["log_unreachable"], ["service_stopped"])
+    assert codes(replace(stopped, log="unix:log"), DOWN) == []
+    assert examined(services.examine, owner, HEALTHY).log == {"reachable": True, "entries": 9, "witnessed": 8}
+
+
+def test_the_owner_asks_the_holders_of_its_shares(estate):
+    releases = {"approver-b": "ministry", "auditor": "auditor"}
+    survey = replace(survey_of(estate, "owner"), hub_start={"releases": releases})
+    assert examined(services.examine, survey, HEALTHY).warning_codes == ["release_unreachable"]
+
+    for member, codes in (
+        ("lostShares", ["share_lost"]),
+        ("missingShares", ["share_missing"]),
+        ("other", []),
+    ):
+        estate.replies["ministry"] = {member: [str(estate.leaf)]}
+        assert examined(services.examine, survey, HEALTHY).warning_codes == codes
+
+
+def test_a_running_service_must_be_reached_at_its_listed_address(estate):
+    listed = Service("witness", "witness", "observatory.example", 7001, "AAAA")
+    survey = replace(survey_of(estate, "witness"), peers=Peers(estate.party("witness").home, (listed,)))
+
+    def codes(port, *, as_listed=True, problem=None, running=("witness",)):
+        start = ServiceStart("witness", f"https://0.0.0.0:{port}", listens_as_listed=as_listed)
+        log_status = {"witnesses": {listed.address: {"problem": problem}}}
+        started = replace(survey, starts={"witness": start})
+        return examined(own_services.examine_addresses, started, log_status, running=running).warning_codes
+
+    assert codes(7001) == codes(9, as_listed=False) == ["service_unreachable"]
+    assert (codes(9), codes(9, running=())) == (["service_misplaced"], [])
+
+    estate.replies[listed.address] = {}
+    assert (codes(9), codes(7001, problem="refused")) == ([], ["own_witness_failing"])
+
+
+def test_a_backup_is_overdue_after_two_days_and_a_failed_one_at_once(estate):
+    survey = survey_of(estate, "witness")
+
+    def codes(age, failure):
+        attempt = {"at": str(estate.now.plus(-age)), "command": "", "failure": failure}
+        (survey.home.path / "last-backup.json").write_text(json.dumps(attempt))
+        return examined(status._examine_backup, survey).warning_codes
+
+    assert (codes(2 * DAY, ""), codes(2 * DAY + 1, "")) == ([], ["backup_overdue"])
+    assert codes(0, "no room") == codes(3 * DAY, "no room") == ["backup_failed"]
+
+
+def test_a_release_service_measures_what_its_alerts_ask_for(estate):
+    estate.open(estate.leaf)
+    estate.wait(100)
+
+    gauges = release_service._gauges(estate.services["approver-b"])
+    assert {gauge.name.removeprefix("mythos_release_"): gauge.value for gauge in gauges} == {
+        "checkpoint_age_seconds": 100,
+        "renewing_left_seconds": HEAD_AGE - 100,
+        "grant_left_seconds": 30 * DAY - 100,
+        "opens_left_ratio": 0.9,
+        "share_missing": 0,
+    }
