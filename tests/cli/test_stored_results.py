@@ -1,0 +1,96 @@
+"""Commands store and log exactly what their options name: marked copies, admitted data and API keys."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+from tests.marks.attacks import save
+
+from mythos.errors import InputError
+from mythos.evidence.statement import Envelope
+from mythos.units import Instant
+from mythos.weights import identify
+
+
+@pytest.fixture
+def marked(mythos, memory_log):
+    """The result of sealing a small model with a mark for the hub `tokyo`."""
+    Path("model").mkdir()
+    Path("model/config.json").write_text("{}")
+    weights = np.random.default_rng(0).standard_normal((128, 128), np.float32)
+    save(Path("model/model.safetensors"), {"model.layers.0.mlp.up_proj.weight": weights})
+    return mythos("seal model --out sealed --hub tokyo --mark --json").json
+
+
+def test_a_hubs_copy_is_made_again_bit_for_bit_and_traced_to_that_hub(mythos, marked):
+    mythos("mark copy --original model --hub tokyo --out copy")
+
+    assert (str(identify(Path("copy")).root), Path("copy").stat().st_mode & 0o777) == (
+        marked["weights"],
+        0o700,
+    )
+    assert marked["original"] == str(identify(Path("model")).root) != marked["weights"]
+
+    leak = mythos("mark find copy --original model --hub osaka --json")
+    assert (leak.status, leak.json["hubs"], len(leak.json["scores"])) == (0, ["tokyo"], 2)
+
+
+def test_the_original_is_traced_to_nobody(mythos, marked):
+    assert mythos("mark find model --original model").status == 1
+
+
+def test_no_copy_is_made_for_another_hub_over_a_file_or_inside_the_original(mythos, marked):
+    refused = {
+        "osaka --out copy": "no marked copy",
+        "tokyo --out a": "exists",
+        "tokyo --out model/c": "inside",
+    }
+
+    for options, reason in refused.items():
+        with pytest.raises(InputError, match=reason):
+            mythos(f"mark copy --original model --hub {options}")
+
+
+@pytest.mark.parametrize(("options", "status", "logged"), [("JP", 0, 1), ("JP --no-log", 0, 0), ("US", 1, 0)])
+def test_data_is_admitted_and_logged_only_where_its_record_allows(
+    mythos, memory_log, options, status, logged
+):
+    record = {
+        "source": "own",
+        "licence": "Apache-2.0",
+        "subject": "none",
+        "origin": "JP",
+        "residency": ["JP"],
+    }
+    record |= {"terms": "sha256:" + "0" * 64, "copied_on": "2026-06-01"}
+    record["opt_out"] = dict.fromkeys(("robots", "tdmrep", "c2pa"), "none")
+    Path("a").write_text('{"id": "1", "text": "A page."}\n')
+    Path("b").write_text(json.dumps({"open": record}))
+    mythos("data adopt --by counsel --on 2026-06-12")
+
+    done = mythos(f"data admit a --records b --on 2026-06-12 --json --region {options}")
+
+    assert (done.status, done.json["documents"], done.json["refused"]) == (status, 1 - status, status)
+    assert [Envelope.parse(entry).statement().act for entry in memory_log.held[1:]] == [
+        "dataset-admitted"
+    ] * logged
+
+
+def test_an_api_key_has_its_limits_and_ends_on_time_unless_it_is_revoked(mythos, monkeypatch):
+    def listed(time):
+        monkeypatch.setattr(Instant, "now", lambda: Instant.parse(time))
+        return mythos("serve-key list --json").json["keys"]
+
+    listed("2026-06-12T00:00:00Z")
+    made = mythos(
+        "serve-key new --name acme --scope metrics --days 2 --requests 3 --tokens 4 --at-once 5 --country jp,kr --json"
+    )
+
+    [key] = listed("2026-06-13T23:59:59Z")
+    names = ("state", "scope", "requests", "tokens", "at_once", "countries")
+    assert [key[name] for name in names] == ["open", "metrics", 3, 4, 5, "JP,KR"]
+    assert listed("2026-06-14T00:00:00Z")[0]["state"] == "ended"
+
+    mythos(f"serve-key revoke {made.json['id']}")
+    assert listed("2026-06-14T00:00:00Z")[0]["state"] == "revoked"

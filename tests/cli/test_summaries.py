@@ -1,0 +1,227 @@
+"""What commands tell a person: every warning appears where it is due, and nowhere else."""
+
+import sys
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import click
+import pytest
+from tests.estate import WEIGHTS, WHEN, ZERO
+
+import mythos.cli as command_line
+from mythos.cli import _progress, adapt, ask, evaluate, mark, seal, verify
+from mythos.compute.modified import Limit
+from mythos.engines.frames import LoadProgress
+from mythos.engines.machine import Finding
+from mythos.errors import EvidenceError, InputError
+from mythos.marks import detect
+from mythos.marks.original import Coverage
+from mythos.operations.status.report import Status
+from mythos.units import Bytes
+
+GRANT = {"digest": str(ZERO), "state": "granted", "until": "June", "leftSeconds": 120, "opensLeft": 7}
+MODEL = {"name": "m", "weights": ""}
+
+
+@pytest.mark.parametrize(
+    ("state", "rows"),
+    [
+        ({"incidents": [{"text": "changed"}]}, {"INCIDENT": "changed"}),
+        ({"hub": {"state": "serving", "url": "here"}}, {"hub": "serving at here"}),
+        ({"hub": {"state": "stopped", "url": "here"}}, {"hub": "stopped"}),
+        ({"model": MODEL}, {"model": "m", "weights": "no grant protects them"}),
+        ({"model": MODEL, "lease": {"until": "noon"}}, {"model": "m"}),
+        ({"grant": GRANT, "lease": {"until": "noon"}}, {"grant": "2 minutes and 7 engine starts left", "lease": "noon"}),
+        ({"grant": GRANT | {"state": "revoked", "override": "why"}}, {"grant": "revoked", "law": '"why"', "lease": "known"}),
+        ({"grant": GRANT | {"recipe": str(ZERO), "walls": "full"}}, {"grant": "", "recipe": "full", "lease": ""}),
+        ({"grant": GRANT | {"recipe": str(ZERO), "walls": "x"}}, {"grant": "", "recipe": "", "isolation": "x", "lease": ""}),
+        ({"grant": GRANT | {"hardware": [], "egressBytesPerDay": 9}}, {"grant": "", "weights": "can read the weights", "egress": "", "lease": ""}),
+        ({"directives": {"issued": 3, "acknowledged": 2, "enforced": None}}, {"directives": "3 in the log, 2 acknowledged"}),
+        ({"directives": {"issued": 3, "acknowledged": 2, "enforced": False}}, {"directives": "does not enforce them"}),
+        ({"log": {"entries": 9, "witnessed": 8, "reachable": True}}, {"log": "9 entries, 8 witnessed"}),
+        ({"log": {"entries": 9, "witnessed": 8, "reachable": False}}, {"log": "hold 8 witnessed entries"}),
+        ({"peers": [{"name": "log", "reachable": False, "address": "a"}]}, {"peer": "does not answer at a"}),
+        ({"models": [MODEL | {"state": "loading", "url": "u", "reason": "half"}]}, {"model": "at u. half"}),
+        ({"models": [MODEL | {"state": "down", "url": "u", "reason": "why"}]}, {"model": "at u"}),
+        ({"warnings": ["renew"], "warning_codes": ["ends"]}, {"warning": "renew [ends]"}),
+    ],
+)  # fmt: skip
+def test_the_status_has_a_row_for_each_thing_that_is_known(mythos, stand_in, state, rows):
+    asked = stand_in(
+        "cli.status.status", Status("h", [], {"freeBytes": 10**9, "totalBytes": 2 * 10**9}, **state)
+    )
+
+    shown = {line[:12].strip(): line[12:] for line in mythos("status --hub second").out.splitlines()}
+
+    rows = rows | {"home": "h", "running": "nothing", "disk": "1.0 GB free of 2.0 GB"}
+    assert (shown.keys(), asked.party, asked.hub) == (rows.keys(), "host", "second")
+    assert [label for label, end in rows.items() if not shown[label].endswith(end)] == []
+
+
+@pytest.mark.parametrize(("verdict", "port", "status"), [("weaker", None, 0), ("lacking", 8642, 1)])
+def test_doctor_fails_only_for_what_is_lacking_and_adds_the_deployments_warnings(
+    mythos, memory_log, stand_in, verdict, port, status
+):
+    examined = stand_in("cli.doctor.examine", [Finding("disk", verdict, "small")])
+    stand_in("cli.doctor.status", SimpleNamespace(warnings=["renew"] * status))
+
+    done = mythos(f"doctor --json {f'--port {port}' * status}")
+
+    assert (done.status, done.json["ready"], examined.port) == (status, not status, port)
+    assert [finding["verdict"] for finding in done.json["findings"]] == [
+        verdict,
+        "weaker" if status else "ok",
+    ]
+
+
+def test_down_names_the_services_that_still_answer(mythos, stand_in):
+    for name in ("log", "witness"):
+        (mythos.home.runtime / f"{name}.sock").touch()
+    stand_in("cli.down.answers", does=lambda given: given.address.endswith("log.sock"))
+
+    assert mythos("down --json").json == {"stopped": [], "running": ["log"]}
+    with pytest.raises(InputError, match="no Mythos home"):
+        mythos("down --home elsewhere")
+
+
+@pytest.mark.parametrize(
+    ("outcome", "status"),
+    [
+        ([None], 0), ([1], 1), (EvidenceError("no"), 1), (InputError("no"), 2), (click.UsageError("no"), 2),
+        (OSError(28, "full"), 3), (KeyError("a secret"), 3), (click.Abort(), 130), (KeyboardInterrupt(), 130),
+    ],
+)  # fmt: skip
+def test_every_ending_has_its_exit_status_and_a_defect_shows_no_message(monkeypatch, capsys, outcome, status):
+    monkeypatch.setattr(command_line, "cli", Mock(**{"main.side_effect": outcome}))
+    monkeypatch.setattr(command_line, "os", SimpleNamespace(environ={"REQUESTS_CA_BUNDLE": "ca"}))
+
+    with pytest.raises(SystemExit) as end:
+        command_line.main()
+
+    assert (end.value.code, "secret" in capsys.readouterr().err) == (status, False)
+    assert command_line.os.environ == {"REQUESTS_CA_BUNDLE": "ca", "SSL_CERT_FILE": "ca"}
+
+
+@pytest.mark.parametrize(
+    ("lease_end", "closed", "told"), [(None, True, "ever released"), (WHEN, True, "no later than"), (WHEN, False, "can still run")]
+)  # fmt: skip
+def test_a_verified_log_says_whether_a_revoked_grant_can_still_have_a_lease(lease_end, closed, told):
+    revocation = SimpleNamespace(body={"reason": "ended"})
+    revoked = Mock(
+        grant=ZERO, state="revoked", revocation=revocation, last_lease_end=lease_end, closed=closed
+    )
+    others = [
+        Mock(grant=WEIGHTS, state=state, revocation=None, terms=Mock(hub=state))
+        for state in ("granted", "expired")
+    ]
+
+    warning, standing = verify._ended_grants(Mock(grants=[*others, revoked]))
+
+    assert told in warning
+    assert standing.endswith(f": {WEIGHTS.hex[:12]} to granted")
+    assert verify._ended_grants(Mock(grants=others)) == []
+
+
+@pytest.mark.parametrize(
+    ("marked", "unmarkable", "warns"), [(500, (), False), (499, (), True), (900, ("IQ2",), True)]
+)
+def test_a_seal_warns_if_less_than_half_is_marked_or_a_matrix_cannot_be(marked, unmarkable, warns):
+    text = seal._describe(Coverage(3, Bytes(marked), Bytes(1000), unmarkable))
+
+    assert (f"({marked / 10:g} %)" in text, "thief" in text, "IQ2" in text) == (True, warns, bool(unmarkable))
+
+
+@pytest.mark.parametrize(
+    ("found", "told"), [("", "does not clear"), ("b", "of the hub b."), ("ab", "of the hubs a, b.")]
+)
+def test_a_trace_accuses_only_the_hubs_whose_marks_were_found(found, told):
+    scores = tuple(detect.Score(hub, 1.0, "", 0.0 if hub in found else 0.5) for hub in "ab")
+
+    text = mark._describe(detect.Finding(scores, 3, {}, sampled=found == "b"), 8)
+
+    assert (told in text, "3 of 8" in text, "--all" in text) == (True, True, found == "b")
+    assert text.count("not found") == 2 - len(found)
+
+
+@pytest.mark.parametrize(
+    ("comparator", "held", "above"),
+    [("gt", True, "yes"), ("gt", False, "no"), ("le", True, "no"), ("le", False, "yes"), ("le", None, "not known")],
+)  # fmt: skip
+def test_an_adaptation_is_above_a_limit_whichever_way_the_law_puts_it(comparator, held, above):
+    limits = adapt.limits_as_json({"EU": [Limit("a third", "Art. 1", comparator, "3", (), held, ())]})
+
+    assert adapt.limit_lines(limits) == [f"EU: a third: {above} (Art. 1)"]
+
+
+def test_an_adaptation_reports_its_scores_before_and_after_and_how_it_was_counted(tmp_path):
+    history = Mock(effective=Mock(model=600), executed=Mock(executed=800), exact=False, step=5)
+    adapted = Mock(
+        history=history, before={"ja": 2.0}, after={"ja": 1.5}, adapter=tmp_path / "none", limits={}
+    )
+    adapted.preferred.pairs = 0
+
+    document = adapt._document(adapted)
+
+    assert [document[name] for name in ("flop", "executed", "method", "adapter")] == [
+        "600",
+        "800",
+        "replayed",
+        None,
+    ]
+    assert adapt._lines(document).endswith("ja: 2.0000 to 1.5000 bits per byte (-25.0%)")
+
+
+def test_an_evaluation_gives_each_figure_with_its_own_interval():
+    bits = {"value": "2", "interval": "13", "pages": 9, "ratio": "5", "ratio_interval": "46", "against": "8"}
+    tasks = {"right": 3, "asked": 4, "interval": ["0.3", "0.95"], "against": 2}
+
+    lines = evaluate._lines(
+        {"weights": "w", "bits_per_byte": {"ja": bits}, "tasks": {"en": tasks}}
+    ).splitlines()
+
+    figures = ["".join(filter(str.isdigit, line)) for line in lines[1:]]
+    assert figures == ["2" "13" "9" "5" "8" "46", "3" "4" "30" "95" "2"]  # fmt: skip
+
+
+@pytest.mark.parametrize("sources", [True, False])
+def test_an_ambiguous_question_lists_its_readings_with_their_doubts_and_on_request_their_sources(sources):
+    refs = {"a": {"sql": "SELECT 1"}, "b": {"sql": "SELECT 1"}, "c": {"file": "f", "span": [0, 9]}}
+    reading = {
+        "kind": "answer",
+        "parts": [{"text": "42"}],
+        "read_as": "sum",
+        "refs": refs,
+        "doubts": ["unit"],
+    }
+    refusal = {
+        "kind": "refusal",
+        "parts": [{"text": "No"}],
+        "reason": "cannot_plan",
+        "why": "two",
+        "advice": "ask",
+    }
+
+    lines = [
+        line.strip() for line in ask._line(refusal | {"readings": [reading]}, sources=sources).splitlines()
+    ]
+
+    assert lines[:5] == ["No", "cannot_plan: two", "1) 42", "read as: sum", "check: unit"]
+    assert lines[5:] == ["a, b: SELECT 1", "c: f bytes [0, 9]"] * sources + ["to choose it: --yes 1", "ask"]
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_loading_is_redrawn_on_a_terminal_and_told_every_twenty_seconds_elsewhere(
+    monkeypatch, capsys, is_terminal
+):
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: is_terminal)
+    monkeypatch.setattr(_progress, "time", clock := Mock(monotonic=lambda: 0))
+    bar = _progress.LoadingBar()
+
+    for second in (4, 5, 24, 25):
+        clock.monotonic = lambda second=second: second
+        bar.show(Mock(LoadProgress, bar=lambda second=second: f"at {second}"))
+    bar.clear()
+    bar.clear()
+
+    printed = capsys.readouterr().err
+    assert printed.count("\r") == 5 if is_terminal else printed == "at 5\nat 25\n"
