@@ -1,0 +1,66 @@
+"""A release service names the shares that it lacks, and counts a hub as present while its request is open."""
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from starlette.requests import Request
+from starlette.testclient import TestClient
+from tests.deployment import memory_deployment
+from tests.estate import WHEN, ZERO, key
+
+from mythos.custody.presence import PresenceMessage, PresenceRegistry
+from mythos.services import release
+
+
+def test_a_share_is_missing_until_it_is_deposited_and_lost_without_its_key(tmp_path):
+    def status(approver):
+        return TestClient(release.release_app(approver)).get("/v1/status").json()
+
+    deployment = memory_deployment(tmp_path)
+    approver = deployment.approvers["approver-a"]
+    approver.follower.update()
+    grants = [str(deployment.grant)]
+    assert status(approver) == {"approver": approver.key.id, "missingShares": grants, "lostShares": []}
+
+    rotated = replace(approver, key=key("approver-a", family="next"))
+    assert status(rotated)["lostShares"] == grants
+    assert status(replace(rotated, every=lambda: [approver]))["lostShares"] == []
+
+    approver.deposit(deployment.deposits[approver.key.id])
+    assert status(approver) == {"approver": approver.key.id}
+
+
+@pytest.mark.parametrize(
+    ("ending", "is_present"), [("disconnects", False), ("shuts down", False), ("stays", True)]
+)
+def test_only_a_hub_that_stayed_connected_counts_between_two_requests(monkeypatch, ending, is_present):
+    hub = PresenceMessage(ZERO, "", "session", WHEN, "this machine")
+    approver = SimpleNamespace(hear=lambda _: hub, presence=PresenceRegistry())
+    events = [{"type": "http.request", "body": b"present"}]
+    app = SimpleNamespace(state=SimpleNamespace(leaving=asyncio.Event()))
+    monkeypatch.setattr(release, "_HOLD_SECONDS", 0 if ending == "stays" else 20)
+    monkeypatch.setattr(release, "_GRACE_SECONDS", 20)
+
+    def refuses_a_copy():
+        return approver.presence.conflicts(replace(hub, boot="another machine"), 1)
+
+    async def receive():
+        if events:
+            return events.pop()
+        assert refuses_a_copy()
+        if ending == "disconnects":
+            return {"type": "http.disconnect"}
+        if ending == "shuts down":
+            app.state.leaving.set()
+        return await asyncio.Event().wait()
+
+    async def present():
+        reply = await release._Endpoints(approver).present(
+            Request({"type": "http", "app": app, "headers": []}, receive)
+        )
+        await asyncio.sleep(0)
+        return reply.status_code, refuses_a_copy()
+
+    assert asyncio.run(present()) == (204, is_present)
