@@ -1,0 +1,30 @@
+"""An approver is told of each thing that a proposed trust root changes, and of nothing else."""
+
+from dataclasses import replace
+
+import pytest
+from tests.custody.world import KEYS, ROOT
+from tests.estate import ZERO
+
+from mythos.approvals.changes import changes
+from mythos.evidence.estate import with_newest_rules
+
+HOST = KEYS["host"].id
+MOVED = replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], organisation="Other KK")})
+VETO = with_newest_rules(ROOT, ["B"])
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "told"),
+    [
+        (ROOT, ROOT, set()),
+        (ROOT, MOVED, {"hands", "role"}),
+        (ROOT, replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], country="SG")}), {"key"}),
+        (ROOT, replace(ROOT, verifier=ZERO), {"verifier"}),
+        (ROOT, replace(ROOT, witnesses=ROOT.witnesses[::-1]), {"witnesses"}),
+        (with_newest_rules(ROOT), VETO, {"veto-given"}),
+        (VETO, replace(VETO, veto=()), {"veto-ended", "not-needed"}),
+    ],
+)
+def test_each_change_has_its_sentence(before, after, told):
+    assert set(changes(before, after, lambda name, **_: name.removeprefix("change-"))) == told
