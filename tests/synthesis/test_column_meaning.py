@@ -1,0 +1,113 @@
+"""What names, captions and cells say about a column: its conventions, its unit, and whether it adds up."""
+
+import pytest
+
+from mythos.errors import DataError
+from mythos.synthesis.layout.sheets import HUNDREDTHS
+from mythos.synthesis.tables.columns import adds_up
+from mythos.synthesis.tables.conventions import decimal_mark, needs_checking, settled
+from mythos.synthesis.tables.periods import of_name
+from mythos.synthesis.tables.units import with_caption, with_formats, without_doubtful_currency
+from mythos.synthesis.terms import Column, Table
+
+
+def table_of(name, unit=None):
+    return Table("sales", "sales.csv", "csv", (Column(name, "decimal", unit),))
+
+
+@pytest.mark.parametrize(
+    ("mark", "texts"),
+    [
+        (",", ["1,98", "0,123", "1234,567", "1.234,5", "1.234.567"]),
+        (".", ["1,234.5", "1,234,567", "€-1.5"]),
+        (None, ["1,234", "123.456", "1.2.3", "12"]),
+    ],
+)
+def test_a_decimal_mark_is_known_only_where_it_cannot_separate_thousands(mark, texts):
+    assert list(map(decimal_mark, texts)) == [mark] * len(texts)
+
+
+def test_one_cell_settles_its_column_unless_the_catalogue_has():
+    amount = settled(Column("a", "decimal"), ["€1.234", "1,98"])
+
+    assert (amount.unit, amount.decimal) == ("EUR", ",")
+    assert settled(Column("a", "decimal", decimal="."), ["1,98"]).decimal == "."
+    assert settled(Column("a", "date"), ["01/02/2024", "31/01/2024"]).date_order == "dmy"
+    assert settled(Column("a", "date"), ["01/02/2024", "01/31/2024"]).date_order == "mdy"
+    assert settled(Column("a", "date", date_order="mdy"), ["01/02/2024"]).date_order == "mdy"
+
+
+@pytest.mark.parametrize(("kind", "texts"), [("date", ["01/02/2024"]), ("decimal", ["€1", "£2"])])
+def test_two_readings_or_two_currencies_are_refused(kind, texts):
+    with pytest.raises(DataError):
+        settled(Column("a", kind), texts)
+
+
+def test_brackets_are_a_minus_without_remark_only_in_money():
+    assert needs_checking(Column("staff"), [])
+    assert needs_checking(Column("profit", unit="USD"), ["Estimates are in brackets"])
+    assert not needs_checking(Column("profit", unit="USD"), [])
+    assert not needs_checking(Column("staff", brackets="negative"), [])
+
+
+@pytest.mark.parametrize(
+    ("adds", "columns"),
+    [
+        ("no", [Column("unitPrice"), Column("単価"), Column("growth", unit="%"), Column("fy", kind="year")]),
+        ("not over time", [Column("balance"), Column("在庫")]),
+        (
+            "yes",
+            [Column("total_price"), Column("new members"), Column("販売点数"), Column("rate", adds_up="yes")],
+        ),
+    ],
+)
+def test_prices_never_add_up_and_levels_not_over_time(adds, columns):
+    assert list(map(adds_up, columns)) == [adds] * len(columns)
+
+
+@pytest.mark.parametrize(
+    ("name", "own", "caption", "unit", "is_doubted"),
+    [
+        ("sales", None, "(in millions of dollars)", "million dollars", False),
+        ("sales", "USD", "in thousands", "thousand USD", False),
+        ("sales ($m)", None, "", "million $", False),
+        ("earnings per share", "USD", "in thousands", "USD", False),
+        ("growth rate", None, "in thousands", None, False),
+        ("sales", None, "(in millions, except per share data)", None, True),
+        ("売上", None, "（単位：千円）", "千円", False),
+        ("店舗数", None, "（単位：千円）", None, False),
+        ("売上", None, "（単位：千円、人）", None, True),
+    ],
+)
+def test_a_caption_gives_its_unit_only_to_the_figures_that_it_means(name, own, caption, unit, is_doubted):
+    table = with_caption(table_of(name, own), caption)
+
+    assert (table.columns[0].unit, bool(table.doubts)) == (unit, is_doubted)
+
+
+@pytest.mark.parametrize(("title", "unit"), [("Amounts in EUR k", None), ("in EUR", "EUR")])
+def test_a_currency_is_dropped_under_a_title_that_may_scale_it(title, unit):
+    assert without_doubtful_currency(table_of("sales", "EUR"), title).columns[0].unit == unit
+
+
+@pytest.mark.parametrize(
+    ("signs", "expected"),
+    [
+        ({HUNDREDTHS}, ("%", 100, None, [])),
+        ({HUNDREDTHS, ""}, (None, 1, None, ["percentages"])),
+        ({"EUR"}, ("EUR", 1, None, [])),
+        ({"EUR", "USD"}, (None, 1, "no", ["format"])),
+    ],
+)
+def test_a_number_format_gives_a_unit_only_if_all_cells_share_it(signs, expected):
+    table = with_formats(table_of("a"), {"a": frozenset(signs)})
+
+    [column] = table.columns
+    assert (column.unit, column.scale, column.adds_up, [doubt.kind for doubt in table.doubts]) == expected
+
+
+def test_the_name_of_a_file_gives_one_period_or_none():
+    assert of_name("sales_20240131") == ("day", "2024-01-31")
+    assert of_name("売上2024年4月") == of_name("April 2024") == ("month", "2024-04-01")
+    assert of_name("sales 2024") == ("year", "2024")
+    assert of_name("2023 to 2024") is None
