@@ -1,0 +1,51 @@
+"""What a source's answers mean to a copy, and how long it waits for one that fails."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from mythos._base.http import Reply
+from mythos.custody import sources
+from mythos.errors import NetworkError
+
+
+@pytest.fixture
+def peer(monkeypatch):
+    peer = Mock()
+    monkeypatch.setattr(sources, "Peer", lambda *_, **__: peer)
+    return peer
+
+
+@pytest.mark.parametrize(
+    ("status", "start", "data"), [(206, 5, b"ab"), (200, 0, b"ab"), (404, 0, None), (416, 5, b"")]
+)
+def test_a_web_server_is_asked_for_exactly_the_range(peer, status, start, data):
+    peer.request.return_value = Reply(status, "", b"abc")
+
+    assert sources.HttpSource("http://a.example").read("a b", start, 2) == data
+    peer.request.assert_called_once_with("GET", "/a%20b", headers={"Range": f"bytes={start}-{start + 1}"})
+
+
+@pytest.mark.parametrize("status", [200, 300, 408, 425, 429, 499, 500])
+def test_only_a_busy_or_failing_server_is_worth_another_attempt(peer, status):
+    peer.request.return_value = Reply(status, "", b"abc")
+
+    with pytest.raises(NetworkError if status in {200, 300, 499} else ConnectionError):
+        sources.HttpSource("http://a.example").read("a", 1, 2)
+
+
+@pytest.mark.parametrize(("successes", "waits"), [(0, 8), (1, 38)])
+def test_pauses_double_up_to_twenty_seconds_and_patience_grows_with_the_first_answer(
+    monkeypatch, successes, waits
+):
+    pauses = []
+    monkeypatch.setattr(sources, "time", Mock(monotonic=lambda: 1 + sum(pauses)))
+    monkeypatch.setattr(sources, "random", Mock(uniform=max))
+    monkeypatch.setattr(sources, "threading", Mock(Event=lambda: Mock(wait=pauses.append)))
+    source = sources.PatientSource(Mock(read=Mock(side_effect=[b"a"] * successes + [ConnectionError()] * 99)))
+
+    assert [source.read("a", 0, 1) for _ in range(successes)] == [b"a"] * successes
+    with pytest.raises(NetworkError):
+        source.read("a", 0, 1)
+
+    assert pauses == [min(0.05 * 2**number, 20) for number in range(waits)]
