@@ -5,12 +5,9 @@ from pathlib import Path
 
 import pytest
 
-for extra in ("pyarrow", "rensa", "fast_langdetect", "py3langid", "tokenizers"):
-    pytest.importorskip(extra, reason="extra missing: pip install 'mythos-hub[data]'")
-
-from mythos.data import Adoption, OptOut, Pack, Record, shipped  # noqa: E402
-from mythos.data.admit import Dataset, Document, admit  # noqa: E402
-from mythos.data.store import Store  # noqa: E402
+from mythos.data import Adoption, OptOut, Pack, Record, shipped
+from mythos.data.admit import Dataset, Document, admit
+from mythos.data.store import Store
 
 ON = date(2026, 11, 26)
 NONE = OptOut("none", "none", "none")

@@ -16,6 +16,8 @@ from mythos.evidence.statement import Envelope
 
 from .conftest import OPEN, documents
 
+pytestmark = pytest.mark.extra("data")
+
 
 def call(command, *arguments, home, status=0) -> Any:
     place = [] if home is None else ["--home", str(home)]
