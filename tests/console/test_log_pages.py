@@ -1,0 +1,145 @@
+"""What the pages on life and audits conclude from the log, and when the log is read again."""
+
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from tests.console.visiting import OPEN, says
+from tests.dossier.conftest import LATER, POLICY, WEIGHTS, Story, make_policy, take
+from tests.estate import WHEN
+
+from mythos.console import dossier_cache
+from mythos.console.audits_page import audits_page
+from mythos.console.life_page import life_page
+from mythos.console.visitor import Visitor
+from mythos.dossier.acts import Act
+from mythos.dossier.build import build
+from mythos.errors import NetworkError
+from mythos.evidence.oversight import DRIFT, DRIFT_SUITE, WITHDRAWAL
+from mythos.evidence.predicates import Audit, Incident
+from mythos.evidence.statement import Subject
+from mythos.hub.protocol.errors import Problem
+from mythos.units import Digest
+
+REFUSED = Problem(503, "The weights were not released.", "release_refused")
+
+
+@pytest.mark.parametrize(
+    ("later", "state", "said", "endings"),
+    [
+        ("", REFUSED, None, 0),
+        ("revocation", OPEN, "revoked", 1),
+        ("wiped opened revocation", REFUSED, "not-wiped", 1),
+        ("revocation wiped wiped", REFUSED, "wiped", 2),
+    ],
+)
+def test_a_wipe_counts_only_after_the_last_opening_and_the_revocation(later, state, said, endings):
+    story = Story()
+    grant = story.live()
+    for act in later.split():
+        getattr(story, act)(grant)
+    passport = build(make_policy(), take(story), WEIGHTS, LATER).passport
+    state = replace(OPEN, lease={"grant": grant}) if state is OPEN else state
+
+    head, _, steps = life_page(passport, state, Visitor("en")).decode().partition('class="life"')
+    assert [key for key in ("revoked", "wiped", "not-wiped") if says(head, "life", key)] == [said][
+        : bool(said)
+    ]
+    assert steps.partition("</ol>")[0].count('<li class="barred">') == endings
+
+
+def act(index, predicate):
+    subjects = (Subject("model", WEIGHTS),)
+    return Act(
+        index, Digest.of(b"%d" % index), predicate.NAME, subjects, predicate.to_dict(), ("a+1",), (), ""
+    )
+
+
+def alarm(index, kind, description=""):
+    return act(index, Incident(kind, "warning", "host", description, (), WHEN, WHEN))
+
+
+def withdrawal(index, of):
+    return act(index, Incident(WITHDRAWAL, "info", "host", "", (of.leaf,), WHEN, WHEN))
+
+
+def tones(audits, incidents=()):
+    return re.findall(r'class="verdict (\w+)"', audits_page(audits, incidents, Visitor("en")).decode())
+
+
+def test_the_audits_of_model_and_of_end_use_have_a_verdict_each():
+    changed = act(1, Audit("host", "exact", (), 9, 9, "changed-model", None, WHEN))
+    calm = act(2, Audit("host", DRIFT_SUITE, (), 9, 9, "no-drift", None, WHEN))
+    assert tones([changed, calm]) == ["barred", "clear"]
+    assert tones([calm, changed]) == ["barred", "clear"]
+
+
+def test_a_withdrawal_clears_only_the_audit_that_raised_the_alarm():
+    raised = alarm(2, "changed-model")
+    incidents = [raised, withdrawal(3, raised)]
+    for time, tone in ((WHEN, "open"), (WHEN.plus(60), "barred")):
+        audit = act(1, Audit("host", "exact", (), 9, 9, "changed-model", None, time))
+        assert tones([audit], incidents) == [tone, "open"]
+
+
+def test_alarms_that_wait_come_first_and_then_the_newest():
+    settled = alarm(13, DRIFT, "unusual: cyber 77")
+    incidents = [alarm(11, "hidden-message"), alarm(12, "changed-model"), settled, withdrawal(14, settled)]
+    page = audits_page([], incidents, Visitor("en")).decode()
+    assert re.findall(r"<span>(1[1-4]|77)</span>", page) == ["12", "11", "13"]
+    assert not says(page, "audits", "use-action")
+
+
+@pytest.fixture
+def cache(tmp_path, monkeypatch):
+    """A cache whose clock is a number. Each dossier carries the count of reads, and threads run when told."""
+    cache = SimpleNamespace(now=100.0, reads=0, is_away=False, threads=[])
+
+    def collect(_log, _monitor, _policy, approvers, _weights, **_):
+        assert approvers == ["unix:/approver"]
+        if cache.is_away:
+            raise NetworkError("no answer")
+        cache.reads += 1
+        return cache.reads, None
+
+    def dossier(_policy, number, weights, _now):
+        openings = [SimpleNamespace(predicate={"bytes": size}) for size in (10, 20)]
+        return SimpleNamespace(
+            number=number, passport=SimpleNamespace(weights=weights, of={"opened": openings}.get)
+        )
+
+    def thread(target, args, **_):
+        return SimpleNamespace(start=lambda: cache.threads.append(lambda: target(*args)))
+
+    cache.record = dossier_cache.Record(f"unix:{tmp_path}/log", POLICY.encode(), ["unix:/approver"])
+    monkeypatch.setattr(dossier_cache, "collect_with_warning", collect)
+    monkeypatch.setattr(dossier_cache, "build", dossier)
+    monkeypatch.setattr(dossier_cache, "time", SimpleNamespace(monotonic=lambda: cache.now))
+    monkeypatch.setattr(dossier_cache, "threading", SimpleNamespace(Thread=thread))
+    return cache
+
+
+def test_the_log_is_read_again_in_the_background_after_five_seconds(cache):
+    assert cache.record.opened is None
+    for cache.now, threads in ((100, 0), (105, 0), (105.1, 1), (106, 1)):
+        assert (cache.record.dossier(WEIGHTS).number, len(cache.threads)) == (1, threads)
+
+    cache.threads.pop()()
+    assert (cache.record.dossier(WEIGHTS).number, cache.threads, cache.record.opened) == (2, [], 20)
+
+
+def test_a_stop_other_weights_and_a_new_entry_make_the_next_view_read_the_log(cache):
+    record = cache.record
+    views = [
+        record.dossier(WEIGHTS, is_serving=serves).number for serves in (True, False, False, True, False)
+    ]
+    assert views == [1, 2, 2, 2, 3]
+
+    record.forget()
+    assert record.dossier(WEIGHTS).number == 4
+    assert record.dossier(Digest.of(b"other")).number == 5
+
+    cache.is_away = True
+    with pytest.raises(NetworkError):
+        record.dossier(WEIGHTS)
