@@ -1,0 +1,383 @@
+"""How a hub opens, renews, switches and ends an engine. Engine and release services are stand-ins."""
+
+import asyncio
+import base64
+import json
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from tests.custody.world import KEYS, NOW, ORGANISATIONS, POLICY, World, refused
+from tests.deployment import seal_model
+from tests.estate import WEIGHTS, ZERO, grant_request
+from tests.waiting import without_waiting
+
+from mythos.custody import Follower
+from mythos.custody.messages import ReleaseAnswer, Renewal, RenewalRequest, sign_message
+from mythos.engines import Ended
+from mythos.errors import EngineError, GrantError, HubError, InputError, NetworkError
+from mythos.evidence.predicates import Share
+from mythos.evidence.statement import Envelope
+from mythos.hub.backends import renewal, sealed
+from mythos.hub.backends.approver_answers import require_share
+from mythos.hub.backends.site import Site, require_grant
+from mythos.hub.backends.versions import VersionOpener
+from mythos.units import Digest, Instant
+
+A, B, D = APPROVERS = ("approver-a", "approver-b", "approver-d")
+
+
+class Outbox:
+    """Keeps a hub's statements and facts."""
+
+    def __init__(self):
+        self.statements = []
+        self.facts = {}
+        self.is_held = True
+
+    async def post(self, statements, **facts):
+        self.statements += statements
+        self.facts |= facts
+
+    async def fact(self, name):
+        return self.facts.get(name)
+
+    def hold(self, *, held):
+        self.is_held = held
+
+    def told(self, *fields):
+        """Return the statements since the last call, each as its kind and those of `fields` that it has."""
+        statements, self.statements = self.statements, []
+        return [(s.act, *(s.predicate[name] for name in fields if name in s.predicate)) for s in statements]
+
+
+class Services:
+    """Release services, each at its name. `faults` has errors and refusals, by approver and path."""
+
+    def __init__(self):
+        self.faults = {}
+        self.leads = {}
+        self.asked = []
+
+    def peer(self, address, **_):
+        async def request(_method, path, body, **_):
+            step = path.removeprefix("/v1/")
+            if step.startswith(("present", "/wait")):
+                await asyncio.Event().wait()
+            self.asked.append((step, address))
+            fault = self.faults.get((address, step))
+            if isinstance(fault, Exception):
+                raise fault
+            if fault:
+                return 403, json.dumps({"message": "no", "found": "", "code": fault}).encode()
+            return 200, self.answer(address, step, body)
+
+        return SimpleNamespace(request=request, close=lambda: asyncio.sleep(0))
+
+    def answer(self, name, step, body):
+        key = str(KEYS[name].verify_key)
+        if step == "release":
+            message = ReleaseAnswer(ZERO, Digest.of(body), key, NOW, "", "")
+        elif step == "renew":
+            asked = RenewalRequest.of(Envelope.parse(body).statement())
+            time = NOW.plus(self.leads.get(name, 0))
+            message = Renewal(asked.grant, asked.release_request, key, asked.renewal, time.plus(3600), time)
+        else:
+            return json.dumps({"approver": key}).encode()
+        return sign_message(message, WEIGHTS, KEYS[name])
+
+
+class Engine:
+    """An engine that opens whatever it gets. Each reply moves the end of its lease by `step` seconds."""
+
+    pid = 1
+    loading = None
+    step = 600
+
+    def __init__(self):
+        self.hello = {"publicKey": "base key", "adapterKey": "adapter key"}
+        self.until = NOW
+        self.frames = []
+        self.is_closed = False
+
+    async def release(self, frame, _seconds=0):
+        self.frames.append(frame)
+        self.until = self.until.plus(self.step)
+        part = {"manifest": str(ZERO), "bytes": 57}
+        return {**part, "until": str(self.until), "adapter": [part] * len(frame.get("adapter", ()))}
+
+    renew = switch_grant = release
+
+    async def new_release_key(self, _part):
+        return {"publicKey": "next key"}
+
+    async def until_ready(self, _seconds):
+        pass
+
+    async def wait_until_empty(self):
+        return True
+
+    async def close(self):
+        self.is_closed = True
+
+
+@pytest.fixture(scope="module")
+def log(tmp_path_factory):
+    """Two sealed folders and their grants, of which any two of three organisations are a quorum."""
+    folder = tmp_path_factory.mktemp("sealed")
+    (folder / "owner").mkdir(mode=0o700)
+    (folder / "weights.bin").write_bytes(b"weights")
+    manifests = {
+        name: seal_model(folder / "owner", folder / "weights.bin", folder / name, NOW, segment=1024).digest
+        for name in ("base", "tuned")
+    }
+    world = World()
+    world.address = "log"
+
+    def site(name, **terms):
+        request = world.modern(manifest=manifests[name], model=name, version=3, software_only=True, **terms)
+        approvals = [world.approve(request, approver) for approver in APPROVERS]
+        shares = tuple(Share(KEYS[approver].id, ORGANISATIONS[approver], ZERO) for approver in APPROVERS)
+        grant = world.grant(request, *approvals, shares=shares)
+        return Site(
+            grant, folder / name, dict(zip(APPROVERS, APPROVERS, strict=True)), folder, library="pytest"
+        )
+
+    base = site("base", egress_bytes_per_day=5000, withheld=("reasoning",), parent_tokens_per_day=900)
+    tuned = site("tuned", retention_days=3, withheld=("logprobs",), not_after=NOW.plus(7200))
+    return SimpleNamespace(
+        base=base, tuned=tuned, next=site("base", retention_days=1), follower=Follower(world, POLICY)
+    )
+
+
+@pytest.fixture
+def hub(log, monkeypatch):
+    hub = SimpleNamespace(services=Services(), outbox=Outbox(), engines=[])
+
+    async def launch(**_):
+        hub.engines.append(Engine())
+        return hub.engines[-1]
+
+    async def reattach(engine):
+        return engine
+
+    monkeypatch.setattr(Instant, "now", lambda: NOW)
+    monkeypatch.setattr(sealed, "Engine", SimpleNamespace(launch=launch, reattach=reattach))
+    monkeypatch.setattr("mythos.hub.backends.approvers.AsyncPeer", hub.services.peer)
+    monkeypatch.setattr("mythos.hub.backends.revocation.FollowingPeer", hub.services.peer)
+    hub.release = lambda site=log.base, **more: sealed.Release(
+        site, KEYS["host"], log.follower, hub.outbox, renew=False, **more
+    )
+    return hub
+
+
+@pytest.mark.parametrize(
+    ("change", "holder", "problem"),
+    [
+        ({"region": "US"}, "host", "region"),
+        ({"purpose": "train"}, "host", "another purpose"),
+        ({"grant": ZERO}, "host", "grant"),
+        ({"region": "JP"}, "owner", "another hub"),
+    ],
+)
+def test_a_grant_must_fit_the_hub_its_purpose_and_its_country(hub, log, change, holder, problem):
+    with pytest.raises(GrantError, match=problem):
+        require_grant(replace(log.base, **change), log.follower.update(), KEYS[holder].verify_key)
+
+
+def test_nobody_is_asked_for_a_folder_that_was_not_granted(hub, log):
+    with pytest.raises(InputError, match="sealed folder"):
+        without_waiting(hub.release(replace(log.base, folder=log.tuned.folder)).open())
+    assert hub.services.asked == []
+
+
+def test_an_adapter_is_served_under_the_strictest_terms_of_both_grants(hub, log):
+    release = hub.release(replace(log.base, adapter=log.tuned, region="JP"))
+    serving = without_waiting(release.open())
+    grants = [str(log.base.grant), str(log.tuned.grant)]
+
+    assert (serving.model, serving.size, serving.until) == ("tuned", 57, NOW.plus(600))
+    assert (serving.retention_days, serving.egress, serving.grant_until) == (3, 5000, NOW.plus(7200))
+    assert (serving.withheld, serving.parent_tokens) == ({"reasoning", "logprobs"}, 900)
+    assert (serving.attested, hub.outbox.is_held) == (False, False)
+    assert [serving.lease["grant"], serving.lease["adapterGrant"]] == grants
+    assert hub.outbox.told("grant") == [(act, grant) for grant in grants for act in ("opened", "lease")]
+
+    [frame] = serving.engine.frames
+    assert (frame["alias"], frame["quorums"]) == ("tuned", [[1, 2], [0, 2], [0, 1]])
+    assert frame["adapter"][0]["folder"] == str(log.tuned.folder.resolve())
+    assert b"adapter key" in Envelope.parse(base64.b64decode(frame["adapter"][0]["request"])).payload
+
+    without_waiting(release.wiped(serving, Ended("stopped", "")))
+    assert hub.outbox.told("grant") == [("wiped", grant) for grant in grants]
+
+
+@pytest.mark.parametrize(
+    ("fault", "code", "waiting", "told"),
+    [
+        (NetworkError("no answer"), "approvers_away", [B, D], []),
+        ("no_share", "approvers_away", [B, D], []),
+        ("opens_spent", "opens_spent", [], [("refused", "opens_spent")]),
+    ],
+)
+def test_without_a_ready_quorum_no_opening_is_spent(hub, fault, code, waiting, told):
+    hub.services.faults = {(B, "ready"): fault, (D, "ready"): fault}
+    release = hub.release()
+    for _ in range(2):
+        with refused(code):
+            without_waiting(release.open())
+
+    assert [absence.approver for absence in release.waiting_for] == waiting
+    assert (hub.engines, hub.outbox.is_held, hub.outbox.told("code")) == ([], True, told)
+    assert "release" not in dict(hub.services.asked)
+
+    del hub.services.faults[D, "ready"]
+    assert without_waiting(release.open()).lease["approvers"] == [A, D]
+    assert release.waiting_for == ()
+
+
+def test_a_share_counts_only_from_its_approver_and_for_its_request():
+    answer = Services().answer(A, "release", b"request")
+    require_share(A, answer, b"request")
+    for name, request, problem in ((B, b"request", "not signed by"), (A, b"other", "another request")):
+        with pytest.raises(HubError, match=problem):
+            require_share(name, answer, request)
+
+
+def test_approvers_who_failed_to_release_are_asked_before_the_others(hub):
+    hub.services.faults = {(B, "release"): "stale_request", (D, "release"): "stale_request"}
+    for first_asked in ([A, B, D], [B, D]):
+        hub.services.asked = []
+        with refused("approvers_away"):
+            without_waiting(hub.release().open())
+        assert [name for step, name in hub.services.asked if step == "release"] == first_asked
+    assert [engine.is_closed for engine in hub.engines] == [True, True]
+
+
+@pytest.mark.parametrize(("lead", "left_out"), [(450, []), (451, [D])])
+def test_a_renewal_dated_over_an_eighth_of_the_lease_ahead_is_left_out(hub, lead, left_out):
+    hub.services.leads = {D: lead}
+    release = hub.release()
+    serving = without_waiting(release.renew(without_waiting(release.open())))
+
+    assert (serving.until, serving.lease["until"]) == (NOW.plus(1200), str(NOW.plus(1200)))
+    assert hub.outbox.told("renewal") == [("opened",), ("lease", 0), ("lease", 1)]
+    assert len(serving.engine.frames[-1]["renewals"]) == 3 - len(left_out)
+    assert [absence.approver for absence in release.not_renewing] == left_out
+
+
+@pytest.mark.parametrize("silent", [(B, D), APPROVERS])
+def test_a_lease_that_did_not_grow_is_not_logged(hub, silent):
+    release = hub.release()
+    serving = without_waiting(release.open())
+    serving.engine.step = 0
+    hub.services.faults = {(name, "renew"): NetworkError("no answer at 10.0.0.7") for name in silent}
+    with pytest.raises(NetworkError):
+        without_waiting(release.renew(serving))
+
+    assert hub.outbox.told() == [("opened",), ("lease",)]
+    assert tuple(absence.approver for absence in release.not_renewing) == silent
+    assert "10.0.0.7" not in str(release.not_renewing)
+
+
+@pytest.mark.parametrize(
+    ("code", "incidents"), [("revoked", []), ("replaced", []), ("killed", [("incident",)])]
+)
+def test_a_wipe_is_logged_once_and_with_an_incident_unless_it_was_planned(hub, code, incidents):
+    release = hub.release()
+    without_waiting(release.wiped(without_waiting(release.open()), Ended(code, "why")))
+    without_waiting(hub.release().recover())
+    assert hub.outbox.told("reason")[2:] == [("wiped", f"{code}: why"), *incidents]
+
+
+def test_an_engine_that_got_the_weights_and_never_served_is_wiped(hub, log, monkeypatch):
+    async def fail(*_):
+        raise EngineError("no room", code="out_of_memory")
+
+    monkeypatch.setattr(Engine, "until_ready", fail)
+    with refused("out_of_memory"):
+        without_waiting(VersionOpener(log.base, hub.release, hub.outbox).open())
+    assert hub.outbox.told() == [("opened",), ("lease",), ("wiped",), ("incident",)]
+    assert json.loads(hub.outbox.facts["crash"])["code"] == "out_of_memory"
+
+
+@pytest.mark.parametrize("is_its_own", [True, False])
+def test_a_restarted_front_goes_on_only_with_the_engine_of_its_last_request(hub, is_its_own):
+    former = hub.release()
+    before = without_waiting(former.renew(without_waiting(former.open())))
+    before.engine.hello["request"] = before.lease["releaseRequest"] if is_its_own else str(ZERO)
+    hub.outbox.told()
+
+    release = hub.release(left=before.engine)
+    after = without_waiting(release.open())
+    assert (after == before, before.engine.is_closed) == (is_its_own, not is_its_own)
+
+    without_waiting(release.renew(after))
+    anew = [("wiped",), ("incident",), ("opened",), ("lease", 0), ("lease", 1)]
+    assert hub.outbox.told("renewal") == ([("lease", 2)] if is_its_own else anew)
+
+
+def test_a_switch_brings_the_new_terms_outlasts_a_restart_and_both_grants_get_the_wipe(hub, log):
+    release = hub.release()
+    before = without_waiting(release.open())
+    old, new = str(log.base.grant), str(log.next.grant)
+    hub.outbox.facts["take"] = new.encode()
+
+    after = without_waiting(asyncio.wait_for(release.watch(before), 60))
+    assert (after.engine, after.lease["grant"], after.retention_days) == (before.engine, new, 1)
+    assert after.lease["releaseRequest"] != before.lease["releaseRequest"]
+    assert (hub.outbox.facts["take"], json.loads(hub.outbox.facts["taken"])) == (b"", [new, ""])
+
+    without_waiting(release.wiped(after, Ended("stopped", "")))
+    assert hub.outbox.told("grant")[2:] == [("lease", new), ("wiped", old), ("wiped", new)]
+    assert without_waiting(hub.release().open()).lease["grant"] == new
+
+
+def test_a_switch_to_a_grant_of_other_weights_is_answered_with_its_problem(hub, log):
+    hub.outbox.facts["take"] = str(log.tuned.grant).encode()
+    assert without_waiting(hub.release().open()).lease["grant"] == str(log.base.grant)
+    assert "no grant of what this hub serves" in json.loads(hub.outbox.facts["taken"])[1]
+
+
+def test_a_new_version_takes_over_the_former_name_also_after_a_restart(hub, log):
+    async def upgrade():
+        opener = VersionOpener(log.base, hub.release, hub.outbox)
+        old = await opener.open()
+        hub.outbox.facts["next"] = json.dumps([str(log.tuned.grant), str(log.tuned.folder)]).encode()
+        new = await asyncio.wait_for(opener.watch(old), 60)
+        await opener.wiped(old, Ended("replaced", ""))
+        return new
+
+    new = without_waiting(upgrade())
+    assert (new.model, new.former_names, hub.outbox.facts["next"]) == ("tuned", ("base",), b"")
+    assert hub.outbox.told("grant")[4:] == [("wiped", str(log.base.grant))]
+    assert "crash" not in hub.outbox.facts
+
+    new.engine.hello["request"] = new.lease["releaseRequest"]
+    assert without_waiting(VersionOpener(log.base, hub.release, hub.outbox, new.engine).open()) == new
+
+    restarted = without_waiting(VersionOpener(log.base, hub.release, hub.outbox).open())
+    assert (restarted.model, restarted.former_names) == ("tuned", ("base",))
+    assert hub.outbox.told("grant")[0] == ("wiped", str(log.tuned.grant))
+
+
+def test_only_other_dates_make_a_renewal():
+    old = grant_request()
+    later = replace(
+        old, not_before=NOW, not_after=NOW.plus(9), nonce="cd", replaces=ZERO, determination=WEIGHTS
+    )
+    assert renewal.has_same_terms(old, replace(later, hub=replace(old.hub, key="a newer key")))
+    for change in ({"max_opens": 4}, {"retention_days": 8}, {"hub": replace(old.hub, country="JP")}):
+        assert not renewal.has_same_terms(old, replace(later, **change))
+
+
+def test_a_renewal_is_tried_again_soon_unless_it_was_refused(monkeypatch):
+    clock = SimpleNamespace(now=0)
+    monkeypatch.setattr(renewal, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    attempts = renewal.RenewalAttempts()
+    for pause in (2, 4, 8, 16, 32, 60, 60, 3600):
+        attempts.failed(ZERO, GrantError("no") if pause == 3600 else NetworkError("no answer"))
+        clock.now += pause - 1
+        assert (attempts.is_due(ZERO), attempts.is_due(WEIGHTS)) == (False, True)
+        clock.now += 1
+        assert attempts.is_due(ZERO)

@@ -1,0 +1,105 @@
+"""What a question's process is told, what the hub does for it, and how questions take turns."""
+
+import asyncio
+import json
+from types import SimpleNamespace
+
+import pytest
+from tests.estate import WEIGHTS, WHEN
+from tests.waiting import without_waiting
+
+from mythos.hub import Serving
+from mythos.hub.asking import pool
+from mythos.hub.protocol.conversation import Asked
+from mythos.hub.protocol.errors import ApiError
+from mythos.hub.serving.admission import Admission, allow
+
+ANSWER = {"answer": {"kind": "answer", "read_by": "model"}}
+PLAN = {"complete": {"messages": [{"role": "user", "content": "Plan."}]}}
+
+
+@pytest.fixture
+def ask(tmp_path, monkeypatch):
+    """Ask a process that gives these replies. Return what it was told, and the last frame or the error's code."""
+
+    async def generate(_api, _body):
+        yield {"kind": "delta", "text": "a plan"}
+        yield {"kind": "done", "promptTokens": 10, "completionTokens": 3}
+
+    def ask(*replies, size=None, rights=lambda: None):
+        told = []
+        ended = []
+
+        async def said(_process, message):
+            told.append(message)
+            return json.loads(json.dumps(replies[len(told) - 1]))
+
+        monkeypatch.setattr(pool, "start", lambda *_: asyncio.sleep(0, SimpleNamespace(returncode=-9)))
+        monkeypatch.setattr(pool, "said", said)
+        monkeypatch.setattr(pool, "end", lambda process: asyncio.sleep(0, ended.append(process)))
+        data = pool.Data("sales", tmp_path, rights)
+        admission = Admission(allow, slots=1, queue=1, patience=1)
+        source = pool.Desk([data], tmp_path).source(data, Asked("How many?", "sales"), "ann", admission)
+        serving = Serving(SimpleNamespace(generate=generate), "m", WEIGHTS, "b", {}, WHEN, size=size)
+
+        async def outcome():
+            try:
+                return [frame async for frame in source.frames(serving)][-1]
+            except ApiError as error:
+                return error.problem.code
+
+        last = without_waiting(outcome())
+        assert len(ended) == 1
+        return told, last
+
+    return ask
+
+
+@pytest.mark.parametrize(("size", "ability"), [(None, "unknown"), (2**31 - 1, "none"), (2**31, "reads")])
+def test_a_process_learns_who_asks_its_rights_and_whether_the_model_can_read(ask, size, ability):
+    [message], _ = ask(ANSWER, size=size, rights=lambda: {"quote": ("a.pdf",)})
+    assert (message["person"], message["rights"], message["model"]) == ("ann", {"quote": ["a.pdf"]}, ability)
+
+
+def test_a_question_gets_eight_plans_and_pays_for_them(ask):
+    told, done = ask(*[PLAN] * 9, ANSWER)
+    assert told[1:] == [{"text": "a plan"}] * 8 + [{"failed": "too_many_plans"}]
+    assert (done["promptTokens"], done["completionTokens"], done["mythos"]["planned_by"]) == (80, 24, "m")
+
+
+@pytest.mark.parametrize("has_database", [True, False])
+def test_only_a_process_with_a_database_gets_its_credentials(ask, monkeypatch, has_database):
+    environ = {"PGUSER": "reader", "OTHER": "x"}
+    monkeypatch.setattr("mythos.hub.asking.process.os", SimpleNamespace(environ=environ))
+    told, _ = ask({"database": has_database}, ANSWER)
+    assert told[1] == {"environment": {"PGUSER": "reader"} if has_database else {}}
+
+
+def test_an_answer_is_dropped_if_the_rights_changed_or_the_process_failed(ask):
+    assert ask(ANSWER, rights=iter([{"quote": ["a.pdf"]}, {"quote": []}]).__next__)[1] == "data_changed"
+    assert ask({"failed": "not_read"})[1] == "not_read"
+    assert ask({"failed": "data"})[1] == "data_unreadable"
+    assert ask(None)[1] == "question_ended"
+
+
+@pytest.mark.parametrize(
+    ("persons", "queue", "outcomes"),
+    [
+        ("aaaaaab", 32, [0, 10, 20, "overloaded", "overloaded", "rate_limit_exceeded", 0]),
+        ("abcde", 2, [0, 0, 10, 10, "rate_limit_exceeded"]),
+    ],
+)
+def test_a_person_asks_one_question_at_a_time_and_few_may_wait(tmp_path, persons, queue, outcomes):
+    desk = pool.Desk([], tmp_path, turns=2, queue=queue, patience=25)
+
+    async def begin(person):
+        try:
+            async with desk.turn(person):
+                return await asyncio.sleep(10, asyncio.get_running_loop().time())
+        except ApiError as error:
+            return error.problem.code
+
+    async def everybody():
+        return await asyncio.gather(*map(begin, persons))
+
+    assert without_waiting(everybody()) == outcomes
