@@ -1,0 +1,280 @@
+"""Drafting a trust root, and what its signers are shown, may sign and still wait for."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from shamir_mnemonic.wordlist import WORDLIST
+from tests.estate import KEYS, POLICY_TEXT, ROOT, WHEN, WITNESSES, first_entry, holder, key, signed
+
+from mythos._base.files import write_private
+from mythos.errors import InputError, NotTrustedError
+from mythos.evidence import estate
+from mythos.evidence.predicates import Platform
+from mythos.evidence.predicates.trust import Host
+from mythos.evidence.statement import Envelope
+from mythos.evidence.trust import Trust
+from mythos.home.layout import Home
+from mythos.home.party import Party
+from mythos.operations import first_root, hosts, trust, trust_changes, trust_history, trust_review
+from mythos.operations.status import drafts
+from mythos.units import Digest
+
+WITNESSING = {"regulator-witness": "Ministry", "host-witness": "Models Inc."}
+FIRST = estate.with_newest_rules(
+    replace(estate.in_format_2(ROOT, WITNESSING, notice=600, now=WHEN), version=1)
+)
+SECOND = replace(FIRST, version=2)
+THREE = estate.next_root(FIRST, holder("approver-c", "Bank"), ["approver"], version=2, now=WHEN)
+VETO = estate.with_newest_rules(THREE, ["Ministry"])
+
+
+def applied(root):
+    return Trust.parse(root.to_dict())
+
+
+def ids(*names):
+    return [key(name).id for name in names]
+
+
+@pytest.fixture
+def owner(tmp_path):
+    return Party(Home(tmp_path / "home"), "owner")
+
+
+def test_the_words_to_compare_are_the_first_160_bits_of_the_digest():
+    bits = "".join(f"{WORDLIST.index(word):010b}" for word in trust.fingerprint(b"abc"))
+
+    assert f"{int(bits, 2):x}" == "ba7816bf8f01cfea414140de5dae2223b00361a3"  # FIPS 180-2, B.1
+
+
+def test_differences_show_every_line_of_a_changed_platform_and_no_other():
+    kept, old, new = ({"measurement": digit * 96} for digit in "abc")
+    platform = Platform("sev-snp-genoa", (kept, old), {"snp": 1})
+    changed = replace(platform, images=(kept, new))
+    before = replace(FIRST, platforms={"p": platform, "q": platform})
+    after = replace(SECOND, issued_at=WHEN.plus(9), platforms={"p": changed, "q": platform})
+
+    images = [(line[:4], line[-1]) for line in trust.differences(before, after) if ": image " in line]
+
+    assert images == [("- p:", "b"), ("+ p:", "c"), ("= p:", "a")]
+    assert trust.differences(FIRST, SECOND) == []
+
+
+@pytest.mark.parametrize(
+    ("change", "shown"),
+    [
+        ({"notice_seconds": 5}, "5 s of notice"),
+        ({"veto": ("Ministry",)}, "Ministry has a veto"),
+        ({"verifier": Digest.of(b"")}, "e3b0c442"),
+        ({"without": ("Ministry",)}, "NOT SIGNED by Ministry"),
+        ({"hosts": (Host("a.example", "Hub KK", "AAAA", {"host": 81}),)}, "host on port 81"),
+    ],
+)
+def test_a_signer_is_shown_each_kind_of_change(change, shown):
+    added = [line for line in trust.differences(FIRST, replace(SECOND, **change)) if line.startswith("+")]
+
+    assert shown in "\n".join(added)
+
+
+def test_a_version_cannot_be_skipped():
+    trust._refuse_skipped_version(FIRST, SECOND)
+
+    with pytest.raises(NotTrustedError):
+        trust._refuse_skipped_version(FIRST, replace(FIRST, version=3))
+
+
+@pytest.mark.parametrize(
+    ("root", "must_name"), [(FIRST, False), (SECOND, True), (replace(SECOND, without=("Ministry",)), False)]
+)
+def test_a_root_names_its_predecessor_unless_it_is_first_or_only_announced(root, must_name):
+    statement = trust._naming_predecessor(root, Digest.of(b"before"))
+
+    assert [subject.digest for subject in statement.subjects[1:]] == [Digest.of(b"before")] * must_name
+    assert trust._lacks_predecessor(root.statement()) == must_name
+    assert not trust._lacks_predecessor(statement)
+
+
+@pytest.mark.parametrize(
+    ("unwitnessed", "before", "after", "is_refused"),
+    [([SECOND], True, False, True), ([], True, False, False), ([SECOND], True, True, False),
+     ([SECOND], False, False, False)],
+)  # fmt: skip
+def test_a_handover_ends_only_after_it_was_witnessed(unwitnessed, before, after, is_refused):
+    history = trust_history.RootHistory((), unwitnessed, (), SimpleNamespace(handover=before, version=2))
+    successor = SimpleNamespace(handover=after)
+
+    if is_refused:
+        with pytest.raises(NotTrustedError):
+            trust._refuse_early_end_of_handover(history, successor)
+    else:
+        trust._refuse_early_end_of_handover(history, successor)
+
+
+def test_a_first_root_waits_for_a_second_organisation(owner, tmp_path):
+    write_private(owner.home.key("owner", "root"), KEYS["root"].to_text().encode())
+    write_private(owner.home.key("approver-b"), KEYS["approver-b"].to_text().encode())
+    draft, out = (tmp_path / name for name in ("draft.json", "1.dsse"))
+    trust_changes.Draft(FIRST).write(draft)
+
+    once = trust.sign(owner, draft, out=out)
+    twice = trust.sign(Party(owner.home, "approver-b"), out)
+
+    assert trust.waiting_for(once.envelope, None)
+    assert set(twice.envelope.signers) == set(ids("root", "approver-b"))
+    assert owner.home.policy.read_text() == estate.policy_text(FIRST)
+
+
+def test_signing_another_first_root_leaves_an_accepted_policy(owner, tmp_path):
+    owner.home.party("owner")
+    file = tmp_path / "root.dsse"
+    file.write_bytes(first_entry(ROOT))
+    trust.accept(owner.home, file)
+
+    trust._trust_first_root(owner.home, trust.SignedRoot(file, Envelope.parse(signed(FIRST))))
+    file.write_bytes(signed(SECOND))
+    with pytest.raises(InputError, match="not the first"):
+        trust.accept(owner.home, file)
+
+    assert owner.home.policy.read_text() == POLICY_TEXT
+
+
+def test_a_replaced_key_signs_beside_its_successor(owner):
+    new, stray = (key("root", family=family) for family in ("new", "stray"))
+    rotated = estate.with_successor(
+        FIRST, KEYS["root"].id, estate.Holder(new.verify_key, "Models Inc."), version=2, now=WHEN
+    )
+
+    assert trust._signers(owner, [stray, new, KEYS["root"]], rotated, FIRST) == [new, KEYS["root"]]
+
+
+def test_an_announced_root_is_not_in_force():
+    announced = replace(THREE, version=3, without=("Ministry",))
+    history = trust_history.RootHistory((FIRST,), trust=applied(FIRST))
+    for root in (SECOND, announced):
+        history = trust_history._unverified(history, signed(root))
+
+    assert (history.roots, history.announced) == ((FIRST, SECOND), (announced,))
+    assert history.current()[0] == SECOND
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "loss"),
+    [
+        (FIRST, THREE, "is no longer needed for a grant"),
+        (FIRST, THREE, "is no longer needed for a change"),
+        (VETO, THREE, "no longer has a veto"),
+        (FIRST, replace(SECOND, notice_seconds=599), "can have its keys replaced after 599 s"),
+        (THREE, estate.with_newest_rules(THREE, ["Bank"]), "can no longer make a grant without Bank"),
+        (FIRST, estate.without_key(FIRST, WITNESSES[0].id, version=2, now=WHEN), "no longer has a witness"),
+        (THREE, estate.without_key(THREE, *ids("approver-b"), version=3, now=WHEN), "can no longer sign app"),
+        (
+            FIRST,
+            estate.with_recovery(SECOND, holder("x-recovery", "Ministry")),
+            "gives its powers to the key",
+        ),
+    ],
+)
+def test_a_signer_is_told_each_power_that_it_loses(before, after, loss):
+    assert f"YOU LOSE: Ministry {loss}" in "\n".join(trust_review.losses(before, after, ids("approver-b")))
+
+
+def test_a_longer_notice_and_its_own_veto_cost_an_organisation_nothing():
+    lines = trust_review.losses(THREE, replace(VETO, notice_seconds=601), ids("approver-b"))
+
+    assert [line.split()[:3] for line in lines] == [
+        ["Ministry", "loses", "no"], ["ANOTHER", "LOSES:", "Bank"], ["ANOTHER", "LOSES:", "Models"],
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("root", "needed"), [(FIRST, {"Ministry", "Models Inc."}), (THREE, set()), (VETO, {"Ministry"})]
+)
+def test_a_grant_needs_both_of_two_organisations_or_those_with_a_veto(root, needed):
+    assert trust_review.needed_for_grants(applied(root)) == needed
+
+
+@pytest.mark.parametrize(
+    ("signers", "without", "needed"),
+    [(["root"], (), {"Ministry"}), (["root", "approver-b"], (), set()), (["root"], ("Ministry",), set())],
+)
+def test_a_draft_waits_for_those_who_have_not_signed_and_are_not_passed_over(signers, without, needed):
+    draft = applied(replace(SECOND, without=without))
+
+    assert drafts._still_needed(applied(FIRST), draft, ids(*signers)) == needed
+
+
+def test_a_known_key_gains_a_role_and_keeps_its_details(owner):
+    draft = trust_changes.add(owner, SECOND, "host", roles=["sandbox"])
+
+    assert set(draft.roles) == {"host", "hub", "sandbox"}
+    assert (draft.root.keys, draft.root.version) == (SECOND.keys, 2)
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "reason"),
+    [
+        ("host", {}, "no role"),
+        ("host", {"roles": ["hub"], "country": "JP"}, "--country needs"),
+        ("host-witness", {"roles": ["hub"]}, "is a witness"),
+        ("hos", {"roles": ["hub"]}, "0 keys"),
+    ],
+)
+def test_an_addition_without_effect_is_refused(owner, name, options, reason):
+    with pytest.raises(InputError, match=reason):
+        trust_changes.add(owner, SECOND, name, **options)
+
+
+def test_a_rotated_key_keeps_its_organisation_country_and_roles(owner, monkeypatch):
+    [old] = ids("host")
+    new = key("host", family="new")
+    root = replace(SECOND, keys=SECOND.keys | {old: replace(SECOND.keys[old], country="JP")})
+    on_card = estate.Holder(new.verify_key, "Another", country="US")
+    monkeypatch.setattr(trust_changes, "holder_of", lambda *_: on_card)
+
+    rotated = trust_changes.rotate(owner, root, "host").root
+
+    assert (rotated.keys[new.id].organisation, rotated.keys[new.id].country) == ("Hub KK", "JP")
+    assert rotated.roles["hub"].keys == (new.id,)
+    with pytest.raises(InputError, match="no new key"):
+        trust_changes.rotate(owner, rotated, "host")
+
+
+def test_a_removed_key_takes_its_host_along():
+    bank = Host("bank.example", "Bank", "AAAA", {"approver-c": 7002})
+    hub = Host("hub.example", "Hub KK", "AAAA", {"host": 8000})
+
+    draft = trust_changes.remove(replace(THREE, hosts=(bank, hub)), "approver-c")
+
+    assert (draft.root.keys, draft.root.hosts) == (FIRST.keys, (hub,))
+
+
+def test_a_service_moves_and_a_new_issuer_holds_for_its_whole_machine(monkeypatch):
+    monkeypatch.setattr(hosts, "_check", lambda *_: None)
+    old = Host("a.example", "Models Inc.", "AAAA", {"log": 1, "approver-a": 3})
+    other = Host("b.example", "Models Inc.", "AAAA", {"host-witness": 2})
+    root = replace(SECOND, hosts=(old, other))
+    moved = replace(other, issuer="BBBB", ports={"approver-a": 3})
+
+    assert hosts.with_hosts(root, [moved]).hosts == (
+        replace(old, ports={"log": 1}),
+        replace(moved, ports={"host-witness": 2, "approver-a": 3}),
+    )
+    with pytest.raises(InputError, match="same port"):
+        hosts.with_hosts(root, [replace(moved, ports={"approver-a": 2})])
+    with pytest.raises(InputError, match="claim the host"):
+        hosts.with_hosts(root, [moved, other])
+    assert hosts.with_log(replace(moved, ports={"a": 9002}), "a").ports == {"a": 9002, "log": 9000}
+
+
+@pytest.mark.parametrize(
+    ("organisations", "countries", "reason"),
+    [({"hos": "Hub KK"}, {}, "will not have"), ({}, {"hos": "JP"}, "will not have"),
+     ({"host": "Other"}, {}, "contradicts"), ({}, {"host": "US"}, "contradicts")],
+)  # fmt: skip
+def test_an_option_must_name_a_key_and_agree_with_its_card(organisations, countries, reason):
+    holders = {"host": replace(holder("host", "Hub KK"), country="JP")}
+    first_root._refuse_unused_options(holders, {"host": "Hub KK"}, {"host": "JP"})
+
+    with pytest.raises(InputError, match=reason):
+        first_root._refuse_unused_options(holders, organisations, countries)
