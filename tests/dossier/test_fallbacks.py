@@ -1,0 +1,83 @@
+"""What is collected when approvers do not sign, and what `mythos verify` says below its verdict."""
+
+from types import SimpleNamespace
+
+import pytest
+from tests.dossier.conftest import LATER, WEIGHTS, Story, make_policy, take
+from tests.dossier.planted import alarm, audit
+from tests.dossier.test_collect import JUDGES, Served, judge, monitor
+
+from mythos.dossier import collect
+from mythos.dossier.build import build
+from mythos.dossier.verify_notices import standing_lines
+from mythos.evidence.verify import verify
+
+
+class WitnessedLog(Served):
+    def status(self):
+        return {"acknowledged": len(self.story.entries)}
+
+    def wait(self, size, state, _seconds):
+        assert (size, state) == (len(self.story.entries), "witnessed")
+        return self.checkpoint()
+
+
+@pytest.mark.parametrize(
+    ("signers", "longest", "places", "is_proven", "warning"),
+    [
+        (JUDGES, 4, (0, 1, 3), True, ""),
+        (JUDGES[:1], 4, None, False, "whole log"),
+        ((), 4, None, False, "whole log"),
+        ((), 3, (0, 1), False, "no approver"),
+    ],
+)
+def test_without_two_signers_only_a_short_log_is_included_in_full(
+    monkeypatch, story, signers, longest, places, is_proven, warning
+):
+    story.trust()
+    story.identity()
+    story.receipts(0)
+    story.receipts(1)
+    monkeypatch.setattr(collect, "WHOLE", longest)
+    monkeypatch.setattr(collect, "_fetch_index", lambda name: judge(story, name) if name in signers else None)
+
+    capture, reason = collect.collect_with_warning(
+        WitnessedLog(story), monitor(story), make_policy(), JUDGES, WEIGHTS, [b"a document"]
+    )
+
+    assert (capture.chosen and capture.chosen.places) == places
+    assert bool(capture.chosen and capture.chosen.index) == is_proven
+    assert list(capture.entries) == [story.entries[place] for place in places or range(4)]
+    assert list(capture.documents) == [b"a document"]
+    assert warning in reason
+    assert bool(reason) == bool(warning)
+
+
+@pytest.fixture(scope="module")
+def troubled(tmp_path_factory):
+    """A dossier with a revoked grant and an alarm, and the verifier's report on it."""
+    story = Story()
+    story.trust()
+    grant = story.grant()
+    story.release(grant)
+    audit(story)
+    alarm(story)
+    story.revocation(grant)
+
+    path = tmp_path_factory.mktemp("dossier") / "dossier.json"
+    path.write_bytes(build(make_policy(), take(story), WEIGHTS, LATER).evidence)
+    report = verify(path.read_bytes(), make_policy(), now=story.clock.micros // 10**6 + 5)
+    return SimpleNamespace(path=path, report=report)
+
+
+@pytest.mark.parametrize("kind", ["dossier", "log"])
+def test_alarms_stand_apart_from_lesser_notices_and_a_revocation_is_not_repeated(troubled, monkeypatch, kind):
+    monkeypatch.setattr(troubled.report, "kind", kind)
+
+    alarms, lesser = standing_lines(troubled.report, troubled.path)
+
+    assert [line.partition(":")[0] for line in alarms] == ["ALARM"]
+    assert alarms[0].endswith("[log entry 6]")
+    assert not any(line.startswith("ALARM") for line in lesser)
+    assert lesser[-1].startswith("audit: ")
+    assert lesser[-1].endswith("[log entry 7]")
