@@ -73,8 +73,19 @@ def stand_in(monkeypatch):
             return does(given) if does else result
 
         given = SimpleNamespace()
-        signature = inspect.signature(pkgutil.resolve_name(f"mythos.{name}"))
+        real = pkgutil.resolve_name(f"mythos.{name}")
+        signature = inspect.signature(real)
+        real_functions[id(call)] = call, real
         monkeypatch.setattr(f"mythos.{name}", call)
         return given
 
-    return replace
+    real_functions = {}
+    loaded_before = set(sys.modules)
+    yield replace
+
+    # Commands import their modules late, and a module that was imported meanwhile has taken the stand-in.
+    for module in sys.modules.keys() - loaded_before:
+        for attribute, value in list(vars(sys.modules[module]).items()):
+            if id(value) in real_functions:
+                _, real = real_functions[id(value)]
+                setattr(sys.modules[module], attribute, real)
