@@ -192,9 +192,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_collection_finish() -> None:
-    """Keep the collected tests and their modules out of every later garbage collection."""
+    """Keep the collected tests and their modules out of every later garbage collection, and make those rarer."""
     gc.collect()
     gc.freeze()
+    gc.set_threshold(20_000)
 
 
 def _missing(error: BaseException | None) -> str | None:

@@ -64,6 +64,7 @@ def test_a_console_on_a_socket_is_behind_a_sign_in_and_has_no_link(mythos, memor
         ("model identify a --name m --signature b", "--signed-by"),
         ("grant request --facts a", "--sealed"),
         ("grant request --sealed .", "one of"),
+        (f"grant request --tenant-use t-{16 * '0'}=civil --tenant-use t-{16 * '0'}=defence", "exactly one"),
         ("grant request --replaces g --facts a --determination 1", "one of"),
         ("grant request --sealed . --facts a --reset recipe", "needs --replaces"),
         ("access import a --tenant t --out o --page b", "needs --scim"),

@@ -476,6 +476,21 @@ def test_a_revocation_stops_releases_and_renewals_before_it_is_witnessed(
     assert code(lambda: a.renew(renewal(built, data, 3))) == "revoked"
 
 
+def test_a_revocation_is_heard_in_a_log_that_was_restored_to_fewer_entries(tmp_path: Path) -> None:
+    built = memory_deployment(tmp_path)
+    data, _ = opened(built)
+    service = built.approvers["approver-a"]
+    witnessed = built.world.witnessed = len(built.world.held)
+
+    built.world.append(
+        [signed(Revocation(Digest.of(name), "unrelated", NOW), "owner") for name in (b"a", b"b")]
+    )
+    assert service.renew(renewal(built, data))
+
+    built.world.held[witnessed:] = [signed(Revocation(built.grant, "seized", NOW), "owner")]
+    assert code(lambda: service.renew(renewal(built, data, 2))) == "revoked"
+
+
 @pytest.mark.parametrize(("revoker", "allowed"), [("approver-b", False), ("approver-d", True)])
 def test_a_revocation_by_somebody_else_changes_nothing(tmp_path: Path, revoker: str, allowed: bool) -> None:
     """Where the grant leaves it to the owner, and by an organisation that approved nothing."""

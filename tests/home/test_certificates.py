@@ -47,6 +47,16 @@ def test_a_new_name_and_a_renewal_keep_the_issuer_the_key_and_the_earlier_name(t
     assert read(folder / "tls.crt").not_valid_after_utc == END + timedelta(days=245)
 
 
+def test_a_key_from_before_the_key_store_still_renews_the_certificate(tmp_path, monkeypatch):
+    folder = tmp_path / "tls"
+    certificates.identity_for(folder, "hub.example", NOW)
+    monkeypatch.setattr(certificates.tls_key, "password", lambda _folder: b"the key store's password")
+
+    certificates.renew(folder, END)
+
+    assert read(folder / "tls.crt").not_valid_after_utc == END + timedelta(days=365)
+
+
 def test_a_lost_issuers_key_is_not_made_anew(tmp_path):
     certificates.identity_for(tmp_path / "tls", "hub.example", NOW)
     (tmp_path / "tls/issuer.key").unlink()
