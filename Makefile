@@ -1,5 +1,5 @@
 # make up       the whole life of a real model on this machine, then serves it on http://127.0.0.1:8642
-# make test     the quick tests, with nearly all attack tests (extras that are missing are skipped, and said)
+# make test     the quick tests, with most attack tests (extras that are missing are skipped, and said)
 # make test-all all tests but the soak tests, with every extra but vllm; only missing hardware, programs or shared data may skip
 # make vectors  download the test vectors that others publish, such as real attestation reports, into .vectors
 # make soak     the long random searches, simulations and training runs, and every property with more examples

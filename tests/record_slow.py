@@ -14,13 +14,14 @@ CASE = 0.15
 """Seconds from which one case of a test makes the test slow."""
 TEST = 0.5
 """Seconds from which all cases of a test together do."""
-ATTACK = 3.0
-"""Seconds from which one case of an attack test does. Such a test waits for real processes or a lease's end."""
-TRUSTED_CORE = ("custody", "evidence", "protocol", "pod", "services", "hub/test_auth")
+IMPORTANT_CASE = 1.0
+"""Seconds from which one case makes an attack test slow, or a test of the trusted core or of verdicts."""
+TRUSTED_CORE = ("custody", "evidence", "pod", "services", "hub/test_auth")
 """These have to notice each refusal that `bench/refusals.py` removes."""
 VERDICTS = ("regimes", "dossier", "access", "watch", "client")
-ALWAYS_QUICK = tuple(f"tests/{name}" for name in (*TRUSTED_CORE, *VERDICTS, "test_style"))
-"""Of these tests, `make test` leaves out only slow attacks, and those that are marked in their source."""
+IMPORTANT = tuple(f"tests/{name}" for name in (*TRUSTED_CORE, *VERDICTS))
+ALWAYS_QUICK = ("tests/protocol", "tests/test_style")
+"""Of these tests, `make test` leaves out only those that are marked in their source."""
 
 
 def attack_tests() -> set[str]:
@@ -30,10 +31,10 @@ def attack_tests() -> set[str]:
 
 
 def is_slow(name: str, times: list[float], attacks: set[str]) -> bool:
-    if name in attacks:
-        return max(times) > ATTACK
     if name.startswith(ALWAYS_QUICK):
         return False
+    if name in attacks or name.startswith(IMPORTANT):
+        return max(times) > IMPORTANT_CASE
     return max(times) > CASE or sum(times) > TEST
 
 
