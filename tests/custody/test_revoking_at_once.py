@@ -10,7 +10,7 @@ import pytest
 from starlette.testclient import TestClient
 from tests.weights.test_formats import GOOD
 
-from mythos._base.files import lock
+from mythos._base.files import lock, write_private
 from mythos.approvals.app import Console
 from mythos.errors import GrantError, InputError, MythosError
 from mythos.evidence.merkle import leaf_hash
@@ -22,7 +22,7 @@ from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.home.revocable import RevocableListWriter
 from mythos.home.stored_view import stored_grants, stored_record
-from mythos.operations import revocation, revocation_signing
+from mythos.operations import grants, revocation, revocation_signing
 from mythos.units import Digest
 
 from .parties import APPROVERS, LEASE, stage
@@ -56,6 +56,21 @@ def until_a_view_is_read():
 
 def revocation_files(estate):
     return set((estate.party("approver-b").home.path / "revocations").glob("*.dsse"))
+
+
+def damage_views(estate):
+    for cache in estate.party("approver-b").home.path.rglob("judged-log.json"):
+        cache.unlink()
+        cache.write_bytes(b"damaged")
+
+
+def grant_for_ten_minutes(estate, **terms):
+    """Issue a grant that one approver allows for less time than was requested."""
+    file = estate.request(**terms)
+    estate.approve("approver-b", file)
+    with estate.at("approver-a") as approver:
+        grants.approve(approver, grants.review(approver, file), until=estate.now.plus(600))
+    return estate.issue(file)
 
 
 @pytest.mark.parametrize("spelling", ["digest", "prefix", "name", "file"])
@@ -102,7 +117,7 @@ def test_a_reader_that_the_log_held_up_does_not_replace_a_newer_list(estate):
     grant = estate.grant()
 
     RevocableListWriter(ministry.home.party("approver-b") / "judged-log.json").follow(older_view)
-    assert [listed.leaf for listed in stored_grants(ministry)] == [grant]
+    assert [listed.grant.leaf for listed in stored_grants(ministry)] == [grant]
 
 
 def test_a_grant_that_begins_after_the_last_entry_is_revoked_before_a_view_is_read(estate):
@@ -116,6 +131,66 @@ def test_a_grant_that_begins_after_the_last_entry_is_revoked_before_a_view_is_re
     with until_a_view_is_read():
         estate.revoke("approver-b", grant)
     assert "approver-b" not in estate.open(grant)[0]
+
+
+def test_a_name_does_not_mean_a_grant_whose_shorter_approval_has_expired(estate):
+    lasting = estate.grant()
+    grant_for_ten_minutes(estate)
+    estate.wait(700)
+
+    signed = revocation_signing.store_at_once(estate.party("approver-b"), "model", "ended")
+    assert signed.target.leaf == lasting
+
+
+def test_a_grant_that_has_yet_to_begin_is_reported_as_remaining_and_then_as_ended(estate):
+    present = estate.grant()
+    next_release = estate.seal("model", GOOD + bytes(32), release=2)
+    estate.skew = {"owner": 120, "approver-a": 120}
+    coming = estate.grant(**next_release)
+    estate.skew = {}
+    estate.wait(0)
+
+    result = estate.revoke("approver-b", "model")
+    assert result.ended == (present,)
+    assert [granted.leaf for granted in result.remaining] == [coming]
+    assert estate.revoke("approver-b", coming).ended == (coming,)
+
+
+def test_the_longer_list_of_another_log_is_ignored_and_replaced(made):
+    earlier = made.estate(auditor=True)
+    earlier.grant()
+    earlier.grant()
+    earlier_list = (earlier.party("approver-b").home.party("approver-b") / "revocable.json").read_bytes()
+
+    estate = made.estate()
+    ministry = estate.party("approver-b")
+    ministry.follower().update()
+    write_private(ministry.home.party("approver-b") / "revocable.json", earlier_list)
+    assert stored_grants(ministry) == []
+
+    grant = estate.grant()
+    assert [listed.grant.leaf for listed in stored_grants(ministry)] == [grant]
+
+
+def test_a_log_without_cosignatures_does_not_keep_a_revoked_grant_on_the_list(estate, monkeypatch):
+    grant = estate.grant()
+    checkpoint = estate.network.checkpoint
+    monkeypatch.setattr(estate.network, "checkpoint", lambda *_: checkpoint("published"))
+
+    estate.revoke("approver-b", grant)
+    assert stored_grants(estate.party("approver-b")) == []
+
+
+def test_the_named_services_are_told_although_the_view_is_damaged_and_the_log_is_away(estate):
+    grant = estate.grant(APPROVERS)
+    _, engine = estate.open(grant)
+    damage_views(estate)
+    estate.network.away = True
+
+    with pytest.raises(MythosError) as failure:
+        estate.revoke("approver-b", grant, tell=APPROVERS)
+    assert f"stored at: this data directory, {', '.join(APPROVERS)}." in failure.value.advice
+    assert not estate.renew(engine)
 
 
 def test_a_name_means_the_remaining_grant_after_a_revocation_that_the_log_lacks(estate):
@@ -137,14 +212,12 @@ def test_a_list_that_could_not_be_written_is_written_at_the_next_refresh(estate)
         assert stored_grants(ministry) == []
 
     estate.wait(0)
-    assert [listed.leaf for listed in stored_grants(ministry)] == [grant]
+    assert [listed.grant.leaf for listed in stored_grants(ministry)] == [grant]
 
 
 def test_a_damaged_view_does_not_keep_a_stored_revocation_from_the_log(estate):
     grant = estate.grant()
-    for cache in estate.party("approver-b").home.path.rglob("judged-log.json"):
-        cache.unlink()
-        cache.write_bytes(b"damaged")
+    damage_views(estate)
 
     result = estate.revoke("approver-b", "model")
     assert (result.ended, estate.state(grant)) == ((grant,), "revoked")
@@ -239,24 +312,27 @@ def test_the_list_and_the_view_take_a_target_for_the_same_grant(estate, seed):
     chance = random.Random(seed)
     models = [{}, estate.seal("Model", GOOD + bytes(32), 1), estate.seal("other", GOOD + bytes(64), 1)]
     ministry = estate.party("approver-b")
-    grants = [estate.grant()]
+    issued = [estate.grant()]
 
     compared = 0
     for _ in range(8):
         estate.wait(0)
-        for target in ("model", "Model", "MODEL", "other", "", *map(names.short, grants)):
+        for target in ("model", "Model", "MODEL", "other", "", *map(names.short, issued)):
             if listed := revocation_signing._find(target, stored_grants(ministry)):
                 assert listed.leaf == names.grant(target, lambda: stored_record(ministry), to_revoke=True)
                 compared += 1
 
         with contextlib.suppress(MythosError):
-            match chance.choice(["grant", "grant", "replace", "revoke", "wait"]):
+            match chance.choice(["grant", "grant", "shorten", "replace", "revoke", "wait"]):
                 case "grant":
-                    grants.append(estate.grant(**chance.choice(models)))
+                    issued.append(estate.grant(**chance.choice(models)))
+                case "shorten":
+                    issued.append(grant_for_ten_minutes(estate, **chance.choice(models)))
+                    estate.wait(700)
                 case "replace":
-                    grants.append(estate.grant(**chance.choice(models), replaces=str(chance.choice(grants))))
+                    issued.append(estate.grant(**chance.choice(models), replaces=str(chance.choice(issued))))
                 case "revoke":
-                    estate.revoke(chance.choice(["owner", "approver-b"]), chance.choice(grants))
+                    estate.revoke(chance.choice(["owner", "approver-b"]), chance.choice(issued))
                 case "wait":
                     estate.wait(50_000)
 

@@ -16,7 +16,7 @@ from typing import Final, Self
 from mythos._base.files import private_folder, write_private
 from mythos.custody.follower import Follower
 from mythos.custody.record import Record
-from mythos.errors import EvidenceError, LogError, MalformedError, NetworkError, NoTrustError
+from mythos.errors import EvidenceError, MalformedError, MythosError, NoTrustError
 from mythos.evidence.client import Appended, LogClient, idempotency_key
 from mythos.evidence.monitor import Monitor, Reading
 from mythos.evidence.note import SigningKey
@@ -129,7 +129,7 @@ class _HomeFollower(Follower):
         """Refresh the view, and store its hosts and its grants in force where those may have changed."""
         try:
             record = super().update(at_least=at_least)
-        except (LogError, NetworkError):
+        except MythosError:
             with suppress(EvidenceError):  # A revocation that is stored meanwhile changes the list too.
                 self._revocable.follow(self.remembered())
             raise

@@ -18,11 +18,13 @@ from typing import Final, Self
 
 from mythos._base import strict_json
 from mythos._base.files import lock, write_private
+from mythos.custody.grant import Granted
 from mythos.custody.in_force import present_and_coming_grants
 from mythos.custody.record import Record
 from mythos.errors import MythosError
 from mythos.evidence import predicates
 from mythos.evidence.canonical_json import canonical
+from mythos.evidence.policy import Policy
 from mythos.evidence.predicates import GrantRequest
 from mythos.units import Digest, Instant
 
@@ -58,25 +60,42 @@ class Revocable(predicates.Record):
 
 
 @dataclass(frozen=True, slots=True)
+class ListedGrant(predicates.Record):
+    """A grant with the time for which it is valid. An approver may have allowed less than was requested."""
+
+    grant: Revocable
+    not_before: Instant
+    not_after: Instant
+
+    @classmethod
+    def of(cls, granted: Granted, record: Record) -> Self:
+        """List a grant of this view."""
+        return cls(Revocable.of(granted.leaf, granted.request, record), granted.not_before, granted.not_after)
+
+
+@dataclass(frozen=True, slots=True)
 class _RevocableList(predicates.Record):
     """The content of the file. An empty list needs the view's size too, to prevail over an older one."""
 
+    log_key_id: str
     log_size: int
-    grants: tuple[Revocable, ...]
+    grants: tuple[ListedGrant, ...]
 
     @classmethod
-    def of(cls, record: Record) -> Self:
+    def of(cls, log_key_id: str, record: Record) -> Self:
         """List a view's grants. One that begins later is listed now, since no entry marks its start."""
         grants = present_and_coming_grants(record, Instant.now())
-        return cls(record.size, tuple(Revocable.of(grant.leaf, grant.request, record) for grant in grants))
+        return cls(log_key_id, record.size, tuple(ListedGrant.of(granted, record) for granted in grants))
 
     @classmethod
-    def read(cls, path: Path) -> Self:
-        """Read the file. One that is missing or damaged lists nothing."""
-        try:
-            return cls.from_dict(strict_json.loads(path.read_bytes()))
-        except (OSError, MythosError):
-            return cls(0, ())
+    def read(cls, path: Path, policy: Policy) -> Self:
+        """Read the file. It lists nothing if it is missing, damaged, or of a log that is not trusted."""
+        with contextlib.suppress(OSError, MythosError):
+            stored = cls.from_dict(strict_json.loads(path.read_bytes()))
+            if any(key.id == stored.log_key_id for key in policy.logs):
+                return stored
+
+        return cls("", 0, ())
 
 
 def services_of(organisation: str, record: Record) -> set[str]:
@@ -100,7 +119,7 @@ class RevocableListWriter:
         """Write a view's list, unless it cannot have changed. After a failure, the next call tries again."""
         with self._lock, contextlib.suppress(OSError):  # A full disk must not stop a reader of the log.
             if record.trust is not None and self._has_news(record):
-                self._write(_RevocableList.of(record))
+                self._write(_RevocableList.of(record.trust.log.id, record), record.policy)
                 self._listed = record
 
     def _has_news(self, record: Record) -> bool:
@@ -108,23 +127,23 @@ class RevocableListWriter:
         listed = self._listed
         return listed is None or record.acts is not listed.acts or len(record.early) != len(listed.early)
 
-    def _write(self, new: _RevocableList) -> None:
+    def _write(self, new: _RevocableList, policy: Policy) -> None:
         """Replace the file, unless it has a longer view's list. The log can make a reader come late."""
         descriptor = lock(self._path.with_suffix(".lock"))
         try:
-            stored = _RevocableList.read(self._path)
+            stored = _RevocableList.read(self._path, policy)
             if new.log_size >= stored.log_size and new != stored:
                 write_private(self._path, canonical(new.to_dict()))
         finally:
             os.close(descriptor)
 
 
-def read_revocable(caches: Iterable[Path]) -> list[Revocable]:
+def read_revocable(caches: Iterable[Path], policy: Policy) -> list[ListedGrant]:
     """Return the grants that are or will be in force by the longest of these views, without reading them."""
-    lists = [_RevocableList.read(cache.with_name(_FILE_NAME)) for cache in caches if cache.exists()]
+    lists = [_RevocableList.read(cache.with_name(_FILE_NAME), policy) for cache in caches if cache.exists()]
     if not lists:
         return []
 
     longest = max(lists, key=lambda listed: listed.log_size)
     now = Instant.now()
-    return [grant for grant in longest.grants if now < grant.request.not_after]
+    return [listed for listed in longest.grants if now < listed.not_after]

@@ -12,7 +12,7 @@ from mythos.custody.follower import Follower
 from mythos.custody.record import Record
 from mythos.home.layout import Home
 from mythos.home.party import REVOCATIONS, WITNESSED_LOG_CACHE, Party, policy_of
-from mythos.home.revocable import Revocable, read_revocable
+from mythos.home.revocable import ListedGrant, read_revocable
 
 
 def stored_view(party: Party) -> Follower:
@@ -34,9 +34,9 @@ def stored_record(party: Party) -> Record:
     return stored_view(party).remembered()
 
 
-def stored_grants(party: Party) -> list[Revocable]:
+def stored_grants(party: Party) -> list[ListedGrant]:
     """Return the grants that were in force when the home last read the log. No view is read for this."""
-    return read_revocable(_caches(party.home))
+    return read_revocable(_caches(party.home), policy_of(party.home))
 
 
 def _caches(home: Home) -> list[Path]:

@@ -62,7 +62,7 @@ def history_of(request: GrantRequest, record: Record, law: Pack | None = None) -
             what=grant_name(granted.request),
             end=Timestamp(granted.not_after),
         )
-        for leaf, granted in grants_in_force(related, record).items()
+        for leaf, granted in _related_grants(related, record).items()
         if granted.request != request and leaf != request.replaces
     ]
     return [
@@ -81,7 +81,7 @@ def objections_to(request: GrantRequest, record: Record, law: Pack | None = None
     ]
 
 
-def grants_in_force(related: Relations, record: Record) -> dict[Digest, Granted]:
+def _related_grants(related: Relations, record: Record) -> dict[Digest, Granted]:
     """Find the valid grants of a model to anybody, and of any model to a recipient."""
     leaves = (Digest(entry.leaf) for entry, grant in record.all(Grant) if related.includes(grant.request))
     verdicts = (check(leaf, record, Instant.now()) for leaf in leaves)

@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.http import time_limit
-from mythos.custody import Follower, Record, Refused, read_request, request_digest
+from mythos.custody import Follower, Record, read_request, request_digest
 from mythos.custody.approver_files import ApproverFiles
-from mythos.custody.grant import Granted, check
-from mythos.custody.in_force import was_approved
+from mythos.custody.grant import Granted
+from mythos.custody.in_force import present_and_coming_grants, was_approved
 from mythos.custody.record import hub_name
 from mythos.custody.related import Relations
 from mythos.errors import GrantError, InputError, MythosError, NetworkError
@@ -31,7 +31,7 @@ from mythos.home.party import Party
 from mythos.home.revocable import services_of
 from mythos.home.stored_view import stored_view
 from mythos.operations.grants import post, release_address
-from mythos.operations.request_review import grant_name, grants_in_force
+from mythos.operations.request_review import grant_name
 from mythos.operations.revocation_kinds import will_need
 from mythos.operations.revocation_signing import SignedRevocation, sign_by_view, store_at_once
 from mythos.units import Digest, Instant
@@ -52,7 +52,7 @@ class RevocationResult:
         index: its index in the log; None if the log has not accepted it yet.
         readable_until: the latest time at which a lease can be valid, even if only those `told` know of it.
         told: the approvers whose release services already enforce it, independently of the log.
-        ended: the grants that were valid until now.
+        ended: the grants that were valid until now, or were yet to begin.
         remaining: the grants of the same model, or to the same recipient, that stay in force.
         withdrawn: whether the log shows that it ended a request before that was granted.
         binding: whether `readable_until` rests on the revoker's own release services alone.
@@ -126,7 +126,7 @@ def revoke(
         releases: the addresses of release services by key name. Default: those that the home knows.
 
     Raises:
-        MythosError: neither the log nor any release service has it.
+        MythosError: neither the log nor any release service has it, or no view of the log can be had.
     """
     releases = releases or {}
     client = party.client(_PATIENCE)
@@ -168,7 +168,13 @@ def _store_first(
         with contextlib.suppress(MythosError):  # The view may be damaged.
             return _Stored(signed, stored_view(party).keep(signed.data), told)
 
-        read_log_or_cache(view)
+        try:
+            read_log_or_cache(view)
+        except MythosError as failure:
+            told |= _notify_services(party, signed.data, sorted(releases.keys() - told), releases)
+            failure.advice = _advice_without_a_view(told)
+            raise
+
         with contextlib.suppress(MythosError):  # The key may have been replaced since the list was written.
             return _Stored(signed, view.keep(signed.data), told)
 
@@ -177,6 +183,14 @@ def _store_first(
     except MythosError:  # The grant, or the right to revoke it, may be newer than that view.
         _, failure = read_log_or_cache(view)
         return _store(party, view, target, reason, failure)
+
+
+def _advice_without_a_view(told: Collection[str]) -> str:
+    places = ", ".join(["this data directory", *sorted(told)])
+    return (
+        f"The revocation is stored at: {places}. The stored copy of the log is damaged, so it is unknown "
+        "when the lease ends. Run this command again when the log answers."
+    )
 
 
 def _store(
@@ -314,10 +328,13 @@ def _result(
     elif any(status.binding for status in ended):
         _warn_of_untold_services(stored, told, after)
 
-    # A grant was valid until now if it still is without this revocation.
-    without = _without(stored, after)
-    valid = [status.grant for status in ended if not isinstance(check(status.grant, without, now), Refused)]
-    remaining = grants_in_force(Relations.of(stored.request, after), after).values()
+    # This revocation has ended the grants that would be valid without it, now or from their start.
+    valid_without = {granted.leaf for granted in present_and_coming_grants(_without(stored, after), now)}
+    valid = [status.grant for status in ended if status.grant in valid_without]
+
+    related = Relations.of(stored.request, after)
+    still_valid = present_and_coming_grants(after, now)
+    remaining = [granted for granted in still_valid if related.includes(granted.request)]
     return RevocationResult(
         stored.leaf, index, until, tuple(sorted(told)), tuple(valid), tuple(remaining), withdrawn, binding
     )

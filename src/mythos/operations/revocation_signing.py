@@ -18,7 +18,7 @@ from mythos.evidence.statement import Envelope, Subject
 from mythos.home import names
 from mythos.home.keys import own_keys
 from mythos.home.party import REVOCATIONS, Party, outbox_file
-from mythos.home.revocable import Revocable
+from mythos.home.revocable import ListedGrant, Revocable
 from mythos.home.stored_view import stored_grants
 from mythos.units import Digest, Instant
 
@@ -51,14 +51,16 @@ def store_at_once(party: Party, target: str, reason: str) -> SignedRevocation | 
     return signed
 
 
-def _find(target: str, in_force: Sequence[Revocable]) -> Revocable | None:
+def _find(target: str, listing: Sequence[ListedGrant]) -> Revocable | None:
     """Return the one grant that a request's file, a digest, its prefix or a model's exact name stands for."""
+    in_force = [listed.grant for listed in listing]
     if Path(target).is_file():
         request = read_request(Path(target).read_bytes())
         return next((grant for grant in in_force if grant.request == request), None)
 
     named = [grant for grant in in_force if grant.request.model == target]
-    begun = [grant for grant in named if grant.request.not_before <= Instant.now()]
+    coming = {listed.grant.leaf for listed in listing if Instant.now() < listed.not_before}
+    begun = [grant for grant in named if grant.leaf not in coming]
 
     # The grants of the same weights to the same hub are revoked together, so the newest stands for all.
     newest = {(grant.request.weights, hub_name(grant.request)): grant.leaf for grant in begun or named}
