@@ -101,18 +101,27 @@ def _without_unenforceable(schema: Any, left_out: set[str]) -> Any:
 def _unenforceable_keywords(node: dict[str, Any]) -> list[str]:
     """Try each group of doubtful keywords in one schema, and list those of the groups that fail."""
     failed: list[str] = []
+    for trial, keywords in trials_of(node).items():
+        if not _compiles(trial):
+            failed += keywords
+    return failed
+
+
+def trials_of(node: dict[str, Any]) -> dict[str, list[str]]:
+    """Return the small schemas, as JSON, that try one schema's doubtful keywords, each with its keywords."""
+    trials: dict[str, list[str]] = {}
     for type_name, keywords in _DOUBTFUL_KEYWORDS:
-        constraints = {keyword: node[keyword] for keyword in sorted(keywords & node.keys())}
-        if not constraints:
+        if keywords.isdisjoint(node):
             continue
+
+        constraints = {keyword: node[keyword] for keyword in sorted(keywords & node.keys())}
 
         # Bounds are tried on the schema's own kind of number, since an integer may fail where a number does
         # not.
         is_integer = type_name == "number" and node.get("type") == "integer"
         trial = {"type": "integer" if is_integer else type_name, **constraints}
-        if not _compiles(json.dumps(trial)):
-            failed += constraints
-    return failed
+        trials[json.dumps(trial)] = list(constraints)
+    return trials
 
 
 @functools.lru_cache(maxsize=1024)  # an agent sends the same tools with every request

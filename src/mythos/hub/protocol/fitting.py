@@ -28,19 +28,18 @@ from mythos.hub.protocol.conversation import (
     Turn,
 )
 from mythos.hub.protocol.errors import ApiError, Problem, invalid, unsupported
-from mythos.hub.protocol.fields import Json, serialised
+from mythos.hub.protocol.fields import Json
+from mythos.hub.protocol.schema_limits import check_patterns_and_bounds, check_size
 from mythos.hub.protocol.tools import CLOSE, RESULT_TAGS, Tools, parse_arguments, render_call, render_result
 
-# A schema becomes a grammar, and the engine's work grows much faster than its size.
-_SCHEMA_BYTES: Final = 64 << 10
-_SCHEMA_DEPTH: Final = 24
 _MOVED: Final = "[attached to the next message]"
 
 
 def fit(request: Request, abilities: Abilities, *, before_0_6: bool = False) -> Request:
     """Put the conversation into the request's bodies, in the form that an engine takes.
 
-    `before_0_6` is for an auditor: releases 0.3 to 0.5 moved system turns to the start, and kept empty turns.
+    `before_0_6` is for an auditor: releases 0.3 to 0.5 moved system turns to the start, kept empty turns,
+    and took any number of patterns and bounds.
 
     Raises:
         ApiError: the request needs something that the engine cannot do.
@@ -60,7 +59,7 @@ def fit(request: Request, abilities: Abilities, *, before_0_6: bool = False) -> 
         request = replace(request, turns=tuple(sorted(request.turns, key=lambda turn: not _is_system(turn))))
     if abilities.late_system and not _has_late_system(request.turns):
         abilities = replace(abilities, late_system=False)  # receipts name it only where it has an effect
-    fitter = _Fitter(abilities, set(request.left_out), keeps_empty_turns=before_0_6)
+    fitter = _Fitter(abilities, set(request.left_out), before_0_6)
     fitted = request.copy()
     fitted.body = fitter.body(request, request.body)
     if request.more:
@@ -95,7 +94,7 @@ def _has_late_system(turns: Sequence[Turn]) -> bool:
 class _Fitter:
     abilities: Abilities
     left_out: set[str]
-    keeps_empty_turns: bool
+    before_0_6: bool
     media: list[tuple[Image | Document, Json]] = field(default_factory=list[tuple[Image | Document, Json]])
     shared: Body | None = None  # the prompt, which all choices share
 
@@ -127,7 +126,7 @@ class _Fitter:
             return cast("Body", {"messages": messages, **(tools.native() if tools else {})})
         prompt: Body = {}
         answer = given.get("json_schema", {"type": "object"} if given.get("json_object") else None)
-        _check_size(answer, "response_format")
+        self._check_schemas(tools, answer)
         if description := given.get("json_format", {}).get("description"):
             opening.append(Turn("system", [description]))
         if tools is not None:
@@ -161,7 +160,7 @@ class _Fitter:
         for run in runs:
             blocks = [block for turn in run for block in turn.blocks if block]
             is_empty = run[0].role == "assistant" and all(isinstance(block, Reasoning) for block in blocks)
-            is_droppable = bool(kept) and run is not runs[-1] and not self.keeps_empty_turns
+            is_droppable = bool(kept) and run is not runs[-1] and not self.before_0_6
             if not (is_empty and is_droppable):
                 kept += run
             elif blocks:
@@ -181,10 +180,18 @@ class _Fitter:
             return [Turn("system", [text])]
         return [Turn("user", [f"<system_message>\n{text}\n</system_message>"])]
 
+    def _check_schemas(self, tools: Tools | None, answer: Json | None) -> None:
+        functions = tools.functions if tools else ()
+        check_size(answer, "response_format")
+        for function in functions:
+            check_size(function["parameters"], f"tools.{function['name']}")
+
+        if not self.before_0_6:
+            check_patterns_and_bounds(answer, "response_format")
+            check_patterns_and_bounds([function["parameters"] for function in functions], "tools")
+
     def _constraint(self, tools: Tools, answer: Json | None, given: Body) -> Body:
         """Constrain the model to valid tool calls, as far as the engine can."""
-        for function in tools.functions:
-            _check_size(function["parameters"], f"tools.{function['name']}")
         if self.abilities.grammars:
             return {"grammar": tools.grammar(answer, self.left_out)}
         if tools.required:
@@ -315,11 +322,6 @@ def _result(result: ToolResult) -> tuple[str, list[Content]]:
     words = RESULT_TAGS.escape(words)
     media: list[Content] = [part for part in result.content if not isinstance(part, str)]
     return f"Error: {words}" if result.failed else words, media
-
-
-def _check_size(schema: Json | None, param: str) -> None:
-    if schema is not None and len(serialised(schema, param, _SCHEMA_DEPTH).encode()) > _SCHEMA_BYTES:
-        raise invalid(param, f"The schema of '{param}' is over {_SCHEMA_BYTES} bytes.")
 
 
 def fit_as_released(request: Request) -> Request:
