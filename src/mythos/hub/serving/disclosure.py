@@ -114,7 +114,11 @@ class DisclosureGuard:
     async def _log_refusal(self, serving: Serving, tenant: str, code: str, what: str) -> None:
         """Tell the model's owner through the log; at most once a day for each parent, to prevent flooding."""
         key = serving.lease["grant"], code, self._parents.get(tenant, _UNKNOWN)
-        if self._logged_at.get(key, -HOURS) <= (hour := hour_of(now := self._clock())) - HOURS:
+        now = self._clock()
+        hour = hour_of(now)
+
+        last_logged = self._logged_at.get(key)
+        if last_logged is None or hour - last_logged >= HOURS:
             self._logged_at[key] = hour
             refused = Refused(Digest.parse(key[0]), f"the tenant {self._pseudonym(tenant)} {what}", code, now)
             await self._post([refused.statement(Subject(serving.model, serving.weights))])

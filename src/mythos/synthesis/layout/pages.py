@@ -165,10 +165,15 @@ def _signed(row: Sequence[Cell]) -> list[Cell]:
     """Join a figure to its `$`, `%` or bracket, which financial statements put into a separate cell."""
     cells: list[Cell] = []
     for text, columns, rows in row:
-        if cells and cells[-1][0] in {"$", "€", "£"} and _AMOUNT.fullmatch(text):
-            cells[-1], text = ("", *cells[-1][1:]), cells[-1][0] * any(map(str.isdigit, text)) + text
-        elif cells and text in {")", "%", ")%"} and cells[-1][0][-1:].isdigit():
-            cells[-1], text = (cells[-1][0] + text, *cells[-1][1:]), ""
+        previous = cells[-1][0] if cells else ""
+        if previous in {"$", "€", "£"} and _AMOUNT.fullmatch(text):
+            cells[-1] = ("", *cells[-1][1:])
+            if any(character.isdigit() for character in text):
+                text = previous + text
+        elif text in {")", "%", ")%"} and previous[-1:].isdigit():
+            cells[-1] = (previous + text, *cells[-1][1:])
+            text = ""
+
         cells.append((text, columns, rows))
     return cells
 
