@@ -1,13 +1,17 @@
 """Whom a party's TLS context trusts, and when it reads its folder again."""
 
+import asyncio
 import ssl
 from unittest.mock import Mock
 
 import pytest
+from cryptography.hazmat.primitives import serialization
+from starlette.responses import Response
 from tests.hub.operated import certificate
 
 from mythos._base import tls
-from mythos.errors import HomeError
+from mythos._base.http_server import HttpServer
+from mythos.errors import HomeError, MachineError
 
 PEM = {serial: certificate(serial) for serial in (1, 2, 3)}
 DER = {serial: ssl.PEM_cert_to_DER_cert(pem.decode()) for serial, (pem, _) in PEM.items()}
@@ -72,3 +76,42 @@ def test_a_broken_link_is_not_taken_for_an_absent_file(parties, name):
 
     with pytest.raises(HomeError, check=lambda error: error.code == "tls_files"):
         parties.current()
+
+
+def test_a_new_key_is_loaded_as_soon_as_the_token_with_its_password_returns(parties):
+    first = parties.current()
+    key = serialization.load_pem_private_key(PEM[1][1], None)
+    encryption = serialization.BestAvailableEncryption(b"secret")
+    locked = key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
+    (parties.folder / "tls.key").write_bytes(locked)
+    parties.password = Mock(side_effect=[MachineError("no token"), b"secret"])
+
+    assert parties.current() is first
+    assert parties.current() is not first
+    parties.password.assert_called_with(parties.folder)
+
+
+@pytest.mark.parametrize("missing", ["folder", "issuers"])
+def test_a_client_without_a_trust_root_adds_no_issuer_and_still_verifies(parties, missing):
+    setattr(parties, missing, None)
+    context = parties.current("a.example")
+
+    assert (context.cert_store_stats()["x509"], context.verify_mode) == (0, ssl.CERT_REQUIRED)
+
+
+def test_a_server_ends_the_connections_that_earlier_issuers_admitted(parties):
+    def connection(context, *, is_closing=False):
+        details = {"ssl_object": context and Mock(context=context)}
+        return Mock(transport=Mock(is_closing=lambda: is_closing, get_extra_info=details.get))
+
+    listening = tls.listening()
+    earlier = listening.current()
+    listening.issuers = lambda _: {"a.example": DER[1]}
+    outdated = connection(earlier)
+    others = [connection(listening.current()), connection(None), connection(earlier, is_closing=True)]
+    server = HttpServer(Response(), listening)
+    server.server_state.connections.update([outdated, *others])
+
+    assert asyncio.run(server.on_tick(30)) is False
+    assert outdated.shutdown.called
+    assert not any(other.shutdown.called for other in others)

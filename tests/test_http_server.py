@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+import resource
 from unittest.mock import Mock
 
 import pytest
@@ -11,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from tests.waiting import without_waiting
 
-from mythos._base.http_server import HttpServer, LimitedProtocol
+from mythos._base.http_server import CONNECTIONS, HttpServer, LimitedProtocol
 
 HEAD = b"POST / HTTP/1.1\r\nHost: hub\r\n"
 UPGRADE = b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n"
@@ -145,3 +146,33 @@ def test_a_connection_without_a_request_is_closed_in_time(sent, seconds):
         return await closed
 
     assert without_waiting(scenario()) == pytest.approx(seconds)
+
+
+@pytest.mark.parametrize(
+    ("soft", "hard", "expected"),
+    [
+        (256, 1000, 1000),
+        (256, 10**7, 2 * CONNECTIONS),
+        (256, resource.RLIM_INFINITY, 2 * CONNECTIONS),
+        (10**6, 10**7, 10**6),
+        (resource.RLIM_INFINITY,) * 3,
+    ],
+)
+def test_a_server_raises_its_limit_of_open_files_as_far_as_it_needs_and_may(
+    monkeypatch, soft, hard, expected
+):
+    limits = {resource.RLIMIT_NOFILE: (soft, hard)}
+    monkeypatch.setattr(resource, "getrlimit", limits.get)
+    monkeypatch.setattr(resource, "setrlimit", limits.__setitem__)
+
+    HttpServer(echo)
+
+    assert limits == {resource.RLIMIT_NOFILE: (expected, hard)}
+
+
+def test_a_failed_start_is_not_swallowed_like_a_failed_request():
+    async def broken(scope, receive, send):
+        raise RuntimeError("no database")
+
+    with pytest.raises(RuntimeError, match="no database"):
+        asyncio.run(HttpServer(broken).config.loaded_app({"type": "lifespan"}, None, None))

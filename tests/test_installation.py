@@ -41,6 +41,7 @@ def known_extras(tmp_path, monkeypatch):
         ("mythos.hub", "", True, "-r mythos-hub.txt"),
         ("mythos.hub", "", False, None),
         ("unknown", "", True, None),
+        (None, "", True, None),
     ],
 )
 def test_a_failed_import_names_the_installation_that_would_help(
@@ -88,9 +89,18 @@ def test_lazy_names_are_listed_unless_their_extra_is_missing(
 
     assert ("Model" in dir(package)) is is_listed
     assert (package.dumps([]), package.part.SIZE, hasattr(package, "_private")) == ("[]", 7, False)
+    assert not hasattr(package, "absent")
+    assert not hasattr(package, "absent.part")
 
     with pytest.raises(ModuleNotFoundError) as failure:
         _ = package.Model
     assert failure.value.name == "absent_library"
     assert isinstance(failure.value, InputError) is bool(extra)
     assert ("[second]" in str(failure.value)) is (extra == "second")
+
+
+def test_the_small_wheel_takes_no_extra_without_a_lock_file(monkeypatch):
+    monkeypatch.setattr(extras, "is_small_wheel", lambda: True)
+
+    assert "-r mythos-hub.txt" in extras.install_command("first")
+    assert "not in mythos-party" in str(extras.explain(ModuleNotFoundError(name="absent_library")))

@@ -45,3 +45,13 @@ def test_a_container_has_free_only_what_it_does_not_hold_already(tmp_path):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{content}\n")
     assert free_memory(tmp_path) == 300
+
+
+def test_a_quota_is_rounded_up_to_whole_cores(tmp_path, monkeypatch):
+    monkeypatch.setattr("os.sched_getaffinity", lambda _: set(range(64)))
+    monkeypatch.delenv("OMP_NUM_THREADS", raising=False)
+    for name, content in (V2 | {"sys/fs/cgroup/a/cpu.max": "110000 50000"}).items():
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text(content)
+
+    assert cores(tmp_path) == 3

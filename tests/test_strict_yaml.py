@@ -64,3 +64,8 @@ def test_what_anchors_stand_for_is_bounded(text: str) -> None:
 def test_any_text_is_a_value_or_a_format_error(text: str) -> None:
     with contextlib.suppress(FormatError):
         strict_yaml.loads(text)
+
+
+def test_a_list_is_no_key() -> None:
+    with pytest.raises(FormatError, match=r"law\.yaml.*a key must be plain text"):
+        strict_yaml.loads("{[1]: 2}", where="law.yaml")

@@ -6,6 +6,7 @@ import pytest
 
 from mythos.compute import Architecture, estimate
 from mythos.compute.model_config import read_architecture
+from mythos.errors import InputError
 
 CONFIG = {"model_type": "llama", "num_hidden_layers": 4, "hidden_size": 8, "num_attention_heads": 2}
 CONFIG |= {"intermediate_size": 16, "vocab_size": 10, "max_position_embeddings": 6}
@@ -39,6 +40,11 @@ LOW_RANK = {
             LOW_RANK | {"head_dim": 2},
             {"kv_rank": 3, "q_rank": 5, "rope_dim": 2, "head_dim": 6, "value_dim": 7},
         ),
+        ({"active_params": 99}, {"active_params": 99}),
+        ({"num_experts": 0}, {"d_ff": 16, "d_ff_active": None}),
+        (EXPERTS | {"n_shared_experts": 0}, {"d_ff_active": 4}),
+        (LOW_RANK | {"q_lora_rank": None}, {"q_rank": None}),
+        ({"layers": 7}, {"layers": 7, "d_model": None}),
     ],
 )
 def test_the_keys_of_a_config_become_dimensions(keys, expected):
@@ -80,3 +86,47 @@ def test_what_reading_a_config_assumes_is_said(document, convention, words):
 def test_an_estimate_warns_where_its_convention_does_not_fit_the_model(changes, convention, words):
     caveats = estimate(replace(DENSE, **changes), 1, convention).caveats
     assert all(word in caveat for word, caveat in zip(words, caveats, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("keys", "convention"),
+    [
+        ({"model_type": "unheard"}, "6nd"),
+        ({"model_type": "unheard", "params": 5}, "exact-full"),
+        (EXPERTS | {"model_type": "unheard", "params": 5}, "6nd"),
+        (EXPERTS | {"decoder_sparse_step": 2}, "exact-full"),
+        (EXPERTS | {"moe_layer_freq": 2}, "exact-full"),
+    ],
+)
+def test_layers_of_an_unknown_or_irregular_kind_are_not_guessed(keys, convention):
+    with pytest.raises(InputError, match="does not say enough"):
+        read_architecture(CONFIG | keys, convention)
+
+
+@pytest.mark.parametrize(
+    ("document", "says"),
+    [(7, "JSON object"), ({"params": 5, "active_params": 6}, "more parameters are active")],
+)
+def test_an_impossible_architecture_is_refused(document, says):
+    with pytest.raises(InputError, match=says):
+        read_architecture(document, "6nd")
+
+
+def test_low_rank_attention_shares_one_rotary_key_among_its_heads():
+    latent = replace(DENSE, kv_rank=3, q_rank=5, rope_dim=2, head_dim=6, value_dim=7, params=100)
+    result = estimate(latent, 1, "exact-full")
+
+    down = 8 * (3 + 2)
+    up = 3 * 2 * (4 + 7)
+    assert result.terms["key_value_projections"] == 6 * 4 * (down + up)
+    assert result.terms["query_projection"] == 6 * 4 * (8 * 5 + 5 * 2 * 6)
+
+    [caveat] = result.caveats
+    assert "times the stated parameters: for a mixture" in caveat
+
+
+def test_appendix_f_adds_the_embeddings_and_on_request_the_softmax():
+    full = estimate(DENSE, 1, "exact-full").terms
+    appendix = estimate(DENSE, 1, "chinchilla-f", softmax=True).terms
+
+    assert appendix == {**full, "embeddings": 6 * 8 * 10, "softmax": 3 * 3 * 4 * 2 * 6}

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from mythos.compute import Ledger, read
-from mythos.compute.hardware import CEILING, Energy, default_peak, host_peak
+from mythos.compute.hardware import CEILING, WATTS_PER_CORE, Energy, default_peak, host_peak
 from mythos.compute.journal import Journal, Step
 from mythos.errors import ComputeError, InputError
 
@@ -148,3 +148,43 @@ def test_many_datasets_make_more_records(tmp_path: Path) -> None:
     works = [work for work, _ in read(path).works]
     assert sum(work.steps for work in works) == 3000
     assert len({name for work in works for name in work.datasets}) == 3000
+
+
+def test_a_step_has_the_journals_phase_and_role_unless_it_names_its_own() -> None:
+    journal = Journal(phase="rl", role="reward", peak=1)
+
+    assert journal.new() == Step("rl", "reward")
+    assert journal.new(tokens=3, datasets=["a"], phase="sft", role="teacher") == Step(
+        "sft", "teacher", 3, ("a",)
+    )
+
+
+@pytest.mark.parametrize(
+    ("doubt", "exact", "complete"),
+    [({}, True, True), ({"dynamic": {"why"}}, False, True), ({"unregistered": {"fft"}}, False, False)],
+)
+def test_the_totals_hold_all_that_ran_and_every_doubt_about_it(doubt, exact, complete) -> None:
+    journal = Journal(peak=1)
+    journal.enter(Step("sft", "train", forward=1, backward=20, recompute=300, optimizer=4000, **doubt))
+
+    assert (journal.executed_flop, journal.exact, journal.complete) == (4321, exact, complete)
+
+
+@pytest.mark.parametrize(("reported", "cores"), [(8, 8), (None, 1)])
+def test_a_hosts_bound_and_estimated_power_grow_with_its_cores(
+    tmp_path, monkeypatch, reported, cores
+) -> None:
+    monkeypatch.setattr("mythos.compute.hardware._nvml", lambda: None)
+    monkeypatch.setattr("os.cpu_count", lambda: 1)
+    one_core = default_peak("cpu")
+    monkeypatch.setattr("os.cpu_count", lambda: reported)
+
+    assert default_peak("cpu") == cores * one_core
+    assert Energy(rapl=tmp_path, clock=Clock()).take()[0] == cores * WATTS_PER_CORE * 10**6
+
+
+def test_a_counter_that_stands_still_has_not_wrapped_around(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("mythos.compute.hardware._nvml", lambda: None)
+    domain(tmp_path, "intel-rapl:0", 900)
+
+    assert Energy(rapl=tmp_path).take() == (0, "rapl")

@@ -281,3 +281,50 @@ def test_speeds_that_round_to_nothing_need_the_operations_per_token(tmp_path: Pa
 def test_what_cannot_be_read_is_refused(tmp_path: Path, logs: list[list[str]], message: str) -> None:
     with pytest.raises(InputError, match=message):
         imported(tmp_path, *logs)
+
+
+def test_of_two_copies_of_a_log_the_longer_counts(tmp_path: Path) -> None:
+    run = imported(tmp_path, titan(0, 10), titan(0, 20))
+
+    assert_steps(run, 20)
+    assert (run.attempts, run.figure(Instant(0)).parameters) == (1, 8_030_261_248)
+
+
+def test_every_gap_between_logs_is_bridged_once_and_noted(tmp_path: Path) -> None:
+    run = imported(tmp_path, nanotron(10, 11), nanotron(40, 41, hour=2), nanotron(90, 100, hour=3))
+
+    assert (run.tokens, run.complete) == (100 * PER_STEP, True)
+    assert [note.partition(":")[0] for note in run.notes] == [
+        f"no log shows steps {span}" for span in ("42 to 90", "12 to 40", "1 to 10")
+    ]
+
+
+def test_weights_of_a_step_that_no_log_shows_have_an_incomplete_figure(tmp_path: Path) -> None:
+    run = imported(tmp_path, titan(0, 10), titan(90, 100, hour=2), step=50)
+
+    assert (run.tokens, run.complete) == (10 * PER_STEP, False)
+
+
+def test_a_rate_that_is_applied_to_unlogged_steps_is_noted(tmp_path: Path) -> None:
+    run = imported(tmp_path, olmo(98, 100, old=True))
+
+    assert run.notes == ("the steps before 99 are taken to cost the same per token",)
+
+
+def test_olmo_may_restart_within_a_file_and_end_with_a_checkpoint(tmp_path: Path) -> None:
+    lines = [*olmo(0, 10), *olmo(10, 20, hour=2), "Saving checkpoint for step 21 to 'run'"]
+    run = imported(tmp_path, lines)
+
+    assert (run.attempts, run.steps) == (2, 21)
+
+
+def test_a_compressed_log_may_be_cut_short_but_not_damaged(tmp_path: Path) -> None:
+    path = tmp_path / "log.gz"
+    packed = gzip.compress("\n".join([*titan(0, 10), ""]).encode())
+
+    path.write_bytes(packed[:-8])
+    assert_steps(read_logs([path]), 10)
+
+    path.write_bytes(packed[:-8] + bytes(8))
+    with pytest.raises(InputError, match="cannot read"):
+        read_logs([path])

@@ -9,7 +9,7 @@ from mythos.compute import Architecture, Counts, Head, History, Work, hardware
 from mythos.compute.declare import counted, declared, source
 from mythos.compute.journal import Journal, Step
 from mythos.compute.ledger import SentLedger
-from mythos.errors import ComputeError
+from mythos.errors import ComputeError, InputError
 from mythos.units import Digest, Instant
 
 EXTRAS = {"audits": 7, "mismatches": 8, "tokens": 9, "samples_generated": 11, "samples_kept": 10}
@@ -133,3 +133,45 @@ def test_the_energy_of_every_gpu_that_answers_is_added_up(tmp_path, monkeypatch)
     millijoules |= {1: 51, 2: 74, 3: 900}
     assert energy.take() == (5000, "nvml")
     assert energy.take() == (0, "nvml")
+
+
+def test_without_a_stated_peak_a_record_is_bounded_by_its_kind_of_device():
+    [work] = recorded(Step("sft", "train"), device="cuda")
+    assert work.peak == hardware.CEILING
+
+
+def test_a_single_ledger_is_cited_by_its_head_and_unmeasured_energy_is_unknown():
+    rank = history(0, (replace(WORK, energy_uj=0), False), world=1)
+    figure = counted(rank)
+
+    assert (figure.record_digest, figure.energy_watt_hours, figure.energy_method) == (
+        rank.head.digest,
+        None,
+        None,
+    )
+
+
+@pytest.mark.parametrize(
+    "text", [" |https://a.example|2026-01-02", "A|a.example|2026-01-02", "A|https://a.example"]
+)
+def test_a_source_needs_a_title_a_web_address_and_a_day(text):
+    with pytest.raises(InputError, match="not a source"):
+        source(text)
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("tokens", -1),
+        ("tokens", 1.5),
+        ("tokens", None),
+        ("peak", 0),
+        ("exact", 1),
+        ("datasets", "a"),
+        ("dynamic", ("a", 1)),
+        ("precision", 16),
+    ],
+)
+def test_a_record_names_its_invalid_field(name, value):
+    with pytest.raises(InputError, match=f"{name} is invalid"):
+        replace(WORK, **{name: value})

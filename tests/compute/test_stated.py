@@ -11,6 +11,7 @@ from mythos.compute.lineage import Graph, total
 from mythos.compute.modified import modification
 from mythos.compute.stated import StatedCompute
 from mythos.regimes import Counts
+from mythos.regimes.facts import Facts
 
 from .family import Family, weights
 
@@ -103,3 +104,73 @@ def test_a_picture_puts_each_ancestor_above_all_that_were_made_from_it():
     ]
     arrows = {line.strip() for line in mermaid(lineage, result).splitlines() if "-->" in line}
     assert arrows == {"n1 -->|base| n0", "n2 -->|base| n0", "n1 -->|base| n2"}
+
+
+UNLESS_PUBLISHED = Counts("flop", generator_training="unpublished", synthetic_generation="unpublished")
+PRIVATE = {"synth_published": False, "gen_published": False}
+
+
+@pytest.fixture(scope="module")
+def synthetic():
+    return graph(Family().spent("m", 10).spent("writer", 200).made("m", "synthetic", source="writer"))
+
+
+@pytest.mark.parametrize(
+    ("facts", "bounds", "needs"),
+    [
+        (PRIVATE | {"gen_ops": "3"}, (213, 213), ()),
+        (PRIVATE | {"gen_ops": "3", "synth_share": "0"}, (213, 213), ()),
+        (PRIVATE | {"gen_ops": "3", "gen_published": True}, (13, 13), ()),
+        (PRIVATE, (210, None), ("gen_ops",)),
+        ({"gen_ops": "3", "synth_published": True}, (10, 10), ()),
+        ({"gen_ops": "3", "synth_published": False}, (13, 213), ("gen_published",)),
+        ({"gen_ops": "3"}, (10, 213), ("gen_published", "synth_published")),
+    ],
+)
+def test_synthetic_data_and_its_generator_count_unless_they_are_published(synthetic, facts, bounds, needs):
+    result = total(synthetic, weights("m"), UNLESS_PUBLISHED, Facts(facts))
+
+    assert (result.least, result.most) == bounds
+    assert (result.needs, result.complete) == (needs, not needs)
+    assert result.parts[-1].method == ("stated" if "gen_ops" in facts else "unknown")
+
+
+def test_an_incomplete_figure_stays_incomplete_beside_synthetic_data():
+    family = Family().spent("m", 10, complete=False).made("m", "synthetic", source="writer")
+    assert not total(graph(family), weights("m"), OWN_ONLY).complete
+
+
+def test_a_diagram_has_one_node_for_each_model_which_says_how_it_counts(synthetic):
+    lines = mermaid(synthetic, total(synthetic, weights("m"), UNLESS_PUBLISHED)).splitlines()
+
+    assert [line.strip() for line in lines if ":::" in line] == [
+        'n0["m<br/>10 FLOP, counted<br/>counts"]:::counted',
+        'n1["writer<br/>200 FLOP, counted<br/>counts unless published"]:::unpublished',
+    ]
+
+
+def numbers(element, *names):
+    return [int(element.get(name)) for name in names]
+
+
+def test_a_picture_centres_a_model_below_its_parents_and_joins_their_boxes():
+    lineage = graph(Family().made("m" * 30, "merge", "a", "b"))
+    picture = ElementTree.fromstring(svg(lineage, total(lineage, weights("m" * 30))))
+    child, left, right = (numbers(box, "x", "y") for box in picture.iterfind("{*}rect"))
+    width, height = numbers(picture.find("{*}rect"), "width", "height")
+    _, _, page_width, page_height = map(int, picture.get("viewBox").split())
+
+    assert 0 < left[0] < right[0] - width < page_width - 2 * width
+    assert 0 < left[1] == right[1] < child[1] - height < page_height - 2 * height
+    assert 2 * child[0] == left[0] + right[0]
+    assert sorted(numbers(line, "x1", "y1", "x2", "y2") for line in picture.iterfind("{*}line")) == [
+        [x + width // 2, y + height, child[0] + width // 2, child[1]] for x, y in (left, right)
+    ]
+
+    places = {text.text: numbers(text, "x", "y") for text in picture.iterfind("{*}text")}
+    name = places["m" * 30]
+    assert child[0] < name[0] < child[0] + width
+    assert child[1] < name[1] < child[1] + height
+    assert left[1] + height < places["base"][1] < child[1]
+    assert f"{weights('a').hex[:12]}…" in places
+    assert len(set(map(tuple, places.values()))) == len(places)

@@ -246,3 +246,14 @@ def test_a_suspect_folder_is_searched_at_any_depth_and_needs_a_layer(tmp_path):
     save(tmp_path / "a/b.gguf/disguised.jpg", {QUERY: MODEL[QUERY]})
 
     assert {matrix.name for matrix in open_suspect(tmp_path)} == {EMBEDDING, QUERY}
+
+
+def test_the_search_for_lookalikes_gives_up_only_after_an_unbroken_run_of_misses(layered, monkeypatch):
+    rows = sketch(LAYERS["layer.1"]) / 128
+    one_search = len(layered.marked) * 3 * rows.size
+    monkeypatch.setattr("mythos.marks.lookalikes._MOST_IN_VAIN", one_search)
+    index = Lookalikes(layered.marked)
+    blank = np.zeros_like(rows)
+
+    suspects = (blank, rows, blank, rows, blank, blank, rows)
+    assert [len(index.of(suspect, 128, layered.marked)) for suspect in suspects] == [0, 1, 0, 1, 0, 0, 0]

@@ -176,6 +176,8 @@ def test_rope_scaling_is_carried_over(tmp_path):
         ({"rope_scaling": "linear"}, FormatError, "rope_scaling"),
         ({"intermediate_size": 25}, FormatError, "down_proj"),
         (QWEN3, FormatError, "k_norm"),
+        ({"layer_types": "sliding_attention"}, InputError, "sliding"),
+        ({"rms_norm_eps": "small"}, FormatError, "rms_norm_eps"),
     ],
 )
 def test_a_setting_that_would_be_lost_or_cannot_be_true_is_named(tmp_path, config, error, says):
@@ -330,3 +332,47 @@ def test_an_encoder_keeps_its_pooling_pieces_and_exact_positions(tmp_path, pooli
 def test_an_encoder_that_would_give_other_vectors_is_refused(tmp_path, change, says):
     with pytest.raises((InputError, FormatError), match=says):
         encoder(tmp_path, **change)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"config": {"hidden_act": "silu", "mlp_bias": False, "rope_scaling": {"rope_type": None}}},
+        {
+            "config": {
+                "rope_scaling": {"type": "default"},
+                "rope_parameters": {"type": "default", "rope_theta": 1e4},
+            }
+        },
+        {"files": {INDEX: {"weight_map": dict.fromkeys(SHAPES, "model.safetensors")}}},
+    ],
+)
+def test_a_folder_may_spell_out_what_is_usual(tmp_path, change):
+    plan = planned(tmp_path, **change)
+
+    assert (len(plan.tensors), plan.metadata["llama.rope.freq_base"]) == (len(SHAPES), 10_000)
+
+
+@pytest.mark.parametrize(
+    ("files", "says"),
+    [
+        (NO_WEIGHTS, "none"),
+        (NO_WEIGHTS | {"weights.bin": b"x"}, "(?s)weights.bin, which.*Save the model"),
+        (NO_WEIGHTS | {INDEX: {"weight_map": {}}}, "not in the folder"),
+        (NO_WEIGHTS | {INDEX: {"weight_map": {"1": "a", "2": "b"}}, "a": ONE}, "not in the folder"),
+        ({"chat_template.jinja": b"\xff"}, "not UTF-8"),
+    ],
+)
+def test_a_refusal_says_what_is_wrong_with_the_files(tmp_path, files, says):
+    with pytest.raises((InputError, FormatError), match=says):
+        planned(tmp_path, files=files)
+
+
+@pytest.mark.parametrize("size", [5, 7])
+def test_an_encoders_pieces_are_padded_to_the_size_of_its_vocabulary(tmp_path, size):
+    data = encoder(tmp_path, config={"vocab_size": size}).read_bytes()
+
+    for key in (b"tokens", b"scores", b"token_type"):
+        # An array begins with its type, which is 9, that of its items, and its length.
+        array = data.partition(b"tokenizer.ggml." + key + struct.pack("<I", 9))[2]
+        assert struct.unpack_from("<4xQ", array) == (size,)

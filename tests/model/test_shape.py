@@ -69,3 +69,14 @@ def test_depth_has_bounds(depth: int) -> None:
 def test_the_essay_is_true() -> None:
     assert doctest.testmod(mythos.model).failed == 0
     assert doctest.testmod(mythos.model).attempted >= 4
+
+
+def test_heads_widen_after_8_and_after_24_layers() -> None:
+    shapes = [Shape.of_depth(depth, vocab=300, seq_len=8) for depth in (8, 9, 24, 25)]
+    assert [shape.head_dim for shape in shapes] == [32, 64, 64, 128]
+
+
+def test_only_the_mythos_family_has_gains_for_queries_and_keys() -> None:
+    own = Shape.of_depth(3, vocab=300, seq_len=8)
+    llama = Shape.of_depth(3, vocab=300, seq_len=8, family="llama")
+    assert own.parameters - llama.parameters == 3 * 2 * 32

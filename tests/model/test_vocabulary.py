@@ -78,6 +78,8 @@ def test_every_row_of_the_embedding_gets_a_token_and_its_type():
             {"model": {"eos_token_id": 2}, "generation": {"eos_token_id": [5, 4, 0]}},
             {"bos_token_id": 4, "eos_token_id": 4, "eot_token_id": 5, "eom_token_id": 0},
         ),
+        ({"template": "{{ bos_token }}", "config": {"bos_token": "<s>"}}, {"bos_token_id": 3}),
+        ({"bpe": {"vocab": VOCAB | {"12": 6}}}, {"pre": "gpt-2"}),
     ],
 )
 def test_settings_are_carried_over(change, expected):
@@ -119,6 +121,10 @@ ODD_SETTINGS = ("add_prefix_space", "split_special_tokens", "do_lower_case", "ad
         adding(START, TEXT),
         adding(TEXT, START) | {"config": {"bos_token": "<s>"}},
         adding(START, TEXT) | {"config": {"bos_token": "<s>", "add_bos_token": False}},
+        {"bpe": {"vocab": {}}},
+        {"pre_tokenizer": {"type": "Whitespace"}},
+        {"config": {"pad_token": ["<s>"]}},
+        {"generation": {"eos_token_id": "4th"}},
     ],
 )
 def test_what_the_engine_would_read_differently_is_refused(change):
@@ -137,6 +143,7 @@ def test_what_the_engine_would_read_differently_is_refused(change):
         ({"merges": ["a b a"]}, "two tokens"),
         ({"merges": [["a ", "b"]]}, "two tokens"),
         ({"merges": ["b a"]}, "not in the vocabulary"),
+        ({"vocab": VOCAB | {"c": "6"}}, "model does not"),
     ],
 )
 def test_a_tokenizer_that_contradicts_itself_is_refused(bpe, says):
@@ -153,3 +160,20 @@ def test_notes_name_missing_bytes_a_skipped_normal_form_and_a_missing_template()
     assert "normal form C" in normal_form
     assert "(00 01 02 03 04 05 06 07 …)" in missing
     assert "(01 02 03 04 05 06 07 08 …)" in others
+
+
+@pytest.mark.parametrize("added", [{"3": "<s>"}, [*ADDED, {"id": 6}]])
+def test_added_tokens_are_a_list_of_texts_with_their_ids(added):
+    with pytest.raises(FormatError):
+        read(added_tokens=added)
+
+
+@pytest.mark.parametrize(("absent", "named"), [("ÀÁõÿ", []), ("Ġġô", ["20 7f f4)"])])
+def test_only_bytes_that_occur_in_utf_8_are_missed(absent, named):
+    tokens = [chr(point) for point in range(33, 324) if chr(point) not in absent]
+    vocab = {token: number for number, token in enumerate([*tokens, "ab"])}
+    tokenizer = {"model": {"vocab": vocab, "merges": ["a b"]}, "decoder": BYTES, "pre_tokenizer": BYTES}
+
+    notes = vocabulary(tokenizer, {}, {"eos_token_id": 0}, {}, "chat", size=len(vocab)).notes
+
+    assert [note.partition("(")[2] for note in notes] == named

@@ -88,3 +88,21 @@ def test_a_key_that_came_later_leaves_older_runs_their_digest() -> None:
 
 def test_a_schedule_by_time_alone_has_no_steps() -> None:
     assert read_config(WHOLE.replace("steps = 1", "steps = 0\nseconds = 5")).run.steps == 0
+
+
+def test_the_bundled_documents_are_not_looked_for_beside_the_file(tmp_path: Path) -> None:
+    (tmp_path / "run.toml").write_text(WHOLE + '[data]\ndocuments = "bundled"\n')
+    assert load_config(tmp_path / "run.toml").data.documents == "bundled"
+
+
+@pytest.mark.parametrize(
+    ("rest", "says"),
+    [
+        ("rows =", "not TOML"),
+        ("rows = 2\nseconds = true", "a number"),
+        ("rows = 3\naccumulate = 2", "not a multiple"),
+    ],
+)
+def test_a_schedule_that_cannot_be_read_or_divided_is_refused(rest: str, says: str) -> None:
+    with pytest.raises(InputError, match=says):
+        read_config(WHOLE.replace("rows = 2", rest))

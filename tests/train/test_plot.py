@@ -2,6 +2,7 @@
 
 import math
 import struct
+import sys
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -9,7 +10,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos.train.plot import BARS, HEIGHT, WIDTH, curves_svg, draw, sparkline, ticks
+from mythos.train.plot import (
+    BARS,
+    BOTTOM,
+    HEIGHT,
+    LEFT,
+    RIGHT,
+    TOP,
+    WIDTH,
+    curves_svg,
+    draw,
+    sparkline,
+    ticks,
+)
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -71,3 +84,44 @@ def test_a_line_is_never_wider(values: list[float], width: int) -> None:
     line = sparkline([value for value in values if not abs(value) > 1e300], width)
     assert len(line) <= width
     assert set(line) <= set(BARS)
+
+
+def test_ticks_reach_both_ends_and_go_no_further() -> None:
+    assert ticks(0, 6) == [0, 1, 2, 3, 4, 5, 6]
+    assert ticks(20, 1000, logarithmic=True) == [20, 50, 100, 200, 500, 1000]
+
+
+@pytest.mark.parametrize("logarithmic", [False, True])
+def test_curves_fill_the_chart_and_can_be_read_off_its_axes(logarithmic: bool) -> None:
+    curves = {"first": [(10, 3)], "second": [(50, 7)]}
+    root = ET.fromstring(curves_svg("title", "x", "y", curves, logarithmic=logarithmic))
+    low, high = ((float(dot.get("cx")), float(dot.get("cy"))) for dot in root.iter(f"{SVG}circle"))
+    margin = (HEIGHT - BOTTOM - TOP) * 0.05 / 1.1
+
+    assert low == pytest.approx((LEFT, HEIGHT - BOTTOM - margin), abs=0.1)
+    assert high == pytest.approx((WIDTH - RIGHT, TOP + margin), abs=0.1)
+
+    x = {text.text: float(text.get("x", 0)) for text in root.iter(f"{SVG}text")}
+    y = {text.text: float(text.get("y", 0)) for text in root.iter(f"{SVG}text")}
+    assert (x["10"], y["3"], x["50"], y["7"]) == pytest.approx((*low, *high), abs=5)
+    assert (x["20"] - low[0]) / (high[0] - low[0]) == pytest.approx(
+        math.log(2, 5) if logarithmic else 0.25, abs=0.01
+    )
+    assert x["3"] < LEFT < x["x"] < WIDTH - RIGHT < x["first"] < WIDTH
+    assert TOP < y["first"] < y["second"] < HEIGHT - BOTTOM < y["10"] < y["x"] < HEIGHT
+
+    grid = {path.get("d") for path in root.iter(f"{SVG}path")}
+    assert {f"M{low[0]} {TOP}V{HEIGHT - BOTTOM}", f"M{LEFT} {low[1]}H{WIDTH - RIGHT}"} <= grid
+
+
+@pytest.mark.parametrize(("points", "dots"), [(1, 1), (29, 29), (30, 0)])
+def test_only_a_short_curve_gets_dots(points: int, dots: int) -> None:
+    flat = [(step, 2.0) for step in range(points)]
+    assert curves_svg("title", "x", "y", {"flat": flat}).count("<circle") == dots
+
+
+def test_without_a_converter_only_the_svg_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "vl_convert", None)
+    draw(tmp_path / "loss.svg", "<svg/>")
+
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {"loss.svg": "<svg/>"}

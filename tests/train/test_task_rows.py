@@ -84,3 +84,10 @@ def test_the_seed_decides_which_tasks_share_a_row():
     tasks = [np.array([~0, answer]) for answer in range(1, 21)]
 
     assert sorted(epoch(TaskFeed(tasks, 3, 1))) != sorted(epoch(TaskFeed(tasks, 3, 2)))
+
+
+def test_if_no_task_fits_the_refusal_names_the_longest():
+    with pytest.raises(InputError) as refusal:
+        fitting(Letters(), corpus_of(task("long", 9), task("longer", 12)), 8)
+
+    assert (refusal.value.found, refusal.value.advice) == ("up to 12", "Give --length 12.")

@@ -185,3 +185,23 @@ def test_the_marker_of_each_download_tool_is_known(tmp_path, suffix):
 def test_a_page_with_a_byte_order_mark_and_a_pointer_without_a_size_are_known(tmp_path, data, kind):
     with pytest.raises(WeightsError, match=kind):
         refuse_page(folder(tmp_path, {"m": data}) / "m")
+
+
+def test_a_whole_cached_repository_is_refused_with_the_snapshot_to_give(tmp_path):
+    with pytest.raises(WeightsError, match="whole repository") as refusal:
+        identify(folder(tmp_path, {"blobs/a": b"", "snapshots/first/w": b""}))
+
+    assert refusal.value.advice == f"Give {tmp_path}/snapshots/first."
+
+
+@pytest.mark.parametrize(
+    ("name", "found"), [("absent", "nothing"), ("link", "a symlink"), ("model", "a special file")]
+)
+def test_a_refusal_says_what_stands_in_a_models_place(tmp_path, name, found):
+    (tmp_path / "model").mkdir()
+    os.mkfifo(tmp_path / "model" / "pipe")
+    (tmp_path / "link").symlink_to("model")
+
+    with pytest.raises(WeightsError) as refusal:
+        list(model_files(tmp_path / name))
+    assert refusal.value.found == found

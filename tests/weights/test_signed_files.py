@@ -1,13 +1,15 @@
 """How a model's files are compared with what a signature lists, once a library has verified it."""
 
 import hashlib
+import json
+import os
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 from tests.weights.made import gguf
 
-from mythos.errors import DigestError, WeightsError
+from mythos.errors import DigestError, InputError, WeightsError
 from mythos.weights import identify, signature
 from mythos.weights.signature import Signer, identify_signed
 
@@ -92,3 +94,37 @@ def test_shards_are_hashed_as_the_signer_did_and_every_one_must_agree(check, tmp
 
     with pytest.raises(DigestError, match=r"changed: model\.gguf"):
         check(listing(shards | {"model.gguf:0:64": b"other"}, **method))
+
+
+def test_a_signature_that_is_too_large_is_not_read(check, tmp_path):
+    os.truncate(tmp_path / "model.sig", (256 << 20) + 1)
+
+    with pytest.raises(WeightsError, match="no signature"):
+        check(listing(FILES))
+
+
+@pytest.mark.usefixtures("check")
+def test_a_signer_without_an_issuer_must_be_a_file(tmp_path):
+    with pytest.raises(InputError, match="needs --issuer"):
+        identify_signed(tmp_path, Signer("maker@a.example"))
+
+
+@pytest.mark.usefixtures("check")
+def test_an_identity_is_verified_offline_and_must_have_signed_a_statement(tmp_path, monkeypatch, caplog):
+    caplog.set_level("ERROR", "sigstore")  # so that the level is restored afterwards
+    library = Mock(dsse_payload_to_manifest=lambda names: listing({name: FILES[name] for name in names}))
+    library.policy.Identity = dict
+    library.Bundle.from_json = bytes
+    verify = library.Verifier.production.return_value.verify_dsse
+    monkeypatch.setattr(signature, "import_module", lambda _: library)
+    signer = Signer("maker@a.example", "https://issuer.example")
+    payload = json.dumps(list(FILES)).encode()
+
+    verify.return_value = ("application/vnd.in-toto+json", payload)
+    assert identify_signed(tmp_path, signer) == identify(tmp_path)
+    verify.assert_called_once_with(b"", {"identity": signer.name, "issuer": signer.issuer})
+    library.Verifier.production.assert_called_once_with(offline=True)
+
+    verify.return_value = ("text/plain", payload)
+    with pytest.raises(WeightsError, match="not an in-toto statement"):
+        identify_signed(tmp_path, signer)
