@@ -9,12 +9,13 @@ import pytest
 from llguidance import LLTokenizer
 
 from mythos.engines.answers import Answers
-from mythos.engines.contract import Penalties
+from mythos.engines.contract import Penalties, TokenSampler
 from mythos.engines.decoding import DecodingState, TokenStream
 from mythos.engines.generation import Delta, Failure, Finish, Reading
 from mythos.engines.llama import Llama
 from mythos.engines.reasoning import THINK, Prompt
 from mythos.engines.templates import ChatTemplate
+from mythos.errors import InputError
 
 TABLE = LLTokenizer("byte")
 END, CLOSE = TABLE.eos_token, 1
@@ -189,3 +190,88 @@ def test_embeddings_keep_their_order_across_batches_and_all_their_tokens_count()
         *texts,
         "<\u2060s>",
     ]
+
+
+def test_a_cancelled_embedding_never_reaches_the_library():
+    assert Llama(SimpleNamespace()).generate("embed", {"input": ["a"]}, lambda _: True) == Finish(
+        "cancelled", 0, 0
+    )
+
+
+def test_tokens_are_embedded_as_they_are_and_too_many_are_refused_with_the_limit():
+    def embed(request):
+        assert request["input"] == [[1, 2, 3]]
+        message = "input (3 tokens) is too large to process. increase the physical batch size"
+        return {"error": {"code": 500, "message": f"{message} (current batch size: 2)"}}
+
+    llama = Llama(SimpleNamespace(handle_embeddings=embed), ["<s>"])
+
+    failure = llama.generate("embed", {"input": [[1, 2, 3]]}, lambda _: False)
+
+    assert failure == Failure("context_length_exceeded", "A text has 3 tokens; this model embeds 2 at once.")
+
+
+@pytest.mark.parametrize(("status", "is_reused"), [(400, True), (500, False)])
+def test_a_tenants_cache_outlasts_anothers_refusal_but_not_a_failure_of_the_library(status, is_reused):
+    progress = chunk("", 0) | {"prompt_progress": {"total": 7, "cache": 0}}
+    replies = [progress, {"error": {"code": status}}, progress]
+    reuses = []
+
+    def complete(request, collect):
+        reuses.append(request["cache_prompt"])
+        collect(replies.pop(0))
+
+    llama = Llama(SimpleNamespace(handle_completions=complete))
+    body = {"messages": [{"role": "user", "content": "p"}]}
+
+    outcomes = [llama.generate("count", body | {"tenant": tenant}, lambda _: False) for tenant in "aba"]
+
+    assert list(map(type, outcomes)) == [Finish, Failure, Finish]
+    assert reuses == [False, False, is_reused]
+
+
+@pytest.mark.parametrize(("cancels_all", "second"), [(False, "stop"), (True, "cancelled")])
+def test_one_answer_is_cancelled_by_its_id_or_all_at_once(monkeypatch, cancels_all, second):
+    waiting = []
+    frames = []
+
+    def thread(target, args, **_):
+        return SimpleNamespace(start=lambda: waiting.append(lambda: target(*args)))
+
+    monkeypatch.setattr(threading, "Thread", thread)
+    answers = Answers(SimpleNamespace(send=frames.append), 1)
+    model = SimpleNamespace(generate=lambda *_: Finish("stop", 1, 1))
+    for name in "ab":
+        answers.start(model, {"id": name, "api": "chat", "body": {}})
+
+    answers.cancel("unknown")
+    answers.cancel("a")
+    if cancels_all:
+        answers.cancel_all()
+    for run in waiting:
+        run()
+
+    assert {frame["id"]: frame["finish"] for frame in frames} == {"a": "cancelled", "b": second}
+
+
+def test_a_sampler_keeps_to_the_allowed_tokens_and_penalises_its_own():
+    sampler = TokenSampler({"temperature": 0, "presence_penalty": 2}, [], 3, {})
+    logits = np.array([9, 5, 4], np.float32)
+
+    assert [sampler.draw(logits, np.array([False, True, True])) for _ in range(3)] == [1, 2, 1]
+
+
+def test_a_seed_repeats_an_answer_whose_positions_each_have_their_own_noise():
+    def drawn(**body):
+        sampler = TokenSampler(body, [], 30, {})
+        return [sampler.draw(np.zeros(30, np.float32), None) for _ in range(6)]
+
+    assert drawn(seed=1) == drawn(seed=1, contract_seed="00") != drawn(seed=2)
+    assert drawn(contract_seed="00") == drawn(contract_seed="00") != drawn(contract_seed="01")
+    assert len(set(drawn(seed=1))) > 1
+
+
+def test_a_bias_may_name_only_tokens_of_the_model():
+    Penalties({"logit_bias": [(3, 1)]}, [], 4)
+    with pytest.raises(InputError, match="token 4"):
+        Penalties({"logit_bias": [(0, 1), (4, 1)]}, [], 4)

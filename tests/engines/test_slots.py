@@ -72,3 +72,22 @@ def test_a_cache_that_may_hold_either_tenants_prompt_belongs_to_neither(
     with pytest.raises(TimeoutError), slots.take(unreported, SYSTEM):
         raise TimeoutError
     assert used(slots, tenant, SYSTEM) == (0, may_reuse)
+
+
+@pytest.mark.parametrize(
+    ("tenant", "length", "number"), [("acme", 99, 0), ("acme", 100, 1), ("other", 10, 1)]
+)
+def test_a_conversation_continues_if_its_tenant_has_cached_over_a_tenth(tenant, length, number) -> None:
+    slots = Slots(2)
+    used(slots, "acme", "a" * 10)
+    assert used(slots, tenant, "a" * length)[0] == number
+
+
+@pytest.mark.parametrize(("evicted", "number"), [(412, 1), (413, 2)])
+def test_closing_a_gap_is_worth_512_characters_that_are_evicted_or_not_reused(evicted, number) -> None:
+    slots = Slots(3)
+    for tenant, length in (("a", 1), ("b", evicted), ("c", 100)):
+        used(slots, tenant, tenant * length)
+
+    with slots.take("a", "a"):
+        assert used(slots, "c", "c" * 100)[0] == number

@@ -15,6 +15,7 @@ from mythos.errors import InputError, NetworkError
 from mythos.hub import open_store
 from mythos.hub.front.addresses import HubAddress
 from mythos.hub.front.faults import faults_of
+from mythos.hub.front.metrics import MODEL, FrontMetrics
 from mythos.hub.front.model_hub import ApiFault, ModelHub
 from mythos.hub.front.receipts import ReceiptFinder
 from mythos.hub.front.relay import Relay
@@ -166,3 +167,106 @@ def test_a_wrong_or_silent_hub_and_one_that_lacks_the_key_are_unavailable(fault,
     hub.api_fault = ApiFault(fault, "")
     with pytest.raises(ApiError, match="hub_unreachable"):
         relayed(hub, ReceiptFinder([hub]), status)
+
+
+@pytest.mark.parametrize(("reply", "cause"), [(None, "no answer"), ("nonsense", "its reply cannot be read")])
+def test_a_hub_whose_last_replica_fails_keeps_its_models_and_serves_again_with_it(reply, cause):
+    hub = hub_with(STATE)
+    without_waiting(hub.refresh())
+
+    hub.replicas = hub_with(reply).replicas
+    without_waiting(hub.refresh())
+    assert (hub.serves, hub.missed, hub.entries) == (False, {0: cause}, STATE.entries)
+
+    hub.replicas = hub_with(STATE).replicas
+    without_waiting(hub.refresh())
+    assert (hub.serves, hub.missed) == (True, {})
+
+
+@pytest.mark.parametrize(
+    ("reported", "served", "is_right"),
+    [("", "n", True), ("n", "m", True), ("mn", "n", True), ("n", "n", False)],
+)
+def test_a_model_may_have_a_newer_name_if_its_hub_keeps_the_listed_one(reported, served, is_right):
+    hub = hub_with(
+        replace(STATE, entries={name: {} for name in reported}), document=READY | {"model": served}
+    )
+    without_waiting(hub.refresh())
+    assert hub.serves == is_right
+
+
+@pytest.mark.parametrize(
+    ("state", "status", "document", "times"),
+    [
+        (STATE, 200, READY, [100]),
+        (None, 200, READY, [100, 111]),
+        (STATE, 404, "", [100, 111]),
+        (STATE, 502, "", [100, 109, 111]),
+    ],
+)
+def test_a_sound_hub_is_probed_once_a_doubtful_one_after_a_pause_and_a_closed_one_always(
+    monkeypatch, state, status, document, times
+):
+    clock = SimpleNamespace(monotonic=lambda: clock.now)
+    monkeypatch.setattr("mythos.hub.front.model_hub.time", clock)
+    probes = []
+
+    async def request(*_, **__):
+        probes.append(clock.now)
+        return status, json.dumps(document).encode()
+
+    hub = hub_with(state)
+    hub.api.request = request
+    for now in (100, 109, 111):
+        clock.now = now
+        without_waiting(hub.refresh())
+
+    assert probes == times
+
+
+def test_hubs_with_keys_of_their_own_have_no_fault_until_an_exchange_of_api_keys_fails():
+    first, second = hubs = [hub_with(STATE, SECOND), hub_with(STATE, SECOND)]
+    first.reports = {0: STATE}
+    second.reports = {0: replace(STATE, hub_key="own")}
+    assert list(faults_of(second, hubs)) == []
+
+    second.key_failures = {0: "full disk"}
+    [fault] = faults_of(second, hubs)
+    assert (fault.code, "full disk" in fault.message) == ("service_failing", True)
+
+
+def test_only_the_makers_of_the_newest_receipts_are_remembered(monkeypatch):
+    monkeypatch.setattr("mythos.hub.front.receipts._REMEMBERED", 2)
+    hub = hub_with(False)
+    finder = ReceiptFinder([hub])
+    for receipt in "abc":
+        finder.remember(receipt, hub)
+
+    assert without_waiting(finder.find("b", "acme")) is hub
+    with pytest.raises(ApiError, match="receipt_not_found"):
+        without_waiting(finder.find("a", "acme"))
+
+
+def test_metrics_count_responses_by_model_route_and_status():
+    async def app(scope, _receive, send):
+        if scope["path"] == "/known":
+            scope |= {MODEL: "m", "route": SimpleNamespace(path="/{name}")}
+        await send({"type": "http.response.start", "status": 200 if MODEL in scope else 404})
+        await send({"type": "http.response.body"})
+
+    async def visit():
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(metrics.counting(app))) as client:
+            for path in ("known", "known", "private"):
+                await client.get(f"http://front/{path}")
+
+    hub = hub_with(None)
+    hub.running = {1, 2, 3}
+    metrics = FrontMetrics([hub], tuple)
+    without_waiting(visit())
+
+    assert {line for line in metrics.text().splitlines() if line.startswith("mythos")} == {
+        'mythos_http_requests_total{model="m",route="/{name}",status="200"} 2',
+        'mythos_http_requests_total{model="",route="unmatched",status="404"} 1',
+        'mythos_serving{model="m"} 0',
+        'mythos_live_requests{model="m"} 3',
+    }

@@ -7,8 +7,8 @@ import pytest
 from mythos.engines.frames import Abilities
 from mythos.hub.protocol.conversation import Document, Image, Reasoning, Request, ToolCall, ToolResult, Turn
 from mythos.hub.protocol.errors import ApiError
-from mythos.hub.protocol.fitting import depends_on_abilities, fit
-from mythos.hub.protocol.tools import Tools
+from mythos.hub.protocol.fitting import depends_on_abilities, fit, fit_as_released
+from mythos.hub.protocol.tools import Tools, render_call, render_result
 
 SYSTEM = Turn("system", ["Be brief."])
 USER = Turn("user", ["Hello"])
@@ -116,3 +116,80 @@ def test_images_and_documents_each_need_their_own_ability(ability, refused):
         messages(Turn("user", [IMAGE, Document("AA==", "paper", "a.pdf")]), **{ability: True})
 
     assert error.value.problem.param == refused
+
+
+@pytest.mark.parametrize(
+    ("before_0_6", "contents"), [(True, ["Hello", "", "Hello"]), (False, ["Hello\nHello"])]
+)
+def test_releases_before_0_6_kept_empty_answers(before_0_6, contents):
+    fitted = fit(chat(USER, Turn("assistant", [""]), USER), Abilities(), before_0_6=before_0_6)
+
+    assert [message["content"] for message in fitted.body["messages"]] == contents
+
+
+@pytest.mark.parametrize(("before_0_6", "roles"), [(True, ["system", "user"]), (False, ["user", "system"])])
+def test_releases_before_0_6_moved_system_turns_to_the_start(before_0_6, roles):
+    fitted = fit(chat(USER, SYSTEM), Abilities(late_system=True), before_0_6=before_0_6)
+
+    assert [message["role"] for message in fitted.body["messages"]] == roles
+
+
+@pytest.mark.parametrize(
+    ("conversation", "left_out"),
+    [
+        (chat(USER, body={"thinking": True}), {"thinking"}),
+        (chat(USER, Turn("assistant", [Reasoning("Hm.")]), USER), {"reasoning_content"}),
+        (chat(USER, Turn("assistant", [""]), USER), set()),
+        (chat(USER, Turn("assistant", ["Hi"], "bot"), USER), {"messages.name"}),
+        (chat(USER, Turn("system", ["Be brief."], "rules")), {"messages.name"}),
+    ],
+)
+def test_what_does_not_reach_the_model_is_named(conversation, left_out):
+    assert fit(conversation, Abilities()).left_out == left_out
+
+
+def test_system_turns_are_joined_without_their_names_and_an_empty_late_one_vanishes():
+    turns = (SYSTEM, Turn("system", ["Be kind."], "rules"), USER, Turn("system", [""]))
+
+    fitted = fit(chat(*turns), Abilities(tools=True))
+
+    assert [message["content"] for message in fitted.body["messages"]] == ["Be brief.\n\nBe kind.", "Hello"]
+    assert fitted.left_out == {"messages.name"}
+
+
+def test_a_plain_engine_is_told_the_description_of_the_answers_format():
+    fitted = fit(chat(USER, body={"json_format": {"description": "A menu."}}), Abilities())
+
+    assert fitted.body["messages"][0] == {"role": "system", "content": "A menu."}
+
+
+@pytest.mark.parametrize(
+    ("conversation", "param"),
+    [
+        (chat(Turn("system", [IMAGE]), USER), "picture"),
+        (chat(USER, tools=TOOLS, body={"json_object": True}), "response_format"),
+    ],
+)
+def test_what_cannot_be_fitted_is_refused_by_name(conversation, param):
+    with pytest.raises(ApiError) as error:
+        fit(conversation, Abilities(images=True, grammars=False))
+
+    assert error.value.problem.param == param
+
+
+def test_a_pdf_reaches_the_engine_with_its_name():
+    [message] = messages(Turn("user", [Document("AA==", "paper", "a.pdf")]), documents=True)
+
+    file = {"filename": "a.pdf", "file_data": "data:application/pdf;base64,AA=="}
+    assert message["content"] == [{"type": "file", "file": file}]
+
+
+@pytest.mark.parametrize(("api", "text"), [("chat", "ab"), ("messages", "a\nb")])
+def test_the_first_releases_wrote_calls_and_results_as_text_without_reasoning_or_images(api, text):
+    call = Turn("assistant", [Reasoning("Hm."), "a", "b", ToolCall("1", "f", "{}")])
+    result = Turn("user", [ToolResult("1", ["c", IMAGE, "d"])])
+
+    fitted = fit_as_released(replace(chat(call, result, body={"verbosity": "low"}), api=api))
+
+    called = {"role": "assistant", "content": text + "\n" + render_call("f", "{}")}
+    assert fitted.body == {"messages": [called, {"role": "user", "content": render_result("cd")}]}

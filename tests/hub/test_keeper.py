@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any, cast
 
@@ -10,7 +11,8 @@ from tests.waiting import without_waiting
 
 from mythos.engines import Ended
 from mythos.errors import GrantError, LeaseError, NetworkError
-from mythos.hub.backends.lifecycle import Keeper, Serving
+from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Keeper, Serving
+from mythos.hub.backends.renewal import RenewalAttempts
 from mythos.hub.protocol.errors import Problem
 from mythos.units import Digest, Instant
 
@@ -158,3 +160,122 @@ def test_the_first_opening_tells_why_it_failed() -> None:
     script.refuse = [LeaseError("the grant has ended")]
     with pytest.raises(LeaseError):
         play(script, lambda _: NOTHING)
+
+
+AWAY = GrantError("too few approvers", code=APPROVERS_AWAY)
+
+
+@pytest.mark.parametrize(
+    ("error", "code"),
+    [(OSError("full"), "engine_failed"), (GrantError("no"), "release_refused"), (AWAY, APPROVERS_AWAY)],
+)
+def test_requests_learn_why_an_opening_fails_and_the_log_says_it_once(caplog, error, code):
+    script = Script()
+
+    async def act(keeper):
+        script.refuse = [error] * 9
+        script.engines[0].set_result(Ended("killed", ""))
+        await asyncio.sleep(4)
+        assert (keeper.state.code, caplog.text.count(keeper.state.message)) == (code, 1)
+
+    play(script, act)
+
+
+def test_the_first_opening_waits_for_the_log_only_after_it_has_waited_for_approvers():
+    script = Script()
+    script.refuse = [NetworkError("no log"), AWAY, NetworkError("no log"), GrantError("no"), AWAY]
+
+    for error in (NetworkError, GrantError):
+        with pytest.raises(error):
+            without_waiting(Keeper(script).open_patiently())
+
+    assert isinstance(without_waiting(Keeper(script).open_patiently()), Serving)
+
+
+@pytest.mark.parametrize(
+    ("error", "code"),
+    [
+        (GrantError("no", code="revoked"), "revoked"),
+        (GrantError("no", code="expired"), "release_refused"),
+        (GrantError("no", code="opens_spent"), "release_refused"),
+        (NetworkError("no", code="expired"), "starting"),
+        (AWAY, "starting"),
+    ],
+)
+def test_only_the_end_of_the_grant_is_a_final_refusal(error, code):
+    keeper = Keeper(Script())
+
+    assert keeper.accept_final(error) == (code != "starting")
+    assert keeper.state.code == code
+
+
+@pytest.mark.parametrize(
+    ("gain", "absent", "pause"), [(None, (), 30), (240, ("a",), 30), (240, (), 370), (260, ("a",), 380)]
+)
+def test_a_renewal_is_repeated_soon_if_it_fails_or_gains_little_for_want_of_an_approver(gain, absent, pause):
+    times = []
+
+    async def renew(serving):
+        times.append(Instant.now())
+        if gain is None:
+            raise NetworkError("no answer")
+        return replace(serving, until=serving.until.plus(gain))
+
+    script = Script(seconds=1000)
+    script.renew = renew
+    script.not_renewing = absent
+    play(script, lambda _: asyncio.sleep(900))
+
+    assert times[1].since(times[0]) == pytest.approx(pause)
+
+
+def test_a_replaced_engine_is_kept_only_for_the_requests_that_it_had():
+    async def scenario():
+        requests = ["earlier"]
+        keeper = Keeper(script, renew=False, running=lambda: requests)
+        running = asyncio.create_task(keeper.run(await keeper.open()))
+        successor = await script.open()
+
+        script.revoked.put_nowait(successor)
+        await asyncio.sleep(2)
+        assert (keeper.state, script.engines[0].done()) == (successor, False)
+
+        requests[0] = "later"
+        await asyncio.sleep(2)
+        assert [ended.done() for ended in script.engines] == [True, False]
+
+        running.cancel()
+        await asyncio.gather(running, return_exceptions=True)
+
+    script = Script()
+    without_waiting(scenario())
+    assert script.told == ["replaced", "stopped"]
+
+
+def test_a_ready_successor_takes_over_from_an_engine_that_has_just_died():
+    script = Script()
+
+    async def act(keeper):
+        await asyncio.sleep(1)
+        successor = await script.open()
+        script.revoked.put_nowait(successor)
+        script.engines[0].set_result(Ended("killed", ""))
+        await asyncio.sleep(1)
+        assert (keeper.state, keeper.restarts, script.told) == (successor, 0, ["killed"])
+
+    play(script, act)
+
+
+@pytest.mark.parametrize(("error", "pauses"), [(AWAY, [2, 4, 8, 16, 32, 60]), (OSError("full"), [3600])])
+def test_a_renewed_grant_is_tried_again_soon_unless_that_may_spend_an_opening(monkeypatch, error, pauses):
+    clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
+    monkeypatch.setattr("mythos.hub.backends.renewal.time", clock)
+    attempts = RenewalAttempts()
+    grant = Digest.of(b"grant")
+
+    for pause in pauses:
+        attempts.failed(grant, error)
+        clock.now += pause - 1
+        assert not attempts.is_due(grant)
+        clock.now += 1
+        assert attempts.is_due(grant)

@@ -29,3 +29,14 @@ def test_an_audit_in_the_log_keeps_only_that_key_from_relaying(tmp_path):
     KeyUse(tmp_path, "relay", audited=False, relays=True).check(log, Monitor(log, None))
     with pytest.raises(InputError, match="is audited"):
         KeyUse(tmp_path, KEYS["host"].name, audited=False, relays=True).check(log, Monitor(log, None))
+
+
+def test_a_plain_use_excludes_nothing_and_a_use_may_be_repeated(tmp_path):
+    log = MemoryLog()
+    KeyUse(tmp_path, "host", audited=False, relays=False).record()
+    KeyUse(tmp_path, "host", audited=False, relays=True).check(log, Monitor(log, None))
+
+    for _ in range(2):
+        KeyUse(tmp_path, "host", audited=True, relays=False).record()
+
+    assert [marker.name for marker in tmp_path.iterdir()] == ["audited"]

@@ -112,3 +112,27 @@ def test_the_collectors_url_may_be_that_of_its_traces():
     with mock_server() as collector, exporting(f"{collector.url}/v1/traces") as observe:
         observe(Exchange("POST", "/r", 200, 0, 1, answer=AnswerStats("r", "chat", "m", True)))
     assert {path for path, _, _ in collector.received} == {"/v1/traces", "/v1/metrics"}
+
+
+def test_a_record_keeps_its_time_and_lines_and_json_logging_ends_with_its_block(caplog):
+    caplog.set_level(logging.ERROR, "mythos.hub")
+    logger = logging.getLogger("mythos.hub")
+    record = logger.makeRecord(logger.name, logging.ERROR, "", 0, "a\nb", (), None)
+    record.created = 60
+
+    with json_logging(stream := io.StringIO()):
+        logger.handle(record)
+    logger.handle(record)
+
+    line = json.loads(stream.getvalue())
+    assert Instant.parse(line.pop("time")) == Instant.parse("1970-01-01T00:01:00Z")
+    assert line == {"level": "error", "logger": "mythos.hub", "message": "a\nb"}
+    assert logger.level == logging.ERROR
+
+
+def test_a_refused_request_is_logged_without_the_figures_that_it_lacks():
+    with json_logging(stream := io.StringIO()) as observe:
+        observe(Exchange("POST", "/r", 503, 0, 1, answer=AnswerStats("r", "chat", "m", True, "overloaded")))
+
+    line = json.loads(stream.getvalue())
+    assert (line["first_token_ms"], line["input_tokens"], line["output_tokens"]) == (None, None, None)

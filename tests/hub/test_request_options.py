@@ -208,3 +208,62 @@ def test_a_chat_with_data_asks_its_last_message_and_nothing_shapes_the_answer():
     assert asked({"role": "assistant", "content": "So."}).param == "messages"
     for name, value in {"n": 2, "stop": "x", "logprobs": True, "tools": FUNCTIONS}.items():
         assert asked(**{name: value}).param == name
+
+
+def test_a_tools_arguments_are_an_optional_object_of_at_most_256_kib():
+    def called(arguments):
+        return read_question(json.dumps({"tool": "sum", "arguments": arguments}).encode())
+
+    longest = "x" * (256 * 1024 - len('{"a": ""}'))
+
+    assert called(None).ask.call == ("sum", {})
+    assert called({"a": longest}).ask.call == ("sum", {"a": longest})
+    assert called({"a": longest + "x"}).param == called([1]).param == "arguments"
+
+
+@pytest.mark.parametrize(
+    ("api", "fields", "param"),
+    [
+        ("ask", {"data": 1}, "data"),
+        ("responses", {"include": ["message.output_text.logprobs"]}, "include"),
+        ("responses", {"input": [{"type": "additional_tools", "tools": FUNCTIONS}]}, "input"),
+    ],
+)
+def test_a_field_that_cannot_be_honoured_is_named(api, fields, param):
+    assert read(api, **fields).param == param
+
+
+def test_a_wish_to_store_a_response_is_reported_as_left_out():
+    assert read("responses", store=True).left_out == {"store"}
+
+
+def test_an_agents_message_and_additional_tools_reach_the_model():
+    parts = [{"type": "encrypted_content", "encrypted_content": "Count."}]
+    message = {"type": "agent_message", "author": "a", "recipient": "b", "content": parts}
+
+    body = read("responses", input=[message, {"type": "additional_tools", "tools": FUNCTIONS}]).body
+
+    assert body["messages"] == [{"role": "user", "content": "Message from the agent a to b:\nCount."}]
+    assert [tool["function"]["name"] for tool in body["tools"]] == ["f", "g"]
+
+
+def test_an_earlier_refusal_and_a_bare_schema_reach_the_engine():
+    refusal = {"role": "assistant", "refusal": "No."}
+
+    body = read("chat", messages=[*HELLO, refusal, *HELLO], json_schema=SCHEMA).body
+
+    assert (body["messages"][1]["content"], body["json_schema"]) == ("No.", SCHEMA)
+
+
+def test_search_results_tool_references_and_examples_reach_the_model_as_text():
+    blocks = [
+        {"type": "search_result", "title": "Tea", "source": "Almanac", "content": "Green"},
+        {"type": "tool_reference", "tool_name": "brew"},
+    ]
+    tool = {"name": "brew", "description": "Brews.", "input_schema": SCHEMA, "input_examples": [{}]}
+
+    body = read("messages", messages=[{"role": "user", "content": blocks}], tools=[tool]).body
+
+    for word in ("Tea", "Almanac", "Green", "brew"):
+        assert word in body["messages"][0]["content"]
+    assert body["tools"][0]["function"]["description"] == "Brews.\nExamples of its input: [{}]"

@@ -1,6 +1,7 @@
 """Every byte that leaves is counted once, and the grant's limit ends an answer with an error that says so."""
 
 import asyncio
+import contextlib
 import dataclasses
 from collections.abc import Callable
 from pathlib import Path
@@ -13,7 +14,7 @@ from hypothesis import strategies as st
 from mythos.evidence.predicates import Usage
 from mythos.hub.http.egress import TENANT, EgressMiddleware
 from mythos.hub.storage.store import Store
-from mythos.hub.storage.usage import UsageRecord
+from mythos.hub.storage.usage import _STATED, UsageRecord, has_future_usage, redate_future_usage
 from mythos.units import Digest, Instant
 
 HOUR = 3600
@@ -202,3 +203,19 @@ def test_a_stream_that_exceeds_the_grants_egress_limit_ends_with_an_error(
             assert row[7] > 0
 
     asyncio.run(scenario())
+
+
+@pytest.mark.parametrize(
+    ("used", "stated", "redated", "restated"),
+    [(100, None, 100, None), (101, None, 100, None), (101, b"90", 100, b"90"), (100, b"100", 99, b"99")],
+)
+def test_future_usage_moves_to_the_present_or_if_logged_to_the_hour_before(
+    tmp_path, used, stated, redated, restated
+):
+    sums = ("m", WEIGHTS, "acme", 1, 2, 3, 0.5, 0)
+    with contextlib.closing(Store(tmp_path / "hub.db")) as store:
+        store.redate_usage(0, [(used, *sums)], {_STATED: stated} if stated else {})
+
+        assert has_future_usage(store, 100) == (used != redated)
+        assert redate_future_usage(store, 100) == int(used != redated)
+        assert (store.usage(0), store.fact(_STATED)) == ([(redated, *sums)], restated)

@@ -12,6 +12,7 @@ from mythos.engines.cell.claims import ClaimDecoder, with_token_claims
 from mythos.engines.frames import EngineLoad
 from mythos.engines.generation import ControlTokens
 from mythos.engines.openai_wire import StreamDecoder, StreamError, refusal, request_body
+from mythos.errors import NetworkError
 from mythos.evidence.predicates import Recipe
 from mythos.units import Digest
 
@@ -148,6 +149,7 @@ def test_the_ranks_requests_add_up_and_their_caches_are_averaged(monkeypatch, st
     ("vendor", "body", "expected"),
     [
         ("openai", {"max_tokens": 5, "thinking": False}, {"max_completion_tokens": 5, "reasoning_effort": "none"}),
+        ("openai", {"thinking": True}, {"reasoning_effort": None, "chat_template_kwargs": None}),
         ("vllm", {"top_k": 0, "repeat_penalty": 2}, {"top_k": -1, "repetition_penalty": 2}),
         ("llamacpp", {"top_k": 0, "logit_bias": [(1, 2)]}, {"top_k": 0, "logit_bias": {"1": 2}, "cache_prompt": False}),
         ("other", {"thinking": True, "reasoning_effort": "low"}, {"chat_template_kwargs": None}),
@@ -206,3 +208,97 @@ def test_a_claim_has_the_lead_over_the_rival_and_the_client_sees_only_what_it_as
     assert (frame["claims"], frame["prompt"]) == ([(4, None, 0), (5, "b", 1250)], [1])
     assert [len(score["top_logprobs"]) for score in frame.get("logprobs", ())] == alternatives
     assert with_token_claims({"top_logprobs": shown or 0}, "vllm")["top_logprobs"] == 2
+
+
+def test_a_gauge_that_the_server_lacks_is_unknown_and_not_zero(monkeypatch):
+    assert asyncio.run(Server(monkeypatch).relay.measure_load()) == EngineLoad(None, None, None)
+
+
+@pytest.mark.parametrize(("vendor", "tokens"), [("llamacpp", None), ("vllm", [1] * 7)])
+def test_a_prompt_with_an_image_is_not_counted_from_its_text_alone(monkeypatch, vendor, tokens):
+    shown = {"role": "user", "content": [{"type": "image_url", "image_url": {"url": "data:,"}}]}
+    client = Server(monkeypatch, vendor).relay
+    assert asyncio.run(client.prompt_tokens({"messages": [USER, shown]})) == tokens
+
+
+def test_a_date_to_retry_at_becomes_the_seconds_until_then(monkeypatch):
+    monkeypatch.setattr("mythos.engines.openai_wire.time", SimpleNamespace(time=lambda: 60))
+    assert refusal(429, b"", {}, "Thu, 01 Jan 1970 00:01:30 GMT")["retry"] == 30
+
+
+def call(name=None, arguments=None, call_id=None):
+    return event(delta={"tool_calls": [{"id": call_id, "function": {"name": name, "arguments": arguments}}]})
+
+
+@pytest.mark.parametrize(
+    ("pieces", "calls"),
+    [
+        ([call("f", "{}"), call("g")], "f{}g"),
+        ([call("f", "{}"), call("f", "{}")], "f{}f{}"),
+        ([call("f", "{}"), call("f")], "f{}"),
+        ([call("f"), call("f")], "ff"),
+        ([call("f", "{"), call("f", "}")], "f{}"),
+        ([call(None, "{"), call("f", "}")], "f{}"),
+        ([call("f", "{}", "1"), call("f", "{}", "1")], "f{}"),
+        ([call("f", "{}", "1"), call("f", '{"a":1}', "1")], 'f{}f{"a":1}'),
+        ([call("f", "{", "1"), call(None, "}", "2")], "f{}"),
+        ([call("f", "{}", "1"), call(None, "{", "2"), call("g", "}", "2")], "f{}g{}"),
+    ],
+)
+def test_a_repeated_piece_of_a_call_is_told_from_another_call(pieces, calls):
+    decoder = StreamDecoder(tools=True)
+    events = []
+
+    for piece in (*pieces, event(finish_reason="tool_calls")):
+        for frame in decoder.feed(piece):
+            events += frame["events"]
+
+    assert "".join(text for _, text in events) == calls
+
+
+@pytest.mark.parametrize(
+    ("tools", "pieces", "cause"),
+    [
+        (False, [call("f")], "none was offered"),
+        (True, [call(None, "{}"), event(finish_reason="stop")], "without a name"),
+        (True, [call("f", "{}"), event(text="a"), call(None, "}")], "after the end"),
+        (False, [event(finish_reason="abort")], "aborted"),
+        (False, [event({"prompt_tokens": 7}, finish_reason="stop")], "no token counts"),
+        (False, [event(USAGE | {"prompt_tokens": -1})], "malformed"),
+        (False, [event(USAGE | {"prompt_tokens": True})], "malformed"),
+        (False, [event(text=1)], "malformed"),
+        (False, [event(text="\ud800")], "malformed"),
+    ],
+)
+def test_a_broken_stream_fails_with_its_cause(tools, pieces, cause):
+    def decode():
+        decoder = StreamDecoder(tools=tools)
+        for piece in pieces:
+            decoder.feed(piece)
+        decoder.finish()
+
+    with pytest.raises(NetworkError, match=cause):
+        decode()
+
+
+def test_an_older_llama_servers_error_line_keeps_its_status():
+    with pytest.raises(StreamError) as failure:
+        StreamDecoder(tools=False).feed(b'error: {"code": 429}\n')
+    assert failure.value.status == 429
+
+
+def test_mistrals_thinking_parts_are_reasoning_and_not_text():
+    thinking = {"type": "thinking", "thinking": [{"type": "text", "text": "Hm."}]}
+    data = event(delta={"content": [thinking, {"type": "text", "text": "Hi"}]})
+
+    [frame] = StreamDecoder(tools=False).feed(data)
+
+    assert (frame["text"], frame["events"]) == ("Hi", [("reasoning", "Hm."), ("text", "Hi")])
+
+
+def test_an_impossible_token_gets_a_score_that_json_can_carry():
+    logprobs = {"tokens": ["a", "b"], "token_logprobs": [-0.5, float("-inf")]}
+
+    [frame] = StreamDecoder(tools=False).feed(event(text="ab", logprobs=logprobs))
+
+    assert [score["logprob"] for score in frame["logprobs"]] == [-0.5, -9999]
