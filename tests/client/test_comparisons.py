@@ -13,6 +13,7 @@ from mythos.client.word_comparison import is_beginning_of
 from mythos.errors import EvidenceError, MalformedError
 from mythos.hub.protocol.dialects import DIALECTS
 from mythos.hub.protocol.openai_replies import Call, Choice
+from mythos.units import Digest
 
 BEGAN = WHEN.micros // 10**6
 
@@ -76,6 +77,8 @@ def calls(*arguments, name="f", namespace=None):
         (Choice("", calls("1", namespace="n")), {}, False),
         (Choice("Yes", calls("12", "34"), reasoning="so"), {"finished": 1}, True),
         (Choice("Yes", calls("12", "34"), reasoning="s"), {"finished": 1}, False),
+        (Choice("Ye", calls("12", "34"), reasoning="so"), {"finished": 1}, False),
+        (Choice("", calls("12", "34"), reasoning="so", refusal="Yes"), {"finished": 1}, True),
         (Choice("Yes", calls("12"), reasoning="so"), {"finished": 1}, False),
     ],
 )
@@ -115,3 +118,20 @@ def test_a_chunk_that_clients_would_read_in_different_ways_is_refused(choice):
     assert (parsed.answer, parsed.finished, parsed.ending) == (b'["a","b"]', 1, "length")
     with pytest.raises(MalformedError):
         read(*honest, choice)
+
+
+@pytest.mark.parametrize(
+    ("texts", "is_beginning"), [(["Y", "N"], True), (["Y", "Y"], False), (["Y", "N", ""], False)]
+)
+def test_each_choice_of_a_cut_answer_must_begin_its_own_committed_one(texts, is_beginning):
+    arrived = ParsedResponse(choices=[Choice(text) for text in texts])
+
+    assert is_beginning_of(b'["Yes","No"]', arrived) == is_beginning
+
+
+def test_a_document_in_a_response_must_be_the_one_of_its_receipt():
+    engine = {"document": str(Digest.of(b'{"rows":1}'))}
+
+    compare_facts(ParsedResponse(documents=[{"rows": 1}]), WEIGHTS, engine, {})
+    with pytest.raises(EvidenceError, match="another document"):
+        compare_facts(ParsedResponse(documents=[{"rows": 1}, {"rows": 2}]), WEIGHTS, engine, {})

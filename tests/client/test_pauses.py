@@ -42,6 +42,7 @@ class Tenant:
         self.hub = ScriptedHub(self.honest)
         self.store = ProofStore(folder)
         self.verified = []
+        self.log = Mock()
 
     def honest(self, request):
         if request.path == f"/v1/receipts/{PROVEN.id}":
@@ -49,7 +50,7 @@ class Tenant:
         return reply(202)
 
     def start(self, *exchanges, callers="a"):
-        self.checker = ReceiptChecker(self.hub, DEMANDS, self.store, self.verified.append, Mock())
+        self.checker = ReceiptChecker(self.hub, DEMANDS, self.store, self.verified.append, self.log)
         for caller in callers:
             self.checker.note_key(caller, {"x-api-key": caller})
         self.follow(*exchanges)
@@ -273,3 +274,120 @@ def test_a_pause_holds_back_prompts_and_the_erasure_of_its_receipt(tenant, metho
 
     assert run(day())[0] == status
     assert any(request.method != "GET" for request in tenant.hub.asked) == (status == 204)
+
+
+@pytest.mark.parametrize("is_erasure", [False, True])
+def test_a_waiting_prompt_or_erasure_has_the_receipt_asked_for_at_once(tenant, is_erasure):
+    async def day():
+        tenant.hub.answer = lambda _: reply(202)
+        tenant.start(PROVEN)
+        await asyncio.sleep(41)
+
+        tenant.hub.answer = tenant.honest
+        await (tenant.checker.before_erasure(PROVEN.id) if is_erasure else tenant.checker.admit("a"))
+        return now() - START
+
+    assert (run(day()), tenant.verdict(PROVEN)) == (41, "proven")
+
+
+def test_giving_up_a_receipt_warns_and_lets_a_waiting_prompt_go_after_the_penalty(tenant):
+    async def day():
+        tenant.start(LOST)
+        await asyncio.sleep(75)
+        return await tenant.pause()
+
+    assert run(day()) == 5 + checker.PENALTY
+    message, *values = tenant.log.warning.call_args.args
+    assert (message % tuple(values)).startswith(f"NOT PROVEN: {LOST.id}: its receipt has not come")
+
+
+@pytest.mark.parametrize(
+    ("answer", "cause"),
+    [
+        (Mock(side_effect=OSError("no route")), "cannot be reached (no route)"),
+        (Mock(side_effect=TimeoutError), "cannot be reached (TimeoutError)"),
+        (lambda _: reply(404), "HTTP 404"),
+    ],
+)
+def test_a_prompt_that_is_held_too_long_is_told_the_receipt_and_the_cause(tenant, answer, cause):
+    async def day():
+        tenant.hub.answer = answer
+        tenant.start(LOST, callers="ab")
+        await asyncio.sleep(41)
+        await tenant.checker.admit("b")
+
+    with pytest.raises(ApiError) as refusal:
+        run(day())
+
+    problem = refusal.value.problem
+    assert (problem.status, problem.retry) == (503, 5)
+    assert LOST.id in problem.message
+    assert cause in problem.message
+
+
+def test_a_waiting_prompt_goes_as_soon_as_the_overdue_receipt_proves_to_be_another_tenants(tenant):
+    async def day():
+        tenant.start(LOST, callers="ab")
+        await asyncio.sleep(41)
+        tenant.hub.answer = lambda request: reply(401 if request.headers["x-api-key"] == "a" else 404)
+        return await tenant.pause("b")
+
+    assert run(day()) == 0
+
+
+@pytest.mark.parametrize(("step", "cause"), [("add_pending", "disk is full"), ("give_up", "not witnessed")])
+def test_the_pause_lasts_for_as_long_as_the_evidence_cannot_be_stored(tenant, monkeypatch, step, cause):
+    monkeypatch.setattr(tenant.store, step, Mock(side_effect=OSError(28, "The disk is full")))
+
+    async def day():
+        tenant.start(LOST)
+        await asyncio.sleep(90)
+        await tenant.checker.admit("a")
+
+    with pytest.raises(ApiError) as refusal:
+        run(day())
+    assert cause in refusal.value.problem.message
+
+
+def test_an_answer_whose_file_is_gone_counts_as_erased_before_it_was_checked(tenant):
+    async def day():
+        tenant.start(LOST)
+        await asyncio.sleep(0.25)
+        tenant.store.pending_file(LOST.id).unlink()
+        await tenant.checker.finish()
+
+    with pytest.raises(EvidenceError, match="0 receipts overdue, 1 erased"):
+        run(day())
+
+
+def test_a_run_without_any_key_ends_at_once_and_keeps_the_earlier_answers(tenant):
+    tenant.store.add_pending(LOST)
+
+    async def day():
+        tenant.start(callers="")
+        await tenant.checker.finish()
+        return now()
+
+    assert (run(day()), tenant.store.read_unjudged(LOST.id)) == (START, LOST)
+
+
+def test_of_too_many_keys_the_longest_unused_is_forgotten(tenant, monkeypatch):
+    monkeypatch.setattr(checker, "_MAX_KEYS", 3)
+
+    async def day():
+        tenant.hub.answer = lambda _: reply(401)
+        tenant.start(LOST, callers="abcad")
+        await asyncio.sleep(0.75)
+
+    run(day())
+    assert [request.headers["x-api-key"] for request in tenant.hub.asked] == ["a", "d", "c"]
+
+
+@pytest.mark.parametrize(("excess", "status"), [(0, 400), (1, 413)])
+def test_a_request_of_undeclared_length_is_relayed_up_to_the_limit(tenant, monkeypatch, excess, status):
+    monkeypatch.setattr(proxy, "MAX_BODY", len(REQUEST) - excess)
+
+    async def day():
+        return await connect(tenant, lambda: reply(400, b"{}"))()
+
+    assert run(day())[0] == status

@@ -3,6 +3,7 @@
 import asyncio
 import gzip
 import json
+import ssl
 from unittest.mock import Mock
 
 import pytest
@@ -85,15 +86,16 @@ def test_a_name_is_answered_by_its_own_weights_and_bare_digests_warn_once(name, 
     assert log.warning.call_count == warnings
 
 
-def test_the_hubs_refusal_of_a_key_is_passed_on_whole():
+@pytest.mark.parametrize("status", [400, 451])
+def test_the_hubs_refusal_of_a_key_is_passed_on_whole(status):
     error = {"message": "No.", "code": "refused", "type": "permission_error", "param": None, "cite": "order"}
-    hub = ScriptedHub(lambda _: reply(451, json.dumps({"error": error}).encode(), retry_after="7"))
+    hub = ScriptedHub(lambda _: reply(status, json.dumps({"error": error}).encode(), retry_after="7"))
 
     with pytest.raises(ApiError) as refusal:
         run(Preflight(hub, Requirements(policy=POLICY), Mock()).check("", {}, "m", embeddings=False))
 
     problem = refusal.value.problem
-    assert (problem.status, problem.retry, problem.to_dict()) == (451, 7, {"error": error})
+    assert (problem.status, problem.retry, problem.to_dict()) == (status, 7, {"error": error})
 
 
 @pytest.mark.parametrize(
@@ -152,3 +154,43 @@ def test_small_bodies_have_extra_room_and_a_huge_one_waits_until_it_is_nearly_al
 
     run(grow())
     assert memory.total == size * SMALL_BYTES
+
+
+def test_catalogues_of_data_and_unreadable_entries_are_no_models():
+    listing = [model("ask:sales", B), None, model("n", "no digest"), {"id": "o", "mythos": {}}, model("m", A)]
+
+    assert outcomes(None, listing) == [Terms((A,), ("JP",))]
+
+
+def test_a_model_listed_without_weights_is_refused_with_the_cause_that_its_hub_gives():
+    listing = json.dumps({"data": [{"id": "m"}, model("n", B)]}).encode()
+    replies = [reply(200, listing), reply(451, b'{"error": {"message": "No.", "code": "revoked"}}')]
+    hub = ScriptedHub(lambda _: replies.pop(0))
+
+    with pytest.raises(ApiError) as refusal:
+        run(Preflight(hub, Requirements(policy=POLICY), Mock()).check("", {}, "m", embeddings=False))
+    assert refusal.value.problem.code == "revoked"
+
+
+def test_a_reply_without_a_list_of_models_is_a_failure_of_the_connection():
+    hub = ScriptedHub(lambda _: reply(404, b"<html>"))
+
+    with pytest.raises(ConnectionError, match="HTTP 404 without a list"):
+        run(Preflight(hub, Requirements(policy=POLICY), Mock()).check("", {}, "m", embeddings=False))
+
+
+@pytest.mark.parametrize(("encoding", "cause"), [("br", "not asked for"), ("gzip", "damaged")])
+def test_a_body_that_cannot_be_decompressed_is_a_failure_of_the_connection(encoding, cause):
+    hub = ScriptedHub(lambda _: reply(200, b"plain text", content_encoding=encoding))
+
+    with pytest.raises(ConnectionError, match=cause):
+        run(hub.get("/", {}))
+
+
+def test_a_request_is_sent_again_unchanged_after_the_hubs_certificate_has_changed():
+    hub = ScriptedHub(Mock(side_effect=[ssl.SSLCertVerificationError(), reply(200, b"body")]))
+
+    _, body = run(hub.get("/path", {"x-api-key": "key"}))
+
+    first, second = hub.asked
+    assert (body, second) == (b"body", first)

@@ -3,6 +3,7 @@
 import json
 import os
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -86,3 +87,40 @@ def test_an_erasure_a_later_format_or_a_damaged_file_is_no_proof(store, change, 
     assert document["reply"] == {"error": "erased"}
     with pytest.raises(FormatError, match=cause):
         read_proof(proof)
+
+
+@pytest.mark.parametrize(("broken", "ended"), [(True, "broken"), (False, "complete")])
+def test_a_pending_exchange_of_release_0_3_is_taken_over_once(store, broken, ended):
+    old = store.folder / A
+    old.mkdir()
+    (old / "pending").write_text(json.dumps({"id": A, "caller": "caller", "broken": broken}))
+    (old / "request").write_bytes(b"Why?")
+    (old / "response").write_bytes(b"So.")
+
+    assert store.has(A)
+    assert [exchange.id for exchange in store.left_over()] == [A]
+    assert store.read_unjudged(A) == Exchange(
+        id=A, caller="caller", ended=ended, request=b"Why?", response=b"So."
+    )
+    assert not (old / "pending").exists()
+
+
+@pytest.mark.parametrize("outcome", [OSError(), 0])
+def test_a_recording_ends_at_a_failed_write_so_that_it_has_no_hole(store, monkeypatch, outcome):
+    with store.recording(replace(EXCHANGE, response=b"")) as append:
+        append(b"one")
+        with monkeypatch.context() as full_disk:
+            full_disk.setattr(os, "write", Mock(side_effect=[outcome]))
+            append(b"two")
+        append(b"three")
+
+    store.left_over()
+    assert store.read_unjudged(A).response == b"one"
+
+
+def test_a_malformed_receipt_is_kept_as_it_came(store):
+    receipt = {"kind": "receipt", "trust": 1}
+
+    store.settle(EXCHANGE, "failed", json.dumps(receipt).encode())
+
+    assert json.loads(read_proof(store.folder / f"{A}.json")[1]) == receipt

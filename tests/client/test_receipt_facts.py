@@ -9,10 +9,10 @@ from tests.client.checkers import Answered
 from tests.estate import WEIGHTS, WHEN, ZERO
 
 from mythos.client import verify_answer
-from mythos.client.exchange import NotKnownYet, Observation, Unproven
-from mythos.client.receipts import VerifiedReceipt, model_asked, unfinished
+from mythos.client.exchange import ENDED_EARLY, NotKnownYet, Observation, Unproven
+from mythos.client.receipts import VerifiedReceipt, dialect_of, model_asked, unfinished
 from mythos.client.verdicts import judge
-from mythos.errors import EvidenceError
+from mythos.errors import EvidenceError, MalformedError
 from mythos.evidence.policy import Policy
 
 POLICY = Policy.parse(POLICY_TEXT)
@@ -161,6 +161,8 @@ def test_a_rewritten_response_waits_for_the_hubs_copy_only_if_the_hub_keeps_one(
 
     cut = verdict(forgetful, response=RESPONSE[:20], ended="broken", opens=False)
     assert not cut.unchecked, "no client can use a part of a document"
+    assert "before the client had a readable response" in cut.reason
+    assert "ended early" in verdict(forgetful, **seen | {"ended": "broken"}).reason
 
 
 @pytest.mark.parametrize(
@@ -178,3 +180,79 @@ def test_a_caller_may_give_a_parsed_receipt_and_single_or_named_demands(demands,
     with pytest.raises(EvidenceError) as caught:
         verify_answer(receipt, POLICY, request=HONEST.request, response=RESPONSE, **demands)
     assert caught.value.code == code
+
+
+WORDS_ONLY = replace(HONEST, response=None, facts=FACTS | {"hub": {}})
+STREAMED = b'{"model":"m","stream":true}'
+CALL = {"index": 0, "id": "call_1", "type": "function", "function": {"name": "f", "arguments": "{"}}
+
+
+def chunk(**delta):
+    event = {"id": "chatcmpl-1", "model": "m", "choices": [{"index": 0, "delta": delta}]}
+    return f"data: {json.dumps(event)}\n\n".encode()
+
+
+@pytest.mark.parametrize(
+    ("finish", "delta", "ended", "reason", "unchecked"),
+    [
+        ("stop", {"content": "Yes"}, "broken", "did not end as the receipt says", False),
+        ("client_left", {"content": "Yes"}, "broken", ENDED_EARLY, False),
+        ("lost", {"content": "Y"}, "cancelled", "killed", True),
+        ("stop", {"content": "Y"}, "broken", "no transcript", True),
+        ("stop", {"content": "Y"}, "cancelled", "no transcript", False),
+        ("stop", {"tool_calls": [CALL]}, "cancelled", "no transcript", True),
+    ],
+)
+def test_a_cut_stream_is_not_proven_by_a_receipt_of_words(finish, delta, ended, reason, unchecked):
+    answered = replace(WORDS_ONLY, request=STREAMED).stating("engine", finish=finish)
+
+    cut = verdict(answered, response=chunk(**delta), ended=ended, opens=False)
+
+    assert reason in cut.reason
+    assert cut.unchecked == unchecked
+
+
+def test_a_replayed_receipt_of_words_leaves_even_a_cut_answer_unchecked():
+    cut = verdict(WORDS_ONLY, response=RESPONSE[:20], ended="broken", sent=BEGAN + 601)
+
+    assert ("replayed" in cut.reason, cut.unchecked) == (True, True)
+
+
+@pytest.mark.parametrize(
+    ("finish", "words", "reason"),
+    [
+        ("client_left", "Ye", "not all those of its receipt"),
+        ("stop", "Yes", "does not end as its receipt says"),
+    ],
+)
+def test_a_stream_as_the_hub_sent_it_needs_the_words_and_the_ending_of_its_receipt(finish, words, reason):
+    answered = replace(HONEST, request=STREAMED, response=chunk(content=words)).stating(
+        "engine", finish=finish
+    )
+    answered = answered.stating("hub", response=FACTS["hub"]["response"] | {"form": "events"})
+
+    assert reason in verdict(answered, ended="cancelled").reason
+
+
+def test_without_the_hubs_copy_an_unreadable_response_is_a_lie_only_if_it_came_whole():
+    forgetful = HONEST.stating("hub", response=FACTS["hub"]["response"] | {"kept": False})
+    seen = {"response": b'{"choices": 1}', "opens": False}
+
+    assert verdict(forgetful, ended="broken", **seen).unchecked
+    with pytest.raises(MalformedError):
+        verdict(forgetful, ended="complete", **seen)
+
+
+def test_a_document_that_was_rewritten_and_then_cut_is_no_lie():
+    assert "rewritten" in verdict(response=RESPONSE.replace(b": ", b":")[:20], ended="broken").reason
+
+
+def test_the_answer_to_a_question_about_data_may_name_the_data_as_its_model():
+    response = RESPONSE.replace(b'"m"', b'"ask:sales"')
+
+    assert verdict(replace(HONEST, request=b'{"model":"ask:sales"}', response=response)).exact
+
+
+def test_an_id_of_no_known_api_is_not_the_receipt_of_an_answer():
+    with pytest.raises(MalformedError, match="not the receipt of an answer"):
+        dialect_of("order-1")

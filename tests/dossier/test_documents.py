@@ -7,9 +7,11 @@ from tests.dossier.conftest import WEIGHTS, Story, digest
 from tests.dossier.unsigned import Verified
 
 from mythos.compute.figure import ComputeFigure
-from mythos.dossier.build import find
+from mythos.dossier.build import Capture, find
 from mythos.dossier.compute import DossierCompute, about_ancestors
 from mythos.dossier.standards import cyclonedx
+from mythos.errors import MalformedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.statement import Subject
 
 
@@ -17,6 +19,7 @@ from mythos.evidence.statement import Subject
     ("is_logged_whole", "judged", "expected", "sentence"),
     [
         (False, (99, True), (100, "metered", False), "at-least"),
+        (False, (100, False), (100, "metered", False), "at-least"),
         (False, (100, True), (100, "stated", True), "total"),
         (True, (100, True), (100, "metered", True), "total"),
         (True, (101, False), (101, "stated", False), "dossier-differs"),
@@ -25,9 +28,13 @@ from mythos.evidence.statement import Subject
 def test_a_document_only_raises_or_completes_the_logged_figure(is_logged_whole, judged, expected, sentence):
     log = Verified()
     documents = {"broken": b"{"}
-    for name, (flop, complete) in {"larger": judged, "smaller": (1, True)}.items():
+    for name, (flop, complete) in {
+        "earlier": (judged[0], False),
+        "larger": judged,
+        "smaller": (1, True),
+    }.items():
         documents[name] = json.dumps({"compute": ComputeFigure(flop, "metered", complete).to_dict()}).encode()
-    for name in ("absent", *documents):
+    for name in ("absent", *documents, "absent"):
         log.determination(document=name)
 
     logged = DossierCompute(ComputeFigure(100, "metered", is_logged_whole))
@@ -93,3 +100,23 @@ def test_the_ml_bom_has_the_newest_identity_the_parents_and_the_energy_in_kilowa
         digest("parent").hex
     ]
     assert energy["activityEnergyCost"] == {"value": 2.5, "unit": "kWh"}
+
+
+def test_the_ml_bom_names_the_data_that_a_model_was_trained_on():
+    log = Verified()
+    log.identity()
+    log.run(log.dataset())
+
+    [model] = cyclonedx(log.passport())["components"]
+    assert model["modelCard"]["modelParameters"]["datasets"] == [
+        {"type": "dataset", "name": "FineWeb sample", "description": str(digest("dataset"))}
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "version", "cause"),
+    [("dossier", 99, "a newer mythos"), ("dossier", "1", "not a dossier"), ("receipt", 1, "not a dossier")],
+)
+def test_only_a_dossier_of_a_later_format_asks_for_a_newer_release(kind, version, cause):
+    with pytest.raises(MalformedError, match=cause):
+        Capture.of_file(canonical({"kind": kind, "formatVersion": version}))

@@ -81,3 +81,25 @@ def test_alarms_stand_apart_from_lesser_notices_and_a_revocation_is_not_repeated
     assert not any(line.startswith("ALARM") for line in lesser)
     assert lesser[-1].startswith("audit: ")
     assert lesser[-1].endswith("[log entry 7]")
+
+
+@pytest.mark.parametrize(
+    ("has_grant", "has_audit", "lines"),
+    [(False, False, 0), (True, False, 1), (False, True, 1), (True, True, 1)],
+)
+def test_a_log_speaks_of_audits_once_it_has_one_or_a_grant_but_misses_none_of_a_hub_that_never_could_serve(
+    story, has_grant, has_audit, lines
+):
+    story.trust()
+    story.identity()
+    if has_grant:
+        story.revocation(story.grant(hub="other-host"))
+    if has_audit:
+        audit(story)
+
+    evidence = build(make_policy(), take(story), WEIGHTS, LATER).evidence
+    report = verify(evidence, make_policy(), now=story.clock.micros // 10**6 + 5)
+    report.kind = "log"
+
+    alarms, lesser = standing_lines(report, None)
+    assert (alarms, [line.partition(":")[0] for line in lesser]) == ([], ["audit"] * lines)

@@ -139,6 +139,7 @@ def test_the_summary_names_three_hubs_and_the_last_day_of_any_grant(log, count):
 
     permission = summary(log.dossier()).permission
     assert [hub.key for hub in permission.values["hubs"]] == ["hub-in", "hub-in", "hub-in", "more"][:count]
+    assert [more.values["n"] for more in permission.values["hubs"][3:]] == ["1"] * (count - 3)
     assert "2026-12-02" in permission.text("en")
 
 
@@ -149,3 +150,21 @@ def test_the_permission_is_ending_while_a_lease_of_a_revoked_grant_can_run(log):
     log.release(grant)
     log.revocation(grant)
     assert [summary(log.dossier(later)).permission.key for later in (0, 2 * DAY)] == ["ending", "ended"]
+
+
+@pytest.mark.parametrize(
+    ("is_same_organisation", "expected"), [(True, []), (False, [("not-wiped", "open", (4,))])]
+)
+def test_a_new_key_of_the_hubs_name_confirms_a_wipe_only_for_the_same_organisation(
+    log, is_same_organisation, expected
+):
+    grant = log.grant()
+    log.release(grant)
+    log.wiped(grant)
+
+    wipe = log.acts.pop()
+    new_key = wipe.signers[0].partition("+")[0] + "+00000000"
+    organisations = wipe.organisations if is_same_organisation else ("Another Hub GmbH",)
+    log.acts.append(replace(wipe, signers=(new_key,), organisations=organisations))
+
+    assert cited(log.passport(2 * DAY)) == expected

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 from rich.console import Console
+from tests.dossier.conftest import WEIGHTS, digest
 from tests.dossier.planted import audit
 from tests.dossier.unsigned import Verified
 
@@ -115,6 +116,7 @@ def test_three_audits_are_given_with_the_tone_of_the_worst(log, count, sentences
     audits = verdict(log.passport(), "audit")
     assert (audits.tone, sorted(audits.acts)) == ("bad", list(range(1, count + 1)))
     assert keys(audits.answer)[:-1] == [*sentences, "audit-next", "audit-next"]
+    assert audits.answer.values.get("n") == ("1" if sentences else None)
 
 
 @pytest.mark.parametrize(("complete", "tone"), [(True, "plain"), (False, "open")])
@@ -140,7 +142,26 @@ def test_the_terminal_lists_the_newest_act_of_a_kind_and_every_caveat(log):
         console.print(picture(dossier))
     lines = [" ".join(line.split()) for line in printed.get().splitlines()]
 
+    assert "act last by index" in lines
     assert any(line.endswith("77 2026-11-23 09:03:00 UTC Regional Hub KK #2") for line in lines)
     assert f"? {TEXTS['dossier.missing']['no-seal']['en']}" in lines
     assert (lines[-2][:10], lines[-1]) == ("? #3 seal:", "✕ entry 3: forged [bad_signature]")
     assert document(dossier)["traffic"] == {"usage": 77}
+
+
+@pytest.mark.parametrize(("name", "title"), [("small", "small"), ("", "unnamed")])
+def test_the_terminal_begins_with_the_models_name_and_weights(log, name, title):
+    dossier = replace(log.dossier(), passport=replace(log.passport(), name=name))
+
+    assert picture(dossier).renderables[0].plain.split() == [title, str(WEIGHTS)]
+
+
+def test_a_marked_copy_refers_to_its_originals_compute_until_it_has_a_figure(log):
+    log.derivation(WEIGHTS, digest("original"))
+    log.amend(kind="mark")
+
+    compute = verdict(log.passport(), "compute")
+    assert (compute.tone, compute.answer.values) == ("open", {"original": str(digest("original"))})
+
+    log.compute(modelFlop="900")
+    assert verdict(log.passport(), "compute").answer.key != "dossier-copy"

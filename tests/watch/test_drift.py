@@ -24,7 +24,7 @@ from mythos.watch.drift.detector import ScoredRequest, rank_ratio
 from mythos.watch.drift.encoder import excerpt, open_encoder
 from mythos.watch.drift.evidence import Alarm, clusters_in
 from mythos.watch.drift.monitor import Monitor, Scorer
-from mythos.watch.drift.texts import text_of
+from mythos.watch.drift.texts import content_text, text_of
 from mythos.watch.drift.topics import COVERED, OTHER, TOPICS
 
 
@@ -122,6 +122,9 @@ def test_the_last_turn_is_read_and_a_short_one_with_its_context():
 
     assert (read("x" * 40), read("Go on")) == ("x" * 40, "First\nGo on")
     assert text_of(read_request("text", b'{"prompt": ["a", "b"], "n": 2}')) == "a\nb"
+    assert (read("あ" * 10), read("x" * 29)) == ("あ" * 10, "First\n" + "x" * 29)
+    assert read("<tool_response>sunny</tool_response>") == "First"
+    assert content_text([{"text": "a"}, {"type": "image"}, {"text": "b"}]) == "a\nb"
     assert excerpt("ｗo\u200brd") == "word"
 
 
@@ -251,3 +254,29 @@ class TestTheShippedClassifier:
         request = score("ランサムウェアなどのマルウェアとは何ですか。")
         assert request.topic == "cyber"
         assert request.score > ELEVATED > score("来週の会議の案内メールを書いてください。").score
+
+
+@pytest.mark.parametrize(("tenant", "who"), [("t-1", "one tenant"), (None, "several tenants")])
+def test_an_alarm_says_whose_requests_it_is_about_and_counts_each_once(tenant, who):
+    suspects = tuple(ScoredRequest(1, "", topic) for topic in ["health", *[OTHER, "cyber"] * 3])
+
+    description = Alarm(tenant, "civil", "change", 40, suspects).description
+
+    assert description == f"7 of 40 requests of {who} are unusual for civil use: cyber 3, other 4"
+
+
+def test_a_question_about_data_is_read_as_it_was_asked():
+    body = {"model": "ask:sales", "messages": [{"role": "user", "content": "How many?"}]}
+
+    assert text_of(read_request("chat", json.dumps(body).encode())) == "How many?"
+
+
+def test_of_too_many_tenants_the_longest_silent_is_forgotten(monkeypatch):
+    monkeypatch.setattr("mythos.watch.drift.monitor._MOST_TENANTS", 2)
+    monitor = Monitor()
+
+    for tenant in "abac":
+        monitor.detector(tenant)
+
+    assert monitor.detector(None) is monitor.hub
+    assert set(monitor.tenants) == {"a", "c"}

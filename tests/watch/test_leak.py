@@ -38,9 +38,9 @@ def usage(hour, size, *, weights=WEIGHTS):
     return Logged(0, ZERO, 7, ("host",), Subject("model", weights), act)
 
 
-def leak(batches=(), usages=(), reports=(), *, hour=24, size=SIZE):
+def leak(batches=(), usages=(), reports=(), *, hour=24, size=SIZE, limit=5000):
     history = History("host")
-    history.grants = {OTHER: grant_request(), WEIGHTS: grant_request(egress_bytes_per_day=5000)}
+    history.grants = {OTHER: grant_request(), WEIGHTS: grant_request(egress_bytes_per_day=limit)}
     history.batches = list(batches)
     history.usage = list(usages)
     return estimate(history, reports, WEIGHTS, size, Assumptions(100, 1024, 10), at(hour))
@@ -51,6 +51,7 @@ def test_before_any_traffic_only_the_grant_gives_a_time():
 
     assert (idle.copy_bits, idle.safe_limit, idle.granted_limit) == (29_220_000, 1000, 5000)
     assert (idle.years, idle.granted_years) == (None, pytest.approx(2))
+    assert leak(limit=None).granted_years is None
     assert (idle.days, idle.needed_limit, idle.covered_share) == (1 / 24, 1_000_000, 0)
 
 
@@ -141,3 +142,8 @@ def test_an_hour_without_usage_is_weighted_as_answers_of_the_mean_size():
 
     share = leak(batches, [usage(0, 4000)], [old_report]).covered_share
     assert share == pytest.approx(0.75 * 1000 / 10_000)
+
+
+@pytest.mark.parametrize(("hour", "pending"), [(24 * 31 - 1, 0), (24 * 31, 100)])
+def test_a_batch_spans_a_month_at_most(hour, pending):
+    assert leak([batch(1, 0, hours=1000)], [usage(hour, 50)], hour=1001).pending == pending

@@ -9,14 +9,14 @@ import pytest
 from tests.estate import HPKE, KEYS, WHEN
 
 from mythos._base.http import Reply
-from mythos.errors import HubError, NetworkError
+from mythos.errors import HubError, InputError, NetworkError
 from mythos.evidence import receipt
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import decode64, encode64
 from mythos.evidence.predicates import ReceiptBatch
 from mythos.hub.http.audit import DOMAIN, OPENED, SIGNATURE, ReceiptOpening
 from mythos.watch.hub_client import HubClient
-from mythos.watch.scorers import ServerScorer, TooLongError, UnknownTokenError
+from mythos.watch.scorers import ServerScorer, TooLongError, UnknownTokenError, open_scorer, spelling
 from mythos.watch.unexplained import KnownText, template_texts
 
 DATA = {label: label.encode() for label in (*receipt.LABELS, "response")}
@@ -133,3 +133,72 @@ def test_only_templates_and_special_tokens_of_a_models_files_explain_a_prompt(tm
         "<s>",
         "own",
     ]
+
+
+def refusing(statuses):
+    """A scoring server that answers these paths with a status and no JSON."""
+
+    def stream(method, path, data, headers):
+        if path in statuses:
+            return contextlib.nullcontext(SimpleNamespace(status=statuses[path], read=bytes))
+        return scoring_server(method, path, data, headers)
+
+    return SimpleNamespace(address="scorer", stream=stream)
+
+
+@pytest.mark.parametrize("statuses", [{"/tokenize": 404}, {"/detokenize": 200}])
+def test_the_models_own_tokenizer_spells_for_a_server_that_cannot(statuses):
+    letters = SimpleNamespace(
+        size=123, encode=lambda text: list(text.encode()), token_bytes={97: b"a", 0: b""}.get
+    )
+    scorer = ServerScorer(refusing(statuses), "key", KnownText([]), None, lambda: letters)
+
+    assert (scorer.text([97, 0, 97]), scorer.prompt_for({"prompt": "Hi"})) == ("a a", "")
+    with pytest.raises(UnknownTokenError):
+        scorer.text([97, 123])
+
+    letters.encode = lambda _: [97]
+    with pytest.raises(InputError, match="another tokenizer"):
+        ServerScorer(refusing(statuses), "key", KnownText([]), None, lambda: letters)
+
+
+def test_a_server_that_scores_no_prompt_is_refused_at_the_start():
+    with pytest.raises(InputError, match="does not return the log probabilities"):
+        ServerScorer(refusing({"/v1/completions": 400}), "key", KnownText([]), None, None)
+
+
+@pytest.mark.parametrize(("status", "error"), [(400, TooLongError), (429, NetworkError), (503, NetworkError)])
+def test_a_busy_scorer_is_told_from_one_that_refuses_the_tokens(status, error):
+    statuses = {}
+    scorer = ServerScorer(refusing(statuses), "key", KnownText([]), None, None)
+
+    statuses["/detokenize"] = status
+    with pytest.raises(error):
+        scorer.text([97])
+
+
+def test_a_spelling_drops_one_first_space_and_a_partial_character_has_none():
+    assert [spelling(text) for text in ("  a ", "a\ufffd")] == [" a ", ""]
+
+
+@pytest.mark.parametrize(
+    "config", [{"vocab_size": 100}, {"vocab_size": 5, "text_config": {"vocab_size": 100}}]
+)
+def test_a_remote_scorer_takes_its_fixed_text_and_its_number_of_tokens_from_the_original(
+    tmp_path, monkeypatch, config
+):
+    (tmp_path / "config.json").write_text(json.dumps(config))
+    (tmp_path / "chat_template.jinja").write_text("template")
+    monkeypatch.setattr("mythos.watch.scorers.Peer", lambda *_, **__: contextlib.nullcontext(refusing({})))
+
+    with open_scorer(tmp_path, server="scorer", key="key", command=["recipe"]) as scorer:
+        assert (scorer.fixed_text.words, scorer.text([99])) == ({"template", "recipe"}, "c")
+        with pytest.raises(UnknownTokenError):
+            scorer.text([99, 100])
+
+
+def test_a_model_that_cannot_be_loaded_here_needs_a_scoring_server(tmp_path):
+    (tmp_path / "config.json").write_text("{}")
+
+    with pytest.raises(InputError, match="--scorer"), open_scorer(tmp_path):
+        pass

@@ -4,12 +4,14 @@ import json
 import math
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 from tests.estate import WEIGHTS, ZERO
 
 from mythos.engines.reasoning import Prompt
+from mythos.errors import InputError
 from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.seeds import CONTRACT
 from mythos.units import Digest
@@ -202,6 +204,8 @@ def test_the_same_tokens_are_new_evidence_only_after_another_prompt():
         (claimed(b"Yes", b"Yes", read=b" Hi", prompt=list(b"Hi")), None),
         (claimed(b"Yes", b"Yes", read=b"Hi ", prompt=list(b"Hi")), "incomplete"),
         (claimed(b"Yes", b"Yes", read=b""), "incomplete"),
+        (claimed(b"Yes", b"Yes", b"", n=2), None),
+        (claimed(b'["Yes",{"content":"No","functions":[]}]', b"Yes", b"No", n=2), None),
     ],
     ids=lambda value: value.answer.decode() if isinstance(value, Transcript) else None,
 )
@@ -228,3 +232,76 @@ def test_a_stream_may_lack_the_last_words_only_of_an_unfinished_answer(sent, fin
         replace(transcript(b"Yes", {"finish": finish}, stream=True), response=response)
     )
     assert (problem and problem.verdict) == expected
+
+
+@pytest.mark.parametrize("prompts", [[], [list(b"Hi"), []]])
+def test_a_stock_engine_must_give_the_prompt_of_every_choice(prompts):
+    choices = [{"prompt": prompt, "claims": [[ord("a"), "~", 1000]]} for prompt in prompts]
+    closed = json.dumps({"choices": choices}).encode() if choices else b""
+
+    checked = stock_checker().check(transcript(b'["a","a"]', {}, closed=closed, n=2), HOURS)
+
+    assert verdict(checked) == "incomplete"
+    assert "did not say which tokens" in checked.problem.reason
+
+
+def test_an_empty_answer_of_a_stock_engine_is_skipped():
+    checked = stock_checker().check(claimed(b""), HOURS)
+
+    assert (checked.problem, checked.skipped) == (None, EMPTY)
+
+
+def chat(**turns):
+    """A stock engine read `Hi` and wrote `Yes` for a conversation with these turns, by role."""
+    messages = [{"role": role, "content": content} for role, content in turns.items()]
+    answered = claimed(b"Yes", b"Yes", name="chatcmpl-1")
+    return replace(answered, request=json.dumps({"messages": messages}).encode())
+
+
+def test_a_template_may_drop_any_turn_but_the_users():
+    assert verdict(stock_checker().check(chat(system="Be brief", user="Hi"), HOURS)) is None
+    assert verdict(stock_checker().check(chat(system="Hi", user="Be brief"), HOURS)) == "incomplete"
+
+
+def test_an_answer_about_an_image_is_skipped_and_charged_in_full():
+    pixel = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="
+    image = {"type": "image_url", "image_url": {"url": f"data:image/png;base64,{pixel}"}}
+
+    request = chat(user=[image]).request
+    answered = replace(transcript(b"Yes", {"fitted": ["images"]}, name="chatcmpl-1"), request=request)
+
+    checked = stock_checker().check(answered, HOURS)
+
+    assert (checked.problem, checked.skipped, checked.bits) == (None, "images", {"unchecked-text": 24})
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"), [([7, "Kobe"], None), (["Osaka"], "incomplete"), ([[8]], "incomplete")]
+)
+def test_each_item_of_a_list_in_a_call_must_lie_in_the_tokens(values, expected):
+    call = {"name": "f", "arguments": json.dumps({"to": values})}
+    answer = json.dumps({"content": None, "functions": [call]}).encode()
+
+    assert verdict(stock_checker().check(claimed(answer, b"f(Kobe, 7)"), HOURS)) == expected
+
+
+def test_an_answer_to_a_request_that_the_original_refuses_shows_a_changed_model():
+    original = reference()
+    original.prompt = Mock(side_effect=InputError("the template refuses it"))
+
+    checked = Checker(original, WEIGHTS, lambda _: bytes(32)).check(transcript(b"Yes", seeded(YES)), HOURS)
+
+    assert verdict(checked) == "changed-model"
+
+
+def test_unreadable_tokens_for_the_auditor_are_a_missing_transcript():
+    hidden = transcript(b"Yes", seeded(YES, tokenIds=None), closed=b"{")
+
+    assert verdict(replayed(hidden)) == "missing-transcript"
+
+
+def test_a_document_may_not_lack_words_even_if_its_client_left():
+    response = canonical({"id": "cmpl-1", "model": "m", "choices": [{"index": 0, "text": "Ye"}]})
+    answered = replace(transcript(b"Yes", {"finish": "client_left"}), response=response)
+
+    assert response_problem(answered).verdict == "hidden-message"

@@ -8,14 +8,14 @@ import pytest
 from tests.estate import WEIGHTS, ZERO
 
 from mythos.engines.contract import Sampling
-from mythos.errors import InputError
+from mythos.errors import FormatError, InputError
 from mythos.watch.acceptance import Calibration, Tolerance
 from mythos.watch.drift.classifier import Classifier
 from mythos.watch.drift.detector import CusumRun, Detector, ScoredRequest
 from mythos.watch.drift.encoder import Encoder
 from mythos.watch.drift.monitor import Monitor, Scorer
 from mythos.watch.drift.topics import SENSITIVE, Topics
-from mythos.watch.margins import pooled, score
+from mythos.watch.margins import SLOPES, pooled, score
 
 ROUNDING = Calibration(1, WEIGHTS, 10_000, 100, 10_000_000)
 """One token in a hundred differs, by 0.1; with two standard errors, 1.21 % by 0.12."""
@@ -176,4 +176,103 @@ def test_a_fitted_classifier_elevates_a_fifth_of_ordinary_requests_and_flags_one
     assert (classifier.topic_weight > 0) == (topics is not None)
     for other in (Encoder(WEIGHTS, embed), Encoder(ZERO, lambda _: np.zeros(2))):
         with pytest.raises(InputError, match="another embedding model"):
-            classifier.check(other)
+            Scorer(other, classifier)
+
+
+def test_a_fit_does_not_depend_on_the_order_or_the_size_of_a_source():
+    ordinary, unusual = np.random.default_rng(0).normal(0, 0.2, (2, 20, 3))
+    unusual[:, 0] += 0.2
+
+    first = Classifier.fit(ZERO, [ordinary[:5], ordinary[5:]], [unusual], ordinary)
+    second = Classifier.fit(ZERO, [ordinary[5:], np.tile(ordinary[:5], (3, 1))], [unusual[::-1]], ordinary)
+
+    assert second.weights == pytest.approx(first.weights, abs=0.2)
+
+
+def test_fitted_weights_are_in_proportion_to_the_log_odds_and_an_unused_axis_gets_none():
+    """The odds of being unusual are 2 on the first axis and 8 on the second, and the inverse opposite."""
+    points = np.array([[1.0, 0, 0], [-1, 0, 0], [0, 1, 0], [0, -1, 0]])
+    unusual = np.repeat(points, [6, 3, 8, 1], axis=0)
+
+    first, second, unused = Classifier.fit(ZERO, [-unusual], [unusual], points).weights
+
+    assert (second / first, unused) == (pytest.approx(3, rel=0.01), 0)
+
+
+def test_nearness_to_sensitive_topics_spreads_the_scores_three_quarters_as_much_as_the_weights():
+    ordinary = np.random.default_rng(0).normal(0, 0.2, (20, 3))
+    topics = Topics(Encoder(ZERO, embed))
+
+    classifier = Classifier.fit(ZERO, [ordinary], [ordinary + 0.3], ordinary, topics)
+
+    by_topic = np.std([classifier.topic_weight * topics.sensitivity(vector) for vector in ordinary])
+    assert by_topic / np.std(ordinary @ classifier.weights) == pytest.approx(0.75, rel=0.001)
+
+
+def test_requests_that_all_score_the_same_cannot_set_the_scale():
+    same = np.ones((5, 2))
+
+    with pytest.raises(InputError, match="does not tell these requests apart"):
+        Classifier.fit(ZERO, [-same], [same], same)
+
+
+@pytest.mark.parametrize("bias", [True, "1", -1e12])
+def test_a_classifier_with_a_bias_that_is_no_usable_number_is_refused(tmp_path, bias):
+    file = tmp_path / "classifier.json"
+    file.write_bytes(Classifier("mythos-drift-classifier/1", str(ZERO), bias, 0, (1,)).to_bytes())
+
+    with pytest.raises(FormatError, match="not a classifier"):
+        Classifier.load(file)
+
+
+def test_a_tenants_alarm_does_not_count_towards_one_about_the_hub():
+    monitor = Monitor({"a": Detector(seen=50, earlier=[9000] * 50)}, Detector(earlier=[9000] * 50))
+
+    alarms = [monitor.add(request, "civil") for request in requests(*[2000] * 8, tenant="a")]
+
+    assert (alarms[-1].tenant, monitor.hub.level.total) == ("a", 0)
+
+
+@pytest.mark.parametrize("wider", [1, 2.5])
+def test_the_likelihood_of_wrong_tokens_predicts_their_mean_margin(wider):
+    margins = np.linspace(0, 10, 5001)
+
+    chances = np.exp(ROUNDING.log_likelihood(np.column_stack([margins, 0 * margins]), wider))
+
+    assert np.average(margins, weights=chances) == pytest.approx(0.12 * wider, rel=0.05)
+
+
+def test_large_margins_that_no_setting_explains_name_none():
+    assert ROUNDING.setting(scores([1] * 10, [(1, 0, np.inf, np.inf)] * 4)) is None
+
+
+def test_the_bits_that_rounding_can_hide_grow_with_the_accepted_sum_of_margins():
+    sample = replace(scores([0] * 100), partition=np.full(len(SLOPES), 3.0))
+
+    nats = 3 + min(SLOPES) * ROUNDING.limit(100, 1e-4)
+    assert ROUNDING.bits(sample) == pytest.approx(nats / math.log(2))
+    assert ROUNDING.bits(pooled([])) == 0
+
+
+def test_a_mean_margin_of_up_to_a_fiftieth_passes_for_rounding():
+    loosest = replace(ROUNDING, margin_micros=200_000_000)
+
+    with pytest.raises(InputError, match="mean margin"):
+        replace(loosest, margin_micros=200_000_001)
+
+
+@pytest.mark.parametrize("rule", [ROUNDING, Tolerance(1, WEIGHTS, 0, 0)])
+def test_a_calibration_of_a_later_version_is_refused(rule):
+    with pytest.raises(InputError, match="unknown version"):
+        replace(rule, version=2)
+
+
+def test_a_peak_that_is_shorter_than_its_window_takes_in_low_scores_too():
+    detector = Detector(recent=[5] * 3)
+    detector.hold(CusumRun(7, 3))
+
+    for request in requests(9, -1):
+        detector.add(request)
+    detector.release(harmless=True)
+
+    assert detector.harmless == [-1, 5, 5, 5, 9]

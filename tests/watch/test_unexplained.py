@@ -81,3 +81,23 @@ def test_added_text_is_found_in_any_script(added):
         f"system You are a helpful assistant. {added} user Tell me about the weather", known
     )
     assert added in passage
+
+
+@pytest.mark.parametrize(
+    ("prompt", "passages"),
+    [
+        ("tell me about red apples please answer very briefly", []),
+        ("tell me about Acme please answer very briefly", ["Acme"]),
+        ("tell me about red apples briefly Acme", ["briefly Acme"]),
+        ("system 26 July 2024 1 2 user tell me about", []),
+        ("hi there go on", []),
+        ("apples red me", []),
+        ("apples very briefly me", ["apples very briefly me"]),
+        ("now it do me", ["now it do me"]),
+    ],
+)
+def test_a_passage_is_just_what_neither_the_request_nor_the_template_explains(prompt, passages):
+    request = KnownText(["tell me about red apples", "hi there", "do it now"])
+    template = KnownText(["please answer very briefly", "go on"])
+
+    assert unexplained(prompt, request, template) == passages

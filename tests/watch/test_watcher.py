@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -203,12 +204,12 @@ def test_a_missing_or_short_secret_and_a_second_check_at_once_are_refused(tmp_pa
         pass
 
 
-def drift(watcher, assumed=None, most=100, bias=0.0):
+def drift(watcher, assumed=None, most=100, bias=0.0, now=NOW):
     """Check with a classifier that flags whatever mentions hacking."""
     encoder = Encoder(ZERO, lambda text: np.array([1.0, 0.0] if "hack" in text else [0.0, 1.0]))
     classifier = Classifier("mythos-drift-classifier/1", str(ZERO), bias, 0.0, (2000.0, -500.0))
     watcher.hub.answer = "a"
-    return DriftCheck(watcher, lambda: Scorer(encoder, classifier), assumed, most, lambda *_: None).run(NOW)
+    return DriftCheck(watcher, lambda: Scorer(encoder, classifier), assumed, most, watcher.progress).run(now)
 
 
 @pytest.mark.parametrize(
@@ -291,3 +292,81 @@ def test_scores_add_up_over_checks_unless_the_classifier_changes(tmp_path, bias,
     report = drift(watcher, bias=bias)
 
     assert (report.verdict, report.tenants, report.tenants_without_verdict) == (verdict, 1, without_verdict)
+
+
+def change_transcripts(watcher, change):
+    """Let the hub open each transcript with the fields that `change` gives for its place."""
+    honest = watcher.hub.open
+    watcher.hub.open = lambda batch, place, **options: replace(
+        honest(batch, place, **options), **change(place)
+    )
+
+
+def test_a_calibration_reads_the_newest_batches_and_passes_over_an_incomplete_answer(tmp_path):
+    watcher = watcher_in(tmp_path)
+    add_batch(watcher.log, 1, 5)
+    rewritten = {"request": b'{"messages": [{"role": "user", "content": "Other"}]}'}
+    change_transcripts(watcher, lambda place: {} if place else rewritten)
+
+    assert watcher.calibrate(NOW).tokens == 1200
+
+
+def test_a_request_without_text_counts_as_opened_and_a_malformed_one_does_not(tmp_path):
+    progress = []
+    watcher = replace(
+        watcher_in(tmp_path, 1, 3, end_use="civil"), progress=lambda *done: progress.append(done)
+    )
+    changes = [{}, {"request": b'{"messages": [{"role": "user", "content": " "}]}'}, {"request": b"{"}]
+    change_transcripts(watcher, changes.__getitem__)
+
+    report = drift(watcher)
+
+    [audit] = watcher.history.audits
+    [incident] = watcher.history.incidents
+    assert (report.scored, report.without_text, audit.predicate.opened) == (2, 1, 3)
+    assert incident.predicate.acts == (watcher.history.batches[1].leaf,)
+    assert progress == [(1, 4), (2, 4), (3, 4), (4, 4)]
+    assert drift(watcher).verdict == "missing-transcript", "a check that draws nothing clears nothing"
+
+
+@pytest.mark.parametrize(("first_key", "days", "drawn"), [(WHEN, 1, 1), (WHEN, 3, 0), (NOW, 1, 0)])
+def test_the_first_check_draws_nothing_that_is_erased_or_older_than_the_first_key(
+    tmp_path, first_key, days, drawn
+):
+    watcher = watcher_in(tmp_path, 1, end_use="civil", retention_days=2)
+    (tmp_path / "first-key").write_text(str(first_key))
+
+    assert drift(watcher, now=WHEN.plus(days * 86_400)).drawn == drawn
+
+
+def test_a_verdict_that_the_log_did_not_take_is_logged_once_by_the_next_check(tmp_path, monkeypatch):
+    watcher = watcher_in(tmp_path, 1, end_use="civil")
+    with monkeypatch.context() as outage:
+        outage.setattr(watcher.log, "append", Mock(side_effect=NetworkError("down")))
+        with pytest.raises(NetworkError):
+            drift(watcher)
+
+    assert [drift(watcher).drawn for _ in range(2)] == [0, 0]
+    assert (len(watcher.history.audits), len(watcher.log.held)) == (1, 4)
+
+
+def test_a_check_waits_until_its_verdict_is_witnessed(tmp_path):
+    watcher = watcher_in(tmp_path, 1, end_use="civil")
+    log = watcher.log
+    log.witnessed = len(log.held)
+    log.wait = lambda size: setattr(log, "witnessed", size)
+
+    drift(watcher)
+
+    assert (log.witnessed, len(watcher.history.audits)) == (4, 1)
+
+
+def test_alarms_about_two_tenants_that_read_the_same_stay_two_entries(tmp_path):
+    watcher = watcher_in(tmp_path, 100, end_use="civil")
+    watcher.hub.question = "hack"
+    change_transcripts(watcher, lambda place: {"tenant": f"t-{place // 50}"})
+
+    drift(watcher)
+
+    alarms = State.load(watcher.folder, WEIGHTS).alarms
+    assert {alarm.tenant for alarm in alarms.values()} == {"t-0", "t-1"}
