@@ -7,7 +7,7 @@ from tests.custody.world import KEYS, ROOT
 from tests.estate import ZERO
 
 from mythos.approvals.changes import changes
-from mythos.evidence.estate import with_newest_rules
+from mythos.evidence.estate import with_newest_rules, without_key
 
 HOST = KEYS["host"].id
 MOVED = replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], organisation="Other KK")})
@@ -18,6 +18,10 @@ VETO = with_newest_rules(ROOT, ["B"])
     ("before", "after", "told"),
     [
         (ROOT, ROOT, set()),
+        (ROOT, replace(ROOT, without=("D",)), {"without"}),
+        (ROOT, replace(ROOT, notice_seconds=60), {"notice"}),
+        (ROOT, replace(ROOT, roles=ROOT.roles | {"deputy": ROOT.roles["owner"]}), {"role"}),
+        (replace(ROOT, roles=ROOT.roles | {"deputy": ROOT.roles["owner"]}), ROOT, {"role"}),
         (ROOT, MOVED, {"hands", "role"}),
         (ROOT, replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], country="SG")}), {"key"}),
         (ROOT, replace(ROOT, verifier=ZERO), {"verifier"}),
@@ -28,3 +32,14 @@ VETO = with_newest_rules(ROOT, ["B"])
 )
 def test_each_change_has_its_sentence(before, after, told):
     assert set(changes(before, after, lambda name, **_: name.removeprefix("change-"))) == told
+
+
+def test_a_key_that_joins_or_leaves_is_named_with_its_organisation():
+    def say(name, **values):
+        return name, values
+
+    smaller = without_key(ROOT, KEYS["approver-d"].id, version=2, now=ROOT.issued_at)
+    approver = {"key": "approver-d", "organisation": "D"}
+
+    assert ("change-leaves", approver) in changes(ROOT, smaller, say)
+    assert ("change-joins", approver) in changes(smaller, ROOT, say)

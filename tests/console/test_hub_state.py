@@ -1,6 +1,7 @@
 """The pages follow the state of their hub, of its log and of its directive service."""
 
 import asyncio
+import html
 import re
 from dataclasses import replace
 from types import SimpleNamespace
@@ -225,3 +226,53 @@ def test_each_field_of_the_form_reaches_the_draft(fields, line):
 
 def test_a_file_name_cannot_be_taken_for_an_option():
     assert file_name("--all-1.2") == "all-1.2.yaml"
+
+
+def words(page):
+    return " ".join(html.unescape(re.sub("<[^>]+>", " ", page)).split())
+
+
+@pytest.mark.parametrize(
+    ("visitor", "sentence"),
+    [("tenant", "Your people here: 2. Refused now: 1."), ("person", "May staff use this model?")],
+)
+def test_a_tenant_of_several_people_gets_their_list_and_one_person_their_decision(site, visitor, sentence):
+    assert sentence in words(seen(site, "/console/directives", visitor))
+
+
+def test_an_unreadable_draft_comes_back_with_its_problem_and_cannot_be_signed(site):
+    text = ORDER.document.decode().replace("refuse", "ponder")
+    page = site.visit("operator", "POST /console/directives/draft", {"text": text}).text
+
+    assert "This is not a directive yet" in page
+    assert text in html.unescape(page)
+    assert "ponder" in html.unescape(page).replace(text, "")
+    assert "/console/directives/issue" not in page
+
+
+def test_before_the_first_directive_everybody_is_served(site):
+    site.enforcement.followed.held = DirectiveSet()
+    assert "Everybody with a key is served." in seen(site, "/console/directives")
+
+
+@pytest.mark.parametrize("path", ["/console/chat", "/console/directives/draft"])
+def test_the_forms_of_a_closed_hub_name_no_model(site, path):
+    site.keeper.state = CLOSED
+    response = site.visit("operator", f"GET {path}")
+    assert (response.status_code, "tiny-model" in response.text) == (200, False)
+
+
+@pytest.mark.parametrize(
+    ("absent", "path"), [("orders", "life"), ("orders", "operation"), ("log", "operation")]
+)
+def test_a_page_needs_no_optional_part_of_the_hub(site, absent, path):
+    del site.options[absent]
+    response = site.visit("operator", f"GET /console/{path}")
+
+    assert response.status_code == 200
+    assert "/console/life/revoke" not in response.text
+    assert not says(response.text, "directives", "silent")
+
+
+def test_an_organisation_without_a_name_is_shown_by_its_id(site):
+    assert site.orders.snapshot("m", NOW).company("unlisted") == "unlisted"

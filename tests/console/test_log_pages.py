@@ -1,8 +1,10 @@
 """What the pages on life and audits conclude from the log, and when the log is read again."""
 
+import contextlib
 import re
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from tests.console.visiting import OPEN, says
@@ -29,6 +31,7 @@ REFUSED = Problem(503, "The weights were not released.", "release_refused")
     ("later", "state", "said", "endings"),
     [
         ("", REFUSED, None, 0),
+        ("revocation", Problem(503, "The weights are being opened.", "opening"), None, 1),
         ("revocation", OPEN, "revoked", 1),
         ("wiped opened revocation", REFUSED, "not-wiped", 1),
         ("revocation wiped wiped", REFUSED, "wiped", 2),
@@ -143,3 +146,18 @@ def test_a_stop_other_weights_and_a_new_entry_make_the_next_view_read_the_log(ca
     cache.is_away = True
     with pytest.raises(NetworkError):
         record.dossier(WEIGHTS)
+
+
+def test_the_printed_dossier_is_the_cached_one_also_after_a_stop(cache, monkeypatch):
+    monkeypatch.setattr(dossier_cache, "render", lambda dossier, audience: (dossier.number, audience))
+    cache.record.dossier(WEIGHTS, is_serving=False)
+
+    assert cache.record.page(WEIGHTS) == (1, "all")
+    assert cache.record.dossier(WEIGHTS, is_serving=False).number == 1
+
+
+def test_the_heads_are_the_logs_status_or_nothing_while_it_is_away(cache, monkeypatch):
+    log = Mock(status=Mock(side_effect=[{"witnessed": 3}, NetworkError("no answer")]))
+    monkeypatch.setattr(dossier_cache, "LogClient", lambda *_, **__: contextlib.nullcontext(log))
+
+    assert [cache.record.heads(), cache.record.heads()] == [{"witnessed": 3}, None]

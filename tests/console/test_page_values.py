@@ -168,3 +168,14 @@ def test_a_preview_counts_only_people_whose_decision_changes():
     counts = {"allow": 1, "allow -> refuse": 2, "refuse -> allow": 4, "refuse": 8}
 
     assert (_changed(counts), _changed(counts, "allow")) == (6, 2)
+
+
+@pytest.mark.parametrize(
+    ("refused", "allowed", "lifts"), [("n", "n", True), ("n", "*", True), ("*", "n", True), ("n", "m", False)]
+)
+def test_a_refusal_of_a_model_that_is_not_served_here_is_lifted_by_its_name(refused, allowed, lifts):
+    refusal = directive("order", models=[refused], effective=str(NOW.plus(-60)))
+    allow = directive("relief", "allow", models=[allowed], effective=str(NOW))
+    snapshot = Snapshot(DirectiveSet(law=Directives.of([refusal, allow])), Lineage(), people(), NOW, "m")
+
+    assert _lifts(allow, refusal, snapshot) == lifts

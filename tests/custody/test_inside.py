@@ -113,7 +113,7 @@ def test_a_grant_needs_each_organisation_with_enough_of_its_approvers() -> None:
 
 def test_one_organisation_cannot_hold_it_alone() -> None:
     for organisations in (("A",), ("A", "A"), ()):
-        with pytest.raises(QuorumSplitError):
+        with pytest.raises(QuorumSplitError, match="an owner and a separate data holder"):
             made(organisations=organisations)
     with pytest.raises(QuorumSplitError, match="Host has no approver"):
         made(organisations=("A", "Host"))
@@ -193,3 +193,26 @@ def test_the_engine_believes_the_trust_root_that_the_approvers_hold() -> None:
     assert root_digest(stranger) != record.root_digest
     with pytest.raises(NotTrustedError, match="the trust root differs"):
         trusted_root(stranger, record.root_digest)
+
+
+def test_a_key_that_may_not_approve_holds_no_share() -> None:
+    role = ROOT.roles["approver"]
+    others = tuple(name for name in role.keys if name != KEYS["approver-c"].id)
+
+    members, keys = holders(replace(ROOT, roles=ROOT.roles | {"approver": replace(role, keys=others)}), "A")
+
+    assert (members.threshold, list(keys)) == (1, [KEYS["approver-a"].id])
+
+
+def test_sealing_names_each_files_format_and_leaves_no_key_in_memory(monkeypatch) -> None:
+    keys = []
+    wrap = Keyring.wrap
+
+    def watched(deks, kek, **options):
+        keys.extend([kek, *deks.values()])
+        return wrap(deks, kek, **options)
+
+    monkeypatch.setattr(Keyring, "wrap", watched)
+
+    assert [file.format for file in made().manifest.files] == ["other", "safetensors", "other"]
+    assert keys == [bytes(32)] * 4

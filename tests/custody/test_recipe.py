@@ -60,6 +60,8 @@ def test_shares_rebuild_the_key_only_for_the_recipe_that_was_granted(granted):
         return engine.combine(answers, request=request, manifest=SEAL.to_bytes(), recipe=digest)[0]
 
     for other in (None if granted else RECIPE, replace(RECIPE, walls="shared-user")):
-        with refused("other_recipe"):
+        with refused("other_recipe") as refusal:
             open_for(other)
+        names = [recipe_digest(recipe) if recipe else "Mythos's own engine" for recipe in (granted, other)]
+        assert f"expected {names[0]}; found {names[1]}" in str(refusal.value)
     assert open_for(granted) == DEKS

@@ -7,7 +7,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.estate import ZERO
 
-from mythos.custody.grant import Granted, check
+from mythos.custody.approval import check_request
+from mythos.custody.grant import Granted, approvals_of, check, has_ended, platforms_of
 from mythos.custody.record import Record
 from mythos.errors import InconsistentError, NotTrustedError, QuorumError
 from mythos.evidence.merkle import leaf_hash
@@ -183,3 +184,34 @@ def test_one_fast_witness_moves_no_clock_and_shortens_no_promise(witness, ahead)
 
     mended = record.advance(world.checkpoint(), [])
     assert mended.status(grant).last_lease_end == honest.status(grant).last_lease_end
+
+
+def test_a_grant_that_the_log_lacks_has_no_revoker_no_end_and_no_platform() -> None:
+    record = World().record()
+
+    assert not record.may_revoke([KEYS["owner"].id], ZERO)
+    assert has_ended(ZERO, record) is None
+    assert platforms_of(ZERO, record) == {}
+    assert Record.empty(POLICY).approvers_of("A") == ()
+
+
+def test_a_removed_key_has_no_successor_and_its_approval_makes_no_grant() -> None:
+    world = World()
+    request = world.request()
+    world.approve(request, "approver-c")
+    usable = world.approve(request, "approver-b")
+    world.rotate("approver-c", None)
+    record = world.record()
+
+    assert record.successor(KEYS["approver-c"].verify_key) is None
+    assert [Digest(entry.leaf) for entry in approvals_of(request, record, NOW)] == [usable]
+
+
+def test_a_request_with_a_misspelt_key_is_for_no_hub_of_the_record() -> None:
+    world = World()
+    request = world.request()
+
+    assert (
+        check_request(replace(request, hub=replace(request.hub, key="host")), world.record()).code
+        == "other_hub"
+    )

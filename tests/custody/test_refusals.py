@@ -33,6 +33,7 @@ from mythos.custody.stream import HEADER, SUITE, Layout, check_header
 from mythos.errors import (
     AttestationError,
     MachineError,
+    MythosError,
     NetworkError,
     NotTrustedError,
     SealError,
@@ -213,6 +214,8 @@ def test_impossible_streams_and_oversized_texts_are_refused(tmp_path, monkeypatc
     with pytest.raises(SealError, match="not a sealed file"):
         check_header(bytes([HEADER]), "a.bin")
     folder = SealedCheckpoint(*sealed(tmp_path, SHARDED | {"config.json": b"{ }"}))
+    monkeypatch.setattr(checkpoint, "TEXT_LIMIT", 3)
+    assert folder.read_text("config.json") == "{ }"
     monkeypatch.setattr(checkpoint, "TEXT_LIMIT", 2)
     with refused("format"):
         folder.read_text("config.json")
@@ -430,3 +433,14 @@ def test_only_the_owner_can_replace_a_deposited_keyring(tmp_path):
         with refused("other_role"):
             approver.deposit(Envelope.sign(statement, signer).to_bytes())
     assert [path.read_bytes() for path in tmp_path.rglob("*.keyring")] == [grant.keyring]
+
+
+def test_a_checkpoint_of_one_file_needs_no_index_and_may_lack_only_optional_files(tmp_path):
+    shard = next(data for name, data in SHARDED.items() if name.endswith(".safetensors"))
+    folder = SealedCheckpoint(*sealed(tmp_path, {"model.safetensors": shard, "config.json": b'{"a": 1}'}))
+
+    assert folder.tensors
+    assert folder.read_json("config.json", optional=True) == {"a": 1}
+    assert folder.read_json("absent.json", optional=True) == {}
+    with pytest.raises(MythosError, match="absent"):
+        folder.read_json("absent.json")

@@ -1,5 +1,6 @@
 """What a source's answers mean to a copy, and how long it waits for one that fails."""
 
+import sys
 from unittest.mock import Mock
 
 import pytest
@@ -49,3 +50,36 @@ def test_pauses_double_up_to_twenty_seconds_and_patience_grows_with_the_first_an
         source.read("a", 0, 1)
 
     assert pauses == [min(0.05 * 2**number, 20) for number in range(waits)]
+
+
+@pytest.mark.parametrize(
+    ("status", "text", "kind", "cause"),
+    [(403, "", NetworkError, "RuntimeError"), (503, "s3://me:secret@bucket", ConnectionError, "s3://bucket")],
+)
+def test_a_stores_error_is_final_only_if_it_refuses_and_is_told_without_a_password(status, text, kind, cause):
+    error = RuntimeError(text)
+    error.status = status
+
+    with pytest.raises(kind, match=cause):
+        sources.FsspecSource(Mock(cat_file=Mock(side_effect=error)), "bucket").read("a", 0, 1)
+
+
+def test_a_store_that_sends_more_than_the_range_is_refused():
+    source = sources.FsspecSource(Mock(cat_file=Mock(return_value=b"abc")), "bucket")
+
+    assert source.read("a", 5, 3) == b"abc"
+    source.system.cat_file.assert_called_once_with("bucket/a", start=5, end=8)
+    with pytest.raises(NetworkError, match="sends all of a"):
+        source.read("a", 5, 2)
+
+
+def test_a_bucket_has_a_connection_for_each_job_and_a_download_ends_only_on_silence(monkeypatch):
+    core = Mock(url_to_fs=lambda _address, **options: (options, "model/"))
+    monkeypatch.setitem(sys.modules, "fsspec", Mock(core=core))
+    monkeypatch.setitem(sys.modules, "aiohttp", Mock(ClientTimeout=dict))
+
+    bucket = sources.open_source("s3://model/")
+    assert (bucket.path, bucket.system) == ("model", {"config_kwargs": {"max_pool_connections": 64}})
+
+    client = sources.open_source("https://a.example/model").system["client_kwargs"]
+    assert client == {"trust_env": True, "timeout": {"total": None, "sock_connect": 30, "sock_read": 30}}

@@ -6,7 +6,7 @@ from hashlib import sha256
 import pytest
 
 from mythos.errors import InputError
-from mythos.evidence.estate import Holder, first_root, next_root
+from mythos.evidence.estate import Holder, first_root, in_format_2, next_root, with_platform, with_successor
 from mythos.evidence.note import COSIGNATURE, SigningKey
 from mythos.evidence.policy import Trust
 from mythos.evidence.predicates import HpkeKey, TrustRoot
@@ -69,3 +69,16 @@ def test_what_cannot_be_meant_is_refused() -> None:
     with pytest.raises(InputError, match="key does not match its record"):
         next_root(ROOT, known, ["approver"], version=2, now=NOW)
     assert next_root(ROOT, replace(known, organisation="host"), ["approver"], version=2, now=NOW)
+
+
+def test_a_draft_names_the_key_organisation_or_platform_that_is_missing() -> None:
+    with pytest.raises(InputError, match="no such key"):
+        with_successor(ROOT, CLINIC.key.id, CLINIC, version=2, now=NOW)
+    with pytest.raises(InputError, match="--organisation w=NAME"):
+        in_format_2(ROOT, {"w": ""}, notice=60, now=NOW)
+    with pytest.raises(InputError, match="format 1"):
+        with_platform(ROOT, "tokyo", None, version=2, now=NOW)
+
+    upgraded = in_format_2(ROOT, {"w": "owner"}, notice=0, now=NOW)
+    with pytest.raises(InputError, match="no such platform"):
+        with_platform(upgraded, "tokyo", None, version=3, now=NOW)

@@ -4,24 +4,29 @@ import os
 import sqlite3
 import threading
 import time
+from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 
 from mythos.errors import (
     BadSignatureError,
+    EvidenceError,
     InputError,
     KeyReusedError,
     LogCorruptError,
     LogError,
     LogFullError,
     LogLockedError,
+    MachineError,
     MalformedError,
     NotTrustedError,
     QuotaError,
 )
 from mythos.evidence.log import GATHER, Log, Quota
 from mythos.evidence.merkle import leaf_hash, verify_consistency, verify_inclusion
-from mythos.evidence.note import Checkpoint
+from mythos.evidence.note import Checkpoint, SigningKey, cosign
+from mythos.evidence.policy import admitted
 from mythos.evidence.prover import Tree
 from mythos.evidence.store import connect
 
@@ -402,3 +407,52 @@ def test_a_thousand_entries_are_read_back_quickly(folder):
     log = _open(folder)
     assert time.process_time() - started < 2
     log.close()
+
+
+def test_lost_entries_that_repeat_each_other_are_all_taken_back(folder):
+    with closing(_open(folder)) as log:
+        log.append([b"a"])
+        log.take_back([b"b", b"b", b"b"])
+
+        assert log.entries(0, 9) == [b"a", b"b", b"b", b"b"]
+        assert log.append([b"b"])[0].index == 1
+
+
+def test_an_unreadable_entry_is_taken_back_and_ignored_only_after_a_trust_root(folder):
+    entries = [LIFE[0], b"junk", LIFE[1]]
+    with closing(_open(folder, policy=samples.POLICY)) as log:
+        with pytest.raises(EvidenceError):
+            log.take_back([b"junk", LIFE[0]])
+        assert log.size == 0
+
+        log.take_back(entries)
+        assert log.entries(0, 9) == entries
+
+    with closing(_open(folder, policy=samples.POLICY, quota=Quota())) as log:
+        assert log.append([LIFE[1]], "again")[0].index == 2
+
+    assert [entry.index for entry in admitted(samples.POLICY, enumerate(entries))] == [0, 2]
+    with pytest.raises(EvidenceError):
+        list(admitted(samples.POLICY, [(0, b"junk")]))
+
+
+def test_a_log_whose_token_is_absent_takes_nothing_and_goes_on_when_it_is_back(folder, monkeypatch):
+    with closing(_open(folder)) as log:
+        with monkeypatch.context() as unplugged:
+            unplugged.setattr(SigningKey, "sign", Mock(side_effect=MachineError("away", code="token_absent")))
+            for write in (log.append, log.take_back):
+                with pytest.raises(LogError, check=lambda error: error.code == "token_absent"):
+                    write([b"a"])
+
+        assert log.append([b"b"])[0].index == 0
+
+
+def test_only_the_cosignatures_dated_after_a_time_are_forgotten(folder):
+    with closing(_open(folder)) as log:
+        text = log.checkpoint.text
+        timely, ahead = (str(cosign(samples.WITNESSES[0], text, seconds)) for seconds in (100, 101))
+        log.store.add_cosignatures(1, text, {"fast": timely}, keep=0)
+        log.store.add_cosignatures(2, text, {"fast": ahead, "right": timely}, keep=0)
+
+        assert log.store.forget_cosignatures(100) == 1
+        assert [row[:2] for row in log.store.cosigned()] == [(1, "fast"), (2, "right")]

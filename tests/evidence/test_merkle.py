@@ -226,3 +226,22 @@ def test_bundles_come_back(entries):
 def test_a_bundle_that_is_cut_short_is_refused(data):
     with pytest.raises(MalformedError, match="truncated"):
         merkle.unpack(data)
+
+
+@pytest.mark.parametrize("roots", [(b"", b""), (None, None), (b"", bytes(32)), (bytes(32), b""), ("a", "a")])
+def test_a_consistency_proof_needs_two_roots_that_are_not_empty(roots):
+    with pytest.raises(InconsistentError, match="a root is not a hash"):
+        verify_consistency(1, 1, [], *roots)
+
+
+@pytest.mark.parametrize(("asked", "size"), [(5, 5), (None, 7)])
+def test_a_consistency_proof_leads_to_the_given_size_or_else_to_the_last_leaf(asked, size):
+    proof = prover.consistency_proof(leaves(7), 3, asked)
+
+    verify_consistency(3, size, proof, slow_root(leaves(3)), slow_root(leaves(size)))
+
+
+def test_two_checkpoints_of_one_size_take_no_proof():
+    [root] = leaves(1)
+    with pytest.raises(InconsistentError):
+        verify_consistency(1, 1, [root], root, root)

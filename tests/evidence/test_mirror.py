@@ -5,14 +5,17 @@ from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
+from unittest.mock import Mock
 
 import pytest
 
+from mythos._base.http import Reply
 from mythos.errors import EvidenceError, InconsistentError, LogError, NetworkError
+from mythos.evidence.client import LogClient
 from mythos.evidence.merkle import leaf_hash, pack, verify_consistency
 from mythos.evidence.mirror import Mirror, Mirrored
 from mythos.evidence.monitor import Monitor
-from mythos.evidence.note import Checkpoint, cosign
+from mythos.evidence.note import Checkpoint, Note, cosign
 from mythos.evidence.prover import Tree
 from mythos.evidence.tiles import Projection
 
@@ -109,3 +112,52 @@ def test_a_mirror_whose_bundle_lacks_entries_is_refused_and_not_read_for_ever(
 
     with pytest.raises(LogError, match=f"is incomplete; expected 30 entries; found {kept}"):
         Monitor(log, samples.POLICY).read(log.checkpoint("witnessed"))
+
+
+def test_a_mirror_with_only_the_standards_files_serves_what_is_asked_and_no_more(tmp_path: Path) -> None:
+    data = entries(7)
+    publish(tmp_path, data, 7)
+    (tmp_path / "witnessed").replace(tmp_path / "checkpoint")
+    mirror = Mirror(str(tmp_path))
+
+    assert mirror.checkpoint() == (tmp_path / "checkpoint").read_text()
+    assert mirror.entries(2, 4) == data[2:4]
+    with pytest.raises(LogError, match="is behind"):
+        mirror.consistency(3, 8)
+    with pytest.raises(LogError, match="only witnessed"):
+        mirror.checkpoint("published")
+
+
+def test_a_log_service_as_a_mirror_is_asked_for_its_witnessed_checkpoint(monkeypatch) -> None:
+    text = str(Checkpoint(samples.ORIGIN, 1, bytes(32)).sign(samples.LOG))
+    replies = {"/checkpoint?state=witnessed": Reply(200, "", text.encode())}
+    peer = Mock(request=lambda _method, path: replies.get(path, Reply(404, "", b"")))
+    monkeypatch.setattr("mythos.evidence.mirror.Peer", lambda *_, **__: peer)
+    mirror = Mirror("https://mirror.example")
+
+    assert mirror.checkpoint() == text
+    mirror.close()
+    peer.close.assert_called_once()
+
+
+def test_the_mirror_that_was_cosigned_last_gives_the_proofs_until_the_service_is_back(
+    tmp_path: Path, monkeypatch
+) -> None:
+    data = entries(7)
+    publish(tmp_path / "old", data, 7, seconds=samples.NOW + 1)
+    publish(tmp_path / "new", data, 7)
+    note = Note.parse((tmp_path / "new" / "witnessed").read_text())
+    newest = str(note.with_signatures([cosign(samples.WITNESSES[0], note.text, samples.NOW + 2)]))
+    (tmp_path / "new" / "witnessed").write_text(newest)
+
+    monkeypatch.setattr(LogClient, "checkpoint", Mock(side_effect=[str(note), NetworkError("away"), newest]))
+    monkeypatch.setattr(LogClient, "consistency", lambda _, *sizes: sizes)
+    log = Mirrored(
+        f"unix:{tmp_path}/log", [Mirror(str(tmp_path / name)) for name in ("old", "new")]
+    ).another()
+
+    assert [log.checkpoint("witnessed"), log.checkpoint("witnessed")] == [str(note), newest]
+    assert log.consistency(3, 7) == Tree(map(leaf_hash, data)).consistency(3, 7)
+
+    log.checkpoint("witnessed")
+    assert log.consistency(3, 7) == (3, 7)

@@ -37,6 +37,7 @@ def test_another_entry_is_not_proven():
         lambda t: t.replace("@v1", "@v2"), lambda t: t.replace("index 5", "index 05"), lambda t: t.replace("index", "indexes"),
         lambda t: t.partition("\n")[2], lambda t: t.replace("\n\n", "\n", 1), lambda t: t.replace("index 5\n", "index 5\nxx\n"),
         lambda t: t.replace("index 5", "extra A\nindex 5"), lambda t: t[:-1],
+        lambda t: t.replace("index 5", "5"), lambda t: t.replace("\nindex", "\n\nindex"),
     ],
 )  # fmt: skip
 def test_other_spellings_are_refused(change):

@@ -14,7 +14,7 @@ from mythos.errors import LogCorruptError, LogError, NetworkError
 from mythos.evidence import predicates as acts
 from mythos.evidence.log import Log
 from mythos.evidence.merkle import leaf_hash
-from mythos.evidence.note import Checkpoint, Note, cosign
+from mythos.evidence.note import Checkpoint, Note, SigningKey, cosign
 from mythos.evidence.policy import Policy
 from mythos.evidence.prover import Tree
 from mythos.evidence.publish import Publisher
@@ -323,3 +323,38 @@ def test_a_witness_cannot_make_a_checkpoint_older_by_sending_back_anothers_earli
 
         publisher.cosigned(note, [cosign(samples.WITNESSES[0], note.text, samples.NOW - 86_400)])
         assert publisher.checkpoint("witnessed") == note
+
+
+def test_a_running_log_asks_a_witness_that_joins_and_dismisses_one_that_leaves(estate):
+    def witness(name):
+        return name, lambda body: estate.witnesses[name].inner.add_checkpoint(body, seconds=samples.NOW)
+
+    staying, leaving = estate.witnesses
+    with estate.run(asking=False) as (log, publisher):
+        log.append(LIFE[:1])
+        earlier_threads = set(threading.enumerate())
+        publisher.follow([witness(staying), witness(leaving)])
+        threads = {thread.name: thread for thread in set(threading.enumerate()) - earlier_threads}
+        wait_until(lambda: [state["size"] for state in publisher.witnesses().values()] == [1, 1])
+
+        publisher.follow([witness(staying)])
+        assert publisher.witnesses() == {staying: {"size": 1, "problem": ""}}
+
+        log.append(LIFE[1:2])
+        wait_until(lambda: publisher.witnesses()[staying]["size"] == 2)
+        wait_until(lambda: not threads[f"witness {leaving}"].is_alive())
+
+
+def test_only_its_own_keys_checkpoint_of_other_entries_contradicts_a_log(tmp_path):
+    def shown(size, root, key=samples.LOG):
+        return str(Checkpoint(samples.ORIGIN, size, root).sign(key)).encode()
+
+    with contextlib.closing(Log.open(tmp_path, samples.LOG, policy=None)) as log:
+        log.append([b"a"])
+        publisher = Publisher(log, Projection(tmp_path), samples.POLICY)
+
+        assert publisher.contradicts(shown(1, leaf_hash(b"b")))
+        assert publisher.contradicts(shown(2, leaf_hash(b"a")))
+        assert not publisher.contradicts(shown(1, leaf_hash(b"a")))
+        assert not publisher.contradicts(shown(2, bytes(32), SigningKey(samples.ORIGIN, bytes(32))))
+        assert not publisher.contradicts(b"junk")

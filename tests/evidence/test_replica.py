@@ -103,3 +103,17 @@ def test_a_copy_that_cannot_be_written_is_said_and_made_up_for(places, monkeypat
 
 def test_acts_are_counted_by_name():
     assert acts_of(samples.whole_life())["grant"] == 1
+
+
+@pytest.mark.parametrize(("held", "size"), [([], 0), ([b"another"], 0), (entries(0, 1), 2)])
+def test_a_copy_under_another_key_counts_only_if_it_continues_the_logs_entries(tmp_path, held, size):
+    with opened(tmp_path / "first") as log, closing(Replica(tmp_path / "copy", log)) as replica:
+        log.append(entries(0, 2))
+        assert [replica.copy(), replica.copy()] == [False, False]
+        with pytest.raises(LogLockedError):
+            Replica(tmp_path / "copy", log)
+
+    with closing(Log.open(tmp_path / "second", SigningKey("log", bytes(32)), policy=None)) as log:
+        log.take_back(held)
+        with closing(Replica(tmp_path / "copy", log)) as replica:
+            assert replica.size == size

@@ -56,3 +56,4 @@ def test_a_new_passphrase_is_typed_twice_and_then_remembered(monkeypatch):
 
     assert [address.pin(new=True), address.pin()] == ["same", "same"]
     assert StoreAddress.parse("passphrase").pin() == "known"
+    assert [call.args[0].split()[0] for call in getpass.getpass.call_args_list[2:]] == ["New", "Once", "The"]

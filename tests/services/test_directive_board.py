@@ -223,3 +223,20 @@ def test_a_signing_service_passes_on_the_directive_and_the_grant_with_its_reason
 
     assert client.post("/v1/issue", content=b"id: d").json() == ["id: d"]
     assert client.post("/v1/revoke/g", content="期限").json() == ["g", "期限"]
+
+
+def test_a_running_board_waits_for_the_next_entry_and_reads_it(owner):
+    waits = []
+
+    def wait(size, state, _seconds):
+        waits.append((size, state))
+        if len(waits) == 2:
+            raise EOFError  # Nothing else but a cancellation ends the loop.
+        owner.log.append([directive("d-2")])
+
+    owner.log.wait = wait
+    with pytest.raises(EOFError):
+        asyncio.run(owner.board.run())
+
+    assert waits == [(6, "published"), (7, "published")]
+    assert len(owner.board.ledger.held.links) == 3

@@ -42,6 +42,7 @@ def test_the_checkpoint_is_the_published_one_and_a_wait_is_for_the_witnessed_one
 
     if size is None:
         assert (reply.status_code, reply.json()["code"]) == (503, "timeout")
+        assert "a slow disk" in reply.text
     else:
         assert reply.text.splitlines()[1] == str(size)
 

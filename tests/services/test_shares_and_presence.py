@@ -1,6 +1,7 @@
 """A release service names the shares that it lacks, and counts a hub as present while its request is open."""
 
 import asyncio
+import threading
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -11,6 +12,7 @@ from tests.deployment import memory_deployment
 from tests.estate import WHEN, ZERO, key
 
 from mythos.custody.presence import PresenceMessage, PresenceRegistry
+from mythos.errors import NetworkError
 from mythos.services import release
 
 
@@ -64,3 +66,25 @@ def test_only_a_hub_that_stayed_connected_counts_between_two_requests(monkeypatc
         return reply.status_code, refuses_a_copy()
 
     assert asyncio.run(present()) == (204, is_present)
+
+
+def test_a_running_service_catches_up_unasked_also_after_failures_and_until_it_ends(monkeypatch):
+    failures = [NetworkError("no answer"), OSError("no space")]
+    caught_up = threading.Event()
+    threads = set()
+
+    def catch_up():
+        threads.add(threading.current_thread())
+        if failures:
+            raise failures.pop()
+        caught_up.set()
+
+    approver = SimpleNamespace(catch_up=catch_up, readiness=None, release=None, renew=None)
+    monkeypatch.setattr(release, "_CATCH_UP_SECONDS", 0.001)
+    with TestClient(release.release_app(approver)):
+        assert caught_up.wait(20)
+
+    [thread] = threads
+    thread.join(20)
+    assert thread.daemon
+    assert not thread.is_alive()
