@@ -5,6 +5,8 @@ import json
 import os
 import random
 import threading
+from collections import deque
+from types import SimpleNamespace
 
 import pytest
 
@@ -130,3 +132,35 @@ def test_a_worker_that_dies_is_an_error_not_a_short_answer(tmp_path, small, monk
     monkeypatch.setattr(batch, "answer_lines", lambda *_, **__: os._exit(9))
     with pytest.raises(MachineError, match="ended early"):
         decided(path, 2)
+
+
+@pytest.fixture
+def unforked(monkeypatch, small):
+    """Workers that do all their work in this process as soon as they are started."""
+
+    def pipe(duplex):
+        messages = deque()
+        end = SimpleNamespace(send_bytes=messages.append, recv_bytes=messages.popleft, close=lambda: None)
+        return end, end
+
+    def process(target, args, daemon):
+        return SimpleNamespace(start=lambda: target(*args), terminate=lambda: None, join=lambda: None)
+
+    monkeypatch.setattr("multiprocessing.get_context", lambda _: SimpleNamespace(Pipe=pipe, Process=process))
+    monkeypatch.setattr("gc.disable", lambda: None)
+
+
+@pytest.mark.parametrize("chunk_size", [5, 11, 12, 13, 30])
+def test_each_line_counts_once_wherever_the_chunks_end(tmp_path, unforked, monkeypatch, chunk_size):
+    monkeypatch.setattr(batch, "CHUNK_SIZE", chunk_size)
+    path = tmp_path / "p.jsonl"
+    lines = "".join(f'{{"id": "{name}"}}\n' for name in "abcdefgh")  # of 12 bytes each
+    path.write_text(lines)
+
+    count, answers = decided(path, 3)
+    assert count == 8
+    assert [json.loads(line)["id"] for line in answers.splitlines()] == list("abcdefgh")
+
+    path.write_text(lines.replace('"g"', "777"))
+    with pytest.raises(AccessError, match="line 7"):
+        decided(path, 3)

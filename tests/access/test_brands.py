@@ -11,6 +11,7 @@ pytest.importorskip("rapidfuzz", reason="extra missing: pip install 'mythos-hub[
 from tests.access.lists import read_list
 from tests.access.test_screening import found, listed
 
+from mythos.access.screening.brands import BrandIndex
 from mythos.access.screening.match import Screen
 from mythos.errors import AccessError
 
@@ -152,3 +153,39 @@ def test_a_dot_between_kana_parts_no_names():
         as_csv([["id", "source", "name", "alt_names"], [1, "S", "A B", "・アル・カイダ"]])
     ).entries
     assert entry.names == ("A B", "アル・カイダ")
+
+
+@pytest.mark.parametrize(
+    ("name", "asked", "scores"),
+    [
+        ("Example Radar Institute (Зентровикс)", "Zentroviks Singapore Pte. Ltd.", [92]),
+        ("Example Radar Institute (青鷺精密)", "青鷺精密日本株式会社", [92]),
+        ("Example Radar Institute (Formerly)", "Formerly Ltd.", []),
+    ],
+)
+def test_a_bracket_in_another_script_holds_a_brand_and_a_note_does_not(name, asked, scores):
+    assert [hit.score for hit in Screen(listed(name)).search(asked)] == scores
+
+
+@pytest.mark.parametrize(
+    ("name", "asked", "scores"),
+    [
+        ("青鷺", "青鷺日本", [92]),
+        ("青鷺精密", "青鷺精密販売", [86]),
+        ("青鷺精密", "青鷺精密株式会社", [86]),
+        ("青鷺精", "青鷺精販売", []),
+        ("Zentrovix", "Zentrovix販売株式会社", [86]),
+    ],
+)
+def test_among_ideographs_a_brand_needs_four_letters_or_a_place_beside_it(name, asked, scores):
+    brands = BrandIndex()
+    brands.add(0, name, name)
+
+    assert sorted({hit.score for hit in brands.search(asked)}) == scores
+
+
+def test_a_workbook_that_unpacks_to_too_much_is_refused(monkeypatch):
+    monkeypatch.setattr("mythos.access.screening.meti_list._MAX_UNPACKED", 1000)
+
+    with pytest.raises(AccessError):
+        read_list(as_workbook(METI))

@@ -206,3 +206,34 @@ def test_a_table_saved_by_a_spreadsheet(separator, encoding):
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_json_saved_by_powershell(encoding):
     assert read_object('{"a": "é"}\r\n'.encode(encoding), where="page") == {"a": "é"}
+
+
+def test_a_table_warns_of_the_columns_that_it_ignores(caplog):
+    assert table("id,entity,entity2,desk,\na,acme,x,7,\n") == table("id,entity\na,acme\n")
+    assert caplog.messages == ["ignored columns of the table: entity2, desk"]
+
+
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [("id,,entity\na,CN,acme\n", "without a title"), ("id,entity,entity\na,x,y\n", "twice")],
+)
+def test_a_value_whose_column_is_unclear_imports_nothing(text, fault):
+    with pytest.raises(AccessError, match=fault):
+        table(text)
+
+
+def test_the_word_unknown_clears_a_fact_but_can_be_a_name():
+    named, empty = table("id,entity,citizenships\nunknown,unknown,unknown\nb,,JP\n")
+
+    assert (named.id, named.facts.entity, named.facts.citizenships) == ("acme/unknown", "unknown", None)
+    assert empty.facts.entity is None
+
+
+def test_a_claim_that_names_no_country_leaves_only_its_own_fact_unknown():
+    facts = found_in(claims(["JP"], country="Japan", residencies=[["US"]])).facts
+
+    assert facts == Facts(("JP",), None, None, None, None)
+
+
+def test_an_american_samoan_is_protected_in_the_us_without_saying_so():
+    assert found_in(claims(["AS"])).facts.protected_in == ("US",)

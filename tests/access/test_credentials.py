@@ -17,6 +17,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from mythos.access.identity.certificates import MAX_CHAIN
 from mythos.access.identity.oidc import Issuer
 from mythos.access.identity.sdjwt import verify_sd_jwt
 from mythos.access.identity.status import MAX_BYTES
@@ -108,7 +109,15 @@ ROOT_KEY = ECKey.generate_key("P-256")
 
 
 def certificate(
-    name="CN=PID", key=KEYS["ES256"], *, by="CN=Root", signer=ROOT_KEY, ca=False, uri=ISSUER, days=9
+    name="CN=PID",
+    key=KEYS["ES256"],
+    *,
+    by="CN=Root",
+    signer=ROOT_KEY,
+    ca=False,
+    uri=ISSUER,
+    days=9,
+    extension=None,
 ):
     now = datetime.fromtimestamp(SECONDS, UTC)
     builder = x509.CertificateBuilder(
@@ -123,6 +132,8 @@ def certificate(
         builder = builder.add_extension(
             x509.SubjectAlternativeName([x509.UniformResourceIdentifier(uri)]), critical=False
         )
+    if extension:
+        builder = builder.add_extension(extension, critical=False)
     return builder.sign(signer.private_key, SHA256())
 
 
@@ -189,3 +200,65 @@ def test_the_command_fetches_status_lists_from_configured_origins_only(tmp_path,
             assert reason(1, status_origins=[origin]) is None
         finally:
             server.shutdown()
+
+
+USAGES = (
+    "digital_signature", "content_commitment", "key_encipherment", "data_encipherment", "key_agreement",
+    "key_cert_sign", "crl_sign", "encipher_only", "decipher_only",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("of_signer", "of_authority", "expected"),
+    [
+        ("digital_signature", "key_cert_sign", "accepted"),
+        ("content_commitment", "key_cert_sign", "accepted"),
+        ("key_agreement", "key_cert_sign", "issuer_certificate"),
+        ("digital_signature", "digital_signature", "issuer_certificate"),
+    ],
+)
+def test_a_certified_key_counts_only_for_its_stated_usage(of_signer, of_authority, expected):
+    def only(usage):
+        return x509.KeyUsage(**{name: name == usage for name in USAGES})
+
+    leaf = certificate(by="CN=Middle", signer=HOLDER, extension=only(of_signer))
+    authority = certificate("CN=Middle", HOLDER, ca=True, extension=only(of_authority))
+
+    assert certified(x5c(leaf, authority)) == expected
+
+
+@pytest.mark.parametrize(("host", "expected"), [("id.example", "accepted"), ("other.example", "issuer")])
+def test_a_certificate_for_a_host_speaks_for_its_https_address(host, expected):
+    names = x509.SubjectAlternativeName([x509.DNSName(host)])
+
+    assert certified(x5c(certificate(uri=None, extension=names))) == expected
+
+
+def test_a_chain_is_a_list_of_limited_length():
+    leaf = certificate()
+
+    assert certified(x5c(*[leaf] * MAX_CHAIN)) == "accepted"
+    assert certified(x5c(*[leaf] * (MAX_CHAIN + 1))) == "issuer_certificate"
+    assert certified({"x5c": 1}) == "issuer_certificate"
+
+
+def test_an_issuer_may_have_a_certified_edwards_key():
+    assert certified(x5c(certificate(key=KEYS["Ed25519"])), key="Ed25519") == "accepted"
+
+
+def test_the_configured_keys_count_unless_there_are_both_anchors_and_a_chain():
+    lists = {URI: status_list(header=x5c(certificate()))}.get
+
+    assert outcome(issuer=replace(PID, anchors=(ROOT,))) == "accepted"
+    assert outcome(status=status(1), lists=lists) == "accepted"
+
+
+def test_a_status_is_unavailable_where_no_list_can_be_fetched():
+    assert outcome(status=status(1)) == "status_unavailable"
+
+
+@pytest.mark.parametrize(
+    ("vct", "expected"), [("card", "accepted"), ("", "credential_type"), (7, "credential_type")]
+)
+def test_a_credential_needs_a_type_even_where_any_is_accepted(vct, expected):
+    assert outcome(issuer=replace(PID, credential_types=()), vct=vct) == expected

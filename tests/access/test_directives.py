@@ -144,3 +144,13 @@ def test_an_empty_folder_is_an_empty_set(tmp_path):
 def test_a_missing_folder_is_wrong_input(tmp_path):
     with pytest.raises(AccessError, match="not a folder"):
         read_folder(tmp_path / "nothing")
+
+
+def test_hidden_files_are_passed_over_and_a_subfolder_is_reported(tmp_path):
+    (tmp_path / "a.yml").write_bytes(directive("a").document)
+    (tmp_path / "._a.yml").write_bytes(b"\0")
+    (tmp_path / "old.yaml").mkdir()
+
+    law, ignored = read_folder(tmp_path)
+
+    assert (list(law), ignored) == ([directive("a")], ("old.yaml",))

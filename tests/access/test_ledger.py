@@ -1,12 +1,16 @@
 """One fold over the log: the set, who acknowledged it, what models are called, and what nobody trusted."""
 
+from dataclasses import replace
+
 import pytest
 from click.testing import CliRunner
+from tests import estate
 from tests.estate import KEYS, first_entry
 
 from mythos.access.ledger import Ledger, status
 from mythos.cli import cli
 from mythos.errors import EvidenceError
+from mythos.evidence.predicates import DecisionRoot
 from mythos.units import Digest
 
 from . import acts
@@ -199,3 +203,42 @@ def test_an_acknowledgement_before_the_grant_counts_only_from_the_granted_key(si
     ledger = acts.log(acts.leaf(A), early, acts.grant(), root=root)
 
     assert [hub["state"] for hub in status(ledger, "a", NOON)["hubs"]] == [state]
+
+
+def test_a_lease_under_another_hubs_grant_does_not_keep_a_hub_serving():
+    ended = acts.grant(until="2026-06-12T01:00:00Z")
+    other = acts.grant("osaka")
+    lease = acts.lease(other, "2026-06-12T13:00:00Z")
+
+    assert hubs(acts.leaf(A), ended, other, lease) == {"osaka": "red", "tokyo": "stopped"}
+
+
+def test_a_new_holder_of_a_name_keeps_only_the_decisions_made_under_a_grant():
+    minute = DecisionRoot("tokyo", NOON, NOON.plus(60), Digest(b"r" * 32), 1)
+    entries = (acts.sign(minute, by=("host",)), acts.grant(holder="approver-a"))
+
+    assert acts.log(*entries).hubs["tokyo"].roots == []
+    assert acts.log(acts.grant(), *entries).hubs["tokyo"].roots == [minute]
+
+
+@pytest.mark.parametrize("is_granted_first", [True, False])
+def test_a_hub_is_known_by_its_new_key_after_a_rotation(monkeypatch, is_granted_first):
+    grant = acts.grant()
+    new_key = estate.key("host", family="rotated")
+    with monkeypatch.context() as patch:
+        patch.setattr(estate, "key", (KEYS | {"host": new_key}).get)
+        root = acts.trust_root(version=2)
+    rotation = estate.signed(root, by=tuple(KEYS))
+
+    ledger = acts.log(grant, rotation) if is_granted_first else acts.log(rotation, grant)
+
+    assert ledger.problems == []
+    assert ledger.hubs["tokyo"].key == new_key.id
+
+
+def test_the_decisions_of_a_replica_are_kept_under_its_own_name():
+    minute = DecisionRoot("tokyo", NOON, NOON.plus(60), Digest(b"r" * 32), 1)
+    ledger = acts.log(acts.grant(replicas=2), acts.sign(replace(minute, replica=1), by=("host",)))
+
+    assert ledger.hubs["tokyo"].roots == []
+    assert ledger.hubs["tokyo+1"].roots == [replace(minute, hub="tokyo+1")]

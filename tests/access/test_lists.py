@@ -156,3 +156,9 @@ def test_the_entries_that_were_read_are_counted_by_file_and_list():
         ("csl", "Specially Designated Nationals (SDN)", 1),
         ("uk", "UK", 1),
     )
+
+
+def test_a_list_with_as_many_entries_as_it_announces_is_complete():
+    text = LISTS["OFAC xml"].replace("<sdnEntry>", "<Record_Count>1</Record_Count><sdnEntry>")
+
+    assert len(read_list(text.encode()).entries) == 1

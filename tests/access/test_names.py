@@ -4,7 +4,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mythos.access.screening.names import MAX_NAME, fold, forms, latin, romaji, skeleton, unread, wade_giles
+from mythos.access.screening.names import (
+    MAX_NAME,
+    fold,
+    forms,
+    lacks_japanese_reading,
+    latin,
+    romaji,
+    skeleton,
+    unread,
+    wade_giles,
+)
 
 
 @pytest.mark.parametrize(
@@ -108,3 +118,38 @@ def test_a_garbled_name_is_not_cleared(name: str) -> None:
     assert not unread(name)
     assert unread(name.encode().decode("cp1252", "replace"))
     assert unread(name.encode("ascii", "replace").decode())
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("김한솔", ("kim hansol", "gim hansol")),
+        ("김 한솔", ("kim hansol", "gim hansol")),
+        ("한솔 김", ("hansol kim", "hansol gim")),
+        ("김하늘빛", ("kim haneulbit", "gim haneulbit")),
+        ("대동강무역", ("daedonggangmuyeok",)),
+        ("대동강ABC", ("daedonggangabc", "abc")),
+    ],
+)
+def test_hangul_is_romanised_with_a_persons_surname_apart(name: str, expected: tuple[str, ...]) -> None:
+    assert forms(name) == expected
+
+
+def test_without_the_dictionary_kana_are_read_and_kanji_are_reported(
+    monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    monkeypatch.setattr("mythos.access.screening.names._sudachi", lambda: None)
+    forms.cache_clear()
+    request.addfinalizer(forms.cache_clear)
+
+    assert forms("すずき はなこ") == ("suzuki hanako",)
+    assert unread("鈴木 はなこ")
+    assert lacks_japanese_reading("鈴木 はなこ")
+    assert not lacks_japanese_reading("すずき はなこ")
+
+    monkeypatch.setattr("mythos.access.screening.names._sudachi", lambda: str.split)
+    assert not lacks_japanese_reading("鈴木 はなこ")
+
+
+def test_a_name_of_the_greatest_length_is_read_whole() -> None:
+    assert not unread("a" * MAX_NAME)

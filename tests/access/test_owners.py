@@ -95,3 +95,8 @@ def test_titles_above_the_header_are_skipped_and_lines_keep_their_numbers() -> N
     assert read_owners(text.encode(), today=today).of_tenant("acme", today).country == "JP"
     with pytest.raises(AccessError, match="line 5"):
         read_owners((text + "other;B;UK;;r;2026-11-02;\n").encode(), today=today)
+
+
+def test_a_misspelt_column_of_control_is_refused() -> None:
+    with pytest.raises(AccessError, match="unknown column 'controled_from'"):
+        read_owners(f"controled_from,{HEAD}".encode(), today=TODAY)

@@ -1,6 +1,7 @@
 """Stakes add up along chains, by a rule that holds on a day; what is unknown stays so."""
 
 import json
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from pathlib import Path
@@ -125,6 +126,8 @@ def test_an_unknown_answer_is_unknown_only_where_both_ends_differ(rows: list[Any
         {"owner": "a", "owned": "b", "share": "０.５"},
         {"owner": "a", "owned": "b", "share": "50%"},
         {"owner": 3, "owned": "b"},
+        {"owner": "", "owned": "b", "share": "1"},
+        {"owner": "a", "owned": "", "share": "1"},
     ],
 )
 def test_wrong_stakes(document: dict[str, Any]) -> None:
@@ -150,3 +153,22 @@ def test_the_command(tmp_path: Path) -> None:
     arguments[5] = "a"
     with pytest.raises(AccessError, match="unknown ownership rule"):
         CliRunner().invoke(access.command, [*arguments, "2025-10-15", "--rule", "x"], catch_exceptions=False)
+
+
+@pytest.mark.parametrize(("text", "share"), [("0", Decimal(0)), ("1", Decimal(1)), (None, None)])
+def test_a_share_runs_from_nothing_to_all_or_is_unknown(text: str | None, share: Decimal | None) -> None:
+    assert stake({"owner": "a", "owned": "b", "share": text}, where="line 1") == Stake("a", "b", share)
+
+
+@pytest.mark.parametrize(("largest", "held"), [("0.4", False), ("0.5", True)])
+def test_under_a_rule_that_does_not_add_up_the_largest_stake_decides(largest: str, held: bool) -> None:
+    holdings = stakes(("a", "x", largest), ("b", "x", "0.3"), ("c", "y", "1"))
+
+    assert reach("x", holdings, {"a", "b"}, replace(RULE, aggregate=False), DAY).held is held
+
+
+def test_no_stake_is_asked_for_in_an_entity_that_is_restricted_anyway() -> None:
+    holdings = stakes(("a", "m", "0.5"), ("b", "m", None), ("m", "x", None))
+
+    assert reach("m", holdings, {"a", "b"}, RULE, DAY).needs == ()
+    assert reach("x", holdings, {"a", "b"}, RULE, DAY).needs == ("m in x",)

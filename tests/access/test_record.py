@@ -1,12 +1,22 @@
 """Records: salted, in one spelling, bound to their minute; and the proof of a single decision."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
 from mythos.access.people import Entities, Entity
-from mythos.access.record import Record, minute_of, minute_root, open_proof, prove
-from mythos.errors import AccessError, EvidenceError
+from mythos.access.record import (
+    Record,
+    join_minutes,
+    minute_of,
+    minute_root,
+    open_proof,
+    prove,
+    read_records,
+    split_minutes,
+)
+from mythos.errors import AccessError, EvidenceError, MalformedError
 
 from . import acts
 from .made import at, directive, plan, someone
@@ -123,3 +133,31 @@ def test_broken_proofs_are_refused():
 def test_minutes_begin_at_whole_minutes():
     for text in ("2026-06-12T21:21:00Z", "2026-06-12T21:21:59.999999Z"):
         assert str(minute_of(at(text))) == "2026-06-12T21:21:00Z"
+
+
+def test_minutes_that_are_logged_together_are_told_apart_again():
+    first = minute_root([record("a"), record("b")])
+    last = minute_root([record("c", lo=LO.plus(120))])
+    joined = join_minutes([first, last])
+
+    assert (joined.hub, joined.from_, joined.until, joined.count) == ("tokyo", first.from_, last.until, 3)
+    assert split_minutes(joined) == (first, last)
+    assert join_minutes([first]) == first
+
+    edited = (joined.minutes[0], replace(joined.minutes[1], root=first.root))
+    for fault in ({"count": 2}, {"minutes": edited}, {"minutes": joined.minutes[:1]}):
+        with pytest.raises(MalformedError, match="do not match the root"):
+            split_minutes(replace(joined, **fault))
+
+
+def test_only_torn_records_and_empty_lines_are_skipped_in_a_decision_log():
+    records = [record("a"), record("b")]
+    first, second = map(Record.to_bytes, records)
+
+    assert read_records(first + b"\n\n" + second) == records
+    assert read_records(first + b"\n" + second[:-1]) == records[:1]
+    for length in (1, 40):
+        assert read_records(first[:length] + second + b"\n") == records[1:]
+
+    with pytest.raises(AccessError, match="not a decision record"):
+        read_records(b"note" + second + b"\n")

@@ -198,3 +198,32 @@ def test_a_false_decision_does_not_escape_its_replay_by_naming_another_head():
     assert replay(ledger, forged)["same"] == 0
     with pytest.raises(EvidenceError, match="differs from its replay"):
         check_proof(ledger, prove(forged, "r1"))
+
+
+def test_a_refusal_ends_with_its_directive_and_the_report_stays_within_its_period():
+    order = directive("order", effective="2026-06-01T00:00:00Z", ends="2026-06-20T00:00:00Z")
+    later = directive("later", effective="2026-08-01T00:00:00Z")
+    ledger = acts.log(acts.leaf(order, issued=order.effective), acts.leaf(later))
+
+    assert told(someone(), ledger) == [("06-10", "06-20", "refused"), ("06-20", "07-10", "no_directive")]
+
+
+def test_a_person_who_was_never_verified_is_reported_too():
+    assert told(someone(verified_until=None))[-1][1:] == ("07-10", "needs_fact")
+
+
+def test_a_proof_is_checked_against_the_root_of_its_own_hub_and_minute():
+    before, [record], root = evening(1)
+    earlier = minute_root([replace(record, lo=record.lo.plus(-60))])
+    ledger = acts.log(*before, acts.sign(earlier, by=("host",)), root)
+
+    assert check_proof(ledger, prove([record], "r0"))["id"] == "p0"
+    with pytest.raises(EvidenceError, match="no root was logged"):
+        check_proof(ledger, prove([replace(record, hub="osaka")], "r0"))
+
+
+def test_a_replay_leaves_out_the_very_next_directive():
+    before, records, _ = evening(1)
+    ledger = acts.log(*before[:2], acts.leaf(directive("everybody")))
+
+    assert replay(ledger, records)["same"] == 1

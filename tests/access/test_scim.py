@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from mythos.access.identity.scim import ENTERPRISE, LIST, PERSON, PERSON_TEXT, USER, read_users
+from mythos.access.identity.scim import ENTERPRISE, LIST, PERSON, PERSON_TEXT, USER, read_users, users_in
 from mythos.access.people import UNKNOWN, Facts
 from mythos.cli import access
 from mythos.errors import AccessError
@@ -142,3 +142,14 @@ def test_the_command(tmp_path: Path) -> None:
     [line] = (tmp_path / "p.jsonl").read_text().splitlines()
     assert json.loads(line)["entity"] == "acme"
     assert json.loads(line)["email"] == ["alice@example.com"]
+
+
+def test_an_export_has_a_limited_and_readable_number_of_users(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("mythos.access.identity.scim.MAX_USERS", 2)
+    page = {"schemas": [LIST], "Resources": [ALICE]}
+
+    assert len(users_in([page] * 2)) == 2
+    with pytest.raises(AccessError, match="too many users"):
+        users_in([page] * 3)
+    with pytest.raises(AccessError, match="totalResults is not a number"):
+        users_in([page | {"totalResults": "many"}])

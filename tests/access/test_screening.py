@@ -13,6 +13,7 @@ from tests.access.lists import read_list
 
 from mythos.access.screening.cases import Case, check_disposition
 from mythos.access.screening.match import Screen
+from mythos.access.screening.similarity import Form, score
 from mythos.access.screening.watchlist import Watchlist
 from mythos.cli import access
 from mythos.errors import AccessError
@@ -304,3 +305,51 @@ def test_no_hits_is_said_only_of_a_list_that_was_read_whole(tmp_path: Path) -> N
         first, second = CliRunner().invoke(access.command, arguments).stdout.splitlines()
         assert first.startswith(says)
         assert second == "read from list.csv: METI, entries: 1"
+
+
+@pytest.mark.parametrize(
+    ("asked", "name", "expected"),
+    [
+        ("x", "x", 100),
+        ("x", "s", 0),
+        ("ama kik", "ama tut", round(100 * 4 / 7 - 66 / 2)),
+        ("ama ana kik", "ama ana tut", round(100 * 8 / 11 - 66 / 4)),
+    ],
+)
+def test_a_wholly_different_word_costs_less_in_a_longer_name(asked: str, name: str, expected: int) -> None:
+    query, entry = (Form.of(text, unvowelled=False, rewritten=False) for text in (asked, name))
+
+    assert score(query, entry, lambda _: False, 0) == (expected, "spelled")
+
+
+def test_names_with_the_same_consonants_lose_a_quarter_of_what_their_vowels_differ() -> None:
+    query, entry = (
+        Form.of(text, unvowelled=False, rewritten=False)
+        for text in ("kamatasa paranama", "kimitisi pirinimi")
+    )
+
+    assert score(query, entry, lambda _: False, 0) == (round(100 - 9 - 50 / 4), "consonants")
+
+
+def test_a_followthemoney_entity_needs_an_id_and_properties_but_no_caption() -> None:
+    entity = {"id": "a", "schema": "Person", "properties": {"name": ["Alpha Betason"]}}
+    [entry] = read_list(json.dumps(entity).encode()).entries
+    assert entry.names == ("Alpha Betason",)
+
+    for fault in ({"id": ""}, {"properties": []}):
+        with pytest.raises(AccessError, match="not a FollowTheMoney entity"):
+            read_list(json.dumps(entity | fault).encode())
+
+
+@pytest.mark.parametrize(
+    ("field", "asked", "expected"),
+    [
+        ("Tomas Lindqvist; Northgate Marine Bureau", "TomasLindqvist", ["0"]),
+        ("Tomas Lindqvist (Northgate Marine Bureau)", "TomasLindqvist", []),
+        ("Lindqvist; Northgate Marine Bureau", "Lindkvist", []),
+    ],
+)
+def test_only_a_full_name_among_several_is_compared_loosely_by_itself(
+    field: str, asked: str, expected: list[str]
+) -> None:
+    assert found(listed(field), asked) == expected

@@ -312,3 +312,8 @@ def test_whoever_withholds_a_citizenship_or_the_time_has_shown_nothing():
 def test_any_text_is_refused(text):
     with pytest.raises(TokenError):
         opened(text)
+
+
+def test_a_key_binding_lasts_five_minutes_and_one_more_for_the_clocks():
+    assert opened(present(NATIONS, iat=SECONDS - 360))["nationalities"] == ["JP"]
+    assert reason(present(NATIONS, iat=SECONDS - 361)) == "binding_time"

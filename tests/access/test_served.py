@@ -146,3 +146,13 @@ def test_a_main_user_calls_for_action_at_any_size_and_control_counts_beside_head
         owners = read_owners(table.format(control).encode(), today=date(2026, 12, 21))
         found = judge(site(1), RULE, count([Use(DAY, "ky", 10, 1.0)], owners), [])
         assert ([notice.act for notice in found.notices], found.serves) == (acts, bool(acts))
+
+
+def test_a_notice_says_on_which_side_of_the_threshold_a_site_is() -> None:
+    def texts(devices: int, listed_seconds: float) -> dict[str, str]:
+        tally = count([Use(DAY, "cn-a", 10, listed_seconds), Use(DAY, "jp", 10, 1.0)], OWNERS)
+        return {notice.code: notice.text for notice in judge(site(devices), RULE, tally, ()).notices}
+
+    assert "near the threshold of 12,000,000" in texts(3000, 1 / 3)["listed_near"]
+    assert "over the threshold of 12,000,000" in texts(3000, 1 / 2)["listed_over"]
+    assert f": {12_000_000 - site(750).own_tpp:,} below" in texts(750, 1)["near_line"]

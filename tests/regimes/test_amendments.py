@@ -99,3 +99,28 @@ def test_the_chart_colours_each_outcome_over_the_days_and_the_compute_where_it_h
         "M1186.0",
     ]
     assert "NEVER" not in list(chart.itertext())
+
+
+def test_an_amended_list_of_countries_reaches_the_shipped_rules_that_use_it(monkeypatch):
+    law = pack_of(shipped()["JP-APPI-28"])
+    monkeypatch.setattr("mythos.regimes.pack.shipped", lambda: law)
+    places = {
+        "cite": "a notice",
+        "source": "https://law.example",
+        "checked_on": "2027-01-01",
+        "confidence": "H",
+    }
+
+    pack = amended_by("places.yaml", {"jp-appi-equivalent": places | {"codes": ["BR"]}})
+
+    assert any("BR" in leaf.value for _, leaf in pack["JP-APPI-28"].leaves() if isinstance(leaf.value, tuple))
+    assert not pack["JP-APPI-28"].user
+
+
+def test_another_outcome_is_reported_even_if_it_neither_bars_nor_obliges():
+    old = pack_of(rule(LARGE, effect="duty"))
+    new = pack_of(rule(SMALL, effect="duty"))
+
+    [change] = amendments([Leg("US", "JP", "weights", {"ops": "1e24"})], FIRST, LAST, old, new)
+
+    assert (change.was, change.becomes) == ("below_threshold", "applies")

@@ -2,12 +2,14 @@
 
 import json
 import shutil
+from datetime import date
 from pathlib import Path
 
 import pytest
+from tests.regimes import small_rules
 
 from mythos.regimes import check, lint, shipped
-from mythos.regimes.cases import questions, uncovered, unknown_facts
+from mythos.regimes.cases import ExpectedOutcome, Question, questions, uncovered, unknown_facts
 from mythos.regimes.evaluation import evaluate
 from mythos.regimes.facts import Facts
 from mythos.regimes.pack import load
@@ -113,3 +115,15 @@ def test_an_instrument_depends_on_no_fact_but_those_that_it_reads() -> None:
         rule, facts = pack[question.expect[0].instrument], Facts.parse(question.facts, pack.vocabulary)
         fewer = Facts({name: facts.values[name] for name in rule.reads() & facts.values.keys()})
         assert evaluate(rule, fewer, question.on) == evaluate(rule, facts, question.on), question.case
+
+
+def test_only_an_earlier_case_about_the_rule_tests_the_time_before_it() -> None:
+    scope = small_rules.clause("scope", "origin", "eq", "US")
+    rule = small_rules.rule(scope, status=[small_rules.state("2027-01-02")])
+    own, other = (ExpectedOutcome(name, "applies") for name in ("RULE", "OTHER"))
+    cases = [
+        Question("on the day", None, date(2027, 1, 2), {}, (other, own)),
+        Question("before", None, date(2027, 1, 1), {}, (other,)),
+    ]
+
+    assert uncovered(rule, cases, small_rules.pack_of(rule)) == ["RULE: no case before 2027-01-02"]

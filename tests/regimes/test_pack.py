@@ -157,3 +157,12 @@ def test_derived_facts_are_all_used() -> None:
     named |= {leaf.value_of for one in shipped().instruments for _, leaf in one.leaves()}
     assert DERIVED.keys() <= named
     assert Outcome
+
+
+def test_two_rules_may_describe_a_fact_alike_and_a_subfolder_is_no_rule(tmp_path: Path) -> None:
+    rule = (MINE / "in-house.yaml").read_text(encoding="utf-8")
+    (tmp_path / "a.yaml").write_text(rule, encoding="utf-8")
+    (tmp_path / "b.yaml").write_text(rule.replace("MY-EXPORT-BOARD", "MY-OTHER"), encoding="utf-8")
+    (tmp_path / "old.yaml").mkdir()
+
+    assert shipped().with_folder(tmp_path)["MY-OTHER"].user

@@ -14,6 +14,7 @@ from mythos.cli import cli
 from mythos.data.pack import HERE as DATA
 from mythos.data.pack import read_pack
 from mythos.errors import MythosError, RegimeError
+from mythos.evidence.statement import Subject, predicate_type
 from mythos.home.law import keep, law_file, law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party
@@ -193,3 +194,22 @@ def test_an_amendment_of_only_a_connective_may_affect_a_grant():
     legs = [Leg("US", "JP", "hardware")]
     changes = amendments(legs, date(2026, 12, 26), date(2027, 1, 9), shipped(), pack)
     assert [change.instrument for change in changes] == ["US-EAR-744.24"]
+
+
+def test_only_a_pack_of_law_that_a_publisher_signed_is_opened():
+    key = KEYS["owner"]
+    pack = Signed.of({}, "Counsel", NOW, key)
+    statement = pack.envelope.statement()
+
+    with pytest.raises(RegimeError) as refusal:
+        pack.open([KEYS["host"].verify_key])
+    assert refusal.value.code == "pack_publisher"
+
+    for change, fault in (
+        ({"predicate_type": predicate_type("grant")}, "not a pack of law"),
+        ({"subjects": (*statement.subjects, Subject("more", Digest.of(b"")))}, "not a pack of law"),
+        ({"subjects": (Subject("Counsel", Digest.of(b"{")),)}, "not JSON"),
+    ):
+        envelope = pack.envelope.sign(replace(statement, **change), key)
+        with pytest.raises(RegimeError, match=fault):
+            Signed(envelope, b"{").open([key.verify_key])

@@ -11,7 +11,7 @@ from mythos.evidence.predicates.regimes import Coverage
 from mythos.regimes import determine_route, shipped
 from mythos.regimes.determine import read_route
 from mythos.regimes.report import act, document
-from mythos.regimes.verdict import KINDS, NOT_APPLYING, Verdict, review_words
+from mythos.regimes.verdict import CONTRADICTION, KINDS, NOT_APPLYING, Verdict, review_words
 from mythos.units import Digest, Instant
 
 DAY = date(2026, 12, 26)
@@ -216,3 +216,17 @@ def test_every_shipped_reason_for_a_review_has_japanese_and_every_duty_says_whom
         points += [clause.words or clause.reading for clause in rule.clauses if clause.kind == "review"]
         assert [point for point in points if review_words(point, "ja") == point] == []
         assert rule.binds or not rule.obligations, rule.id
+
+
+def test_a_reason_for_review_that_is_no_rule_is_put_into_words():
+    [sentence] = Verdict(str(DAY), (), review=("BR:timber", CONTRADICTION)).reasons("en")
+
+    assert "the law of BR on the timber, which was not examined" in sentence
+    assert "the stated facts contradict each other" in sentence
+    assert review_words("ask the board", "ja") == "ask the board"
+
+
+def test_the_gaps_include_a_warning_about_the_law():
+    undated = Verdict(str(DAY), None)
+
+    assert undated.gaps("ja") == [undated.law_line("ja")]
