@@ -353,3 +353,12 @@ def test_the_ranks_that_are_missing_are_named(tmp_path: Path) -> None:
     histories = [read(tmp_path / name) for name in ("0", "2", "alone")]
     assert missing_ranks(histories) == ("r: 1", "r: 3")
     assert missing_ranks(histories[2:]) == ()
+
+
+def test_the_ranks_of_a_run_add_up_in_both_totals(tmp_path: Path) -> None:
+    paths = [tmp_path / "first", tmp_path / "second"]
+    for rank, path in enumerate(paths):
+        with Ledger.create(path, run="r", rank=rank, world=2) as ledger:
+            ledger.append(work(10**rank))
+
+    assert [counts.forward for counts in total(paths)] == [11, 11]

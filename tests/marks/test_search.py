@@ -257,3 +257,24 @@ def test_the_search_for_lookalikes_gives_up_only_after_an_unbroken_run_of_misses
 
     suspects = (blank, rows, blank, rows, blank, blank, rows)
     assert [len(index.of(suspect, 128, layered.marked)) for suspect in suspects] == [0, 1, 0, 1, 0, 0, 0]
+
+
+def test_a_sample_takes_rows_from_anywhere_and_a_short_matrix_whole(layered, suspect, monkeypatch):
+    matrices = suspect(LAYERS)
+
+    def bands(weights, matrices):
+        monkeypatch.setattr(sample, "SAMPLE_WEIGHTS", weights)
+        return [pair.original for pair in sample.sample_pairs(layered, matrices, np.random.default_rng(0))]
+
+    assert len({band.first_row for band in bands(8 * 32 * 128, matrices)}) > 1
+    assert [(band.first_row, band.rows) for band in bands(100 * 128, matrices[:1])] == [(0, 64)]
+
+
+def test_a_renamed_matrix_with_shuffled_columns_is_looked_for_in_the_nearest_layer(
+    layered, suspect, monkeypatch
+):
+    monkeypatch.setattr(align, "_SEARCHED", 1)
+
+    [pair] = align.pairs(layered, suspect({"other.9": LAYERS["layer.7"][:, ::-1]}))
+
+    assert pair.original.name == "layer.7"

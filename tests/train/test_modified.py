@@ -2,6 +2,7 @@
 
 from dataclasses import fields
 from datetime import date
+from types import SimpleNamespace
 
 import pytest
 
@@ -42,3 +43,8 @@ def test_a_rule_sets_no_limit_before_it_is_in_force():
 
 def test_both_ends_of_a_range_are_rounded_to_three_digits():
     assert rounded(f"{10**23}/3 to 2.5e25") == "3.33e22 to 2.5e25"
+
+
+def test_the_given_law_replaces_the_shipped_one_and_needs_no_day_or_lineage():
+    no_law = SimpleNamespace(instruments=())
+    assert modification_limits(ADAPTED, BASE, cost(1), None, law=no_law) == {}

@@ -121,3 +121,12 @@ def test_an_index_reaches_no_file_outside_the_model(tmp_path: Path) -> None:
     folder(tmp_path, {"secret.safetensors": weights("w"), f"m/{INDEX}": index(w="../secret.safetensors")})
     with pytest.raises(WeightsError, match="incomplete"):
         read_contents(tmp_path / "m")
+
+
+@pytest.mark.parametrize(("count", "more"), [(2, ""), (3, " and 1 more")])
+def test_an_incomplete_model_names_its_first_missing_part_and_counts_the_rest(tmp_path, count, more):
+    with pytest.raises(WeightsError) as refusal:
+        read_contents(folder(tmp_path, {f"model-00001-of-0000{count}.safetensors": weights("w")}))
+
+    assert refusal.value.expected.startswith(f"model-00002-of-0000{count}.safetensors{more}: ")
+    assert refusal.value.found == "1 of them"

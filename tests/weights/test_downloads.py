@@ -232,3 +232,66 @@ def test_a_name_with_an_empty_or_an_outside_part_is_no_repository(name, error):
 )
 def test_a_gguf_file_is_chosen_by_its_path_its_name_or_its_quantisation(asked, files, chosen):
     assert choose_files(Source("o/m", asked), dict.fromkeys(files.split(), 1)) == [chosen]
+
+
+@pytest.mark.parametrize(("revision", "commit"), [("", "main"), ("v2", "v2")])
+def test_a_mirror_may_list_no_commit_size_or_digest(hub, revision, commit):
+    bare = SimpleNamespace(rfilename="m.gguf", size=None, lfs=None)
+    listings = {revision or None: SimpleNamespace(sha=None, siblings=[bare])}
+    hub.model_info = lambda _repository, revision, **_: listings[revision]
+
+    assert download.list_files("o/m", revision) == (commit, {"m.gguf": RemoteFile(0, "")})
+
+
+def test_only_the_sizes_that_a_listing_left_out_are_asked_for(hub):
+    sizes = {("c", "asked"): 7, ("c", "unknown"): None}
+    hub.get_hf_file_metadata = lambda url, **_: SimpleNamespace(size=sizes[url])
+    files = {"listed": RemoteFile(3), "asked": RemoteFile(0, "ab"), "unknown": RemoteFile()}
+
+    assert download.fill_sizes("o/m", "c", files) == files | {"asked": RemoteFile(7, "ab")}
+
+
+def test_a_file_of_unknown_size_is_asked_for_once(hub, tmp_path):
+    assert (fetched(tmp_path, size=0), len(hub.asked)) == (b"0123456789", 1)
+
+
+@pytest.mark.parametrize(("package", "data"), [("hf_xet", b"Xet's copy"), (None, b"0123456789")])
+def test_xet_is_used_only_where_it_is_installed(hub, tmp_path, monkeypatch, package, data):
+    def through_xet(_repository, name, revision, local_dir, **_):
+        assert revision == "c"
+        local_dir.mkdir()
+        (local_dir / name).write_bytes(b"Xet's copy")
+        return local_dir / name
+
+    hub.hf_hub_download = through_xet
+    hub.get_hf_file_metadata = lambda _url, **_: SimpleNamespace(xet_file_data=True)
+    monkeypatch.setattr(hub.constants, "HF_HUB_DISABLE_XET", False)
+    monkeypatch.setattr(download, "find_spec", lambda _: package)
+    monkeypatch.setenv("HF_XET_CACHE", "")  # so that it is restored afterwards
+
+    assert fetched(tmp_path) == data
+    assert len(hub.asked) == (0 if package else 1)
+
+
+def test_the_hubs_client_is_imported_with_its_telemetry_off(monkeypatch):
+    environment = {}
+    monkeypatch.setattr(download, "os", SimpleNamespace(environ=environment))
+    monkeypatch.setattr(download, "importlib", SimpleNamespace(import_module=lambda _: dict(environment)))
+
+    environment_at_import = download._hub.__wrapped__()
+
+    assert environment_at_import["HF_HUB_DISABLE_TELEMETRY"] == "1"
+
+
+def test_an_ambiguous_name_is_answered_with_the_files_that_it_matches():
+    with pytest.raises(InputError) as refusal:
+        choose_files(Source("o/m", "F16"), {"a-F16.gguf": 1, "b-F16.gguf": 1, "a-Q8_0.gguf": 1})
+
+    assert [entry.split()[0] for entry in refusal.value.found.split(", ")] == ["a-F16.gguf", "b-F16.gguf"]
+
+
+def test_an_empty_repository_is_refused(hub, tmp_path):
+    hub.model_info = lambda _repository, **_: SimpleNamespace(sha="c", siblings=None)
+
+    with pytest.raises(InputError, match="has no files"):
+        fetch_repository("o/m", tmp_path / "cache")
