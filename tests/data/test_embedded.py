@@ -46,6 +46,7 @@ def test_pdf():
     assert tdmrep(pdf()) == tdmrep(pdf("<t:reservation> 0 </t:reservation>")) == "none"
     assert tdmrep(pdf(RESERVED, password="secret")) is None
     assert tdmrep(pdf("<unclosed>")) is None
+    assert tdmrep(pdf("<t:policy>1</t:policy>", 't:policy="1"')) == "none"
 
 
 def test_epub():

@@ -4,10 +4,13 @@ import datetime as dt
 import io
 import json
 import struct
+import sys
 import time
 import zlib
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import UTC, date
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -358,3 +361,56 @@ def test_cawg_assertions_of_both_versions_and_with_custom_entries():
     for data in (entries, {"entries": entries}):
         assertion = {"label": "cawg.training-mining", "data": data}
         assert of_store({"manifests": {"a": {"assertions": [assertion]}}}) == "reserved"
+
+
+def test_the_end_of_a_pattern_does_not_overlap_its_start():
+    assert matches("/ab*b$", "/abb")
+    assert not matches("/ab*b$", "/ab")
+
+
+def test_a_tdmrep_file_is_read_up_to_the_limit():
+    assert tdmrep(b"[]".ljust(LIMIT), "/") == "none"
+    assert tdmrep(b"[]".ljust(LIMIT + 1), "/") is None
+
+
+def mining_store(entries):
+    return {"manifests": {"m": {"assertions": [{"label": "cawg.training-mining", "data": entries}]}}}
+
+
+def test_a_malformed_entry_is_unknown_and_a_flat_one_hides_no_others():
+    nested = {"entries": {"cawg.ai_training": {"use": "notAllowed"}}}
+
+    assert of_store(mining_store({"cawg.ai_training": "notAllowed"})) is None
+    assert of_store(mining_store(nested | {"cawg.data_mining": {"use": "allowed"}})) == "reserved"
+
+
+@pytest.mark.parametrize(
+    ("data", "reservation"),
+    [
+        (b"RIFF....WEBP", "reserved"),
+        (b"RIFF....WEBP.", None),
+        (b"GIF89a", "none"),
+        (b"ID3", None),
+        (b"text", None),
+    ],
+)
+def test_media_of_a_known_type_and_size_are_read_offline(monkeypatch, data, reservation):
+    class LibraryError(Exception):
+        ManifestNotFound = FileNotFoundError
+
+    def reader(kind, stream, context):
+        assert context == {"verify": {"remote_manifest_fetch": False, "ocsp_fetch": False}}
+        assert stream.read() == data
+        if kind != "image/webp":
+            raise LibraryError if kind == "audio/mpeg" else LibraryError.ManifestNotFound
+
+        store = mining_store({"cawg.ai_training": {"use": "notAllowed"}})
+        return nullcontext(SimpleNamespace(json=lambda: json.dumps(store)))
+
+    library = SimpleNamespace(
+        Reader=reader, C2paError=LibraryError, Context=dict, Settings=SimpleNamespace(from_dict=dict)
+    )
+    monkeypatch.setitem(sys.modules, "c2pa", library)
+    monkeypatch.setattr(sys.modules[c2pa.__module__], "LARGEST", 12)
+
+    assert c2pa(data) == reservation

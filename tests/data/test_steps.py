@@ -334,3 +334,35 @@ def test_punctuation_may_follow_a_label(text):
 @pytest.mark.parametrize("text", ["See clause 6.2.1.3.", "§ 7.5.3.1", "OID 1.3.6.1.4.1.", "on 01.02.2024"])
 def test_numbered_clauses_and_dates_stay(text):
     assert pii.find(text) == []
+
+
+@pytest.mark.parametrize(
+    ("signal", "bound", "beyond", "exempt"),
+    [
+        ("length", 120, 119, set()),
+        ("length", 2 << 20, (2 << 20) + 1, set()),
+        ("mean_word", 3, 2.99, {"ja", "zh", "code"}),
+        ("mean_word", 10, 10.01, {"ja", "zh", "code"}),
+        ("symbols", 0.1, 0.101, {"ja", "zh"}),
+        ("letters", 0.5, 0.499, {"code"}),
+        ("repeated_lines", 0.3, 0.301, set()),
+    ],
+)
+def test_a_text_is_removed_beyond_a_bound_that_holds_for_its_language(signal, bound, beyond, exempt):
+    sound = {"length": 500, "mean_word": 5, "symbols": 0, "letters": 0.8, "repeated_lines": 0}
+
+    assert fault(sound | {signal: bound}, "en") is None
+    assert {
+        code for code in ("en", "ja", "zh", "code") if not fault(sound | {signal: beyond}, code)
+    } == exempt
+
+
+def test_symbols_are_counted_by_word_letters_by_character_and_repeats_by_line():
+    expected = {"length": 16, "mean_word": 2.75, "symbols": 0.5, "letters": 0.438, "repeated_lines": 0.333}
+    assert signals("ab\n\n ab\n# cde...") == expected
+
+
+def test_only_public_ipv6_addresses_and_whole_phone_numbers_are_personal():
+    assert pii.find("2400:1234::1 or 2001:db8::1 or 2024:10:15") == [(0, 12, "ipv6")]
+    assert pii.find("+44 20 7946 0958") == [(0, 16, "phone")]
+    assert [count for count in range(20) if pii.international("+" + "4" * count)] == list(range(9, 16))

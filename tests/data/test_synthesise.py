@@ -14,6 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mythos.data import synthesise as room
+from mythos.data.check import check
 from mythos.errors import DataError
 from mythos.regimes import determine, shipped
 from mythos.units import Digest, Flop
@@ -239,3 +240,21 @@ def test_nothing_to_make_is_refused():
     for kinds, count in wrong:
         with pytest.raises(DataError):
             room.synthesise(kinds, count, 1)
+
+
+@pytest.mark.parametrize("kind", ["lookup", "order", "convert"])
+def test_short_tasks_are_right_and_name_their_language(kind):
+    rows = room.synthesise([kind], 20, 7)
+
+    assert all(map(check, rows))
+    assert {(row.kind, row.language, row.text.isascii()) for row in rows} == {
+        (kind, "en", True),
+        (kind, "ja", False),
+    }
+
+
+@pytest.mark.parametrize("text", ["cost\n", "cost\n1\nmany\n", "name,cost\na,1\nb\n"])
+def test_a_column_of_numbers_has_rows_and_a_number_in_each(tmp_path, text):
+    (tmp_path / "a.csv").write_text(text)
+    with pytest.raises(DataError, match="no column of numbers"):
+        room.read_columns(tmp_path / "a.csv")

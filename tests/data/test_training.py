@@ -93,11 +93,12 @@ def test_a_run_for_something_else_is_not_read_either(store: Store, pack: Pack) -
         text_of(run.folder, run.digest, dataset)
 
 
-def crafted(store: Store, dataset: Digest, **changes: Any) -> Run:
+def crafted(store: Store, dataset: Digest, *other_ids: str, **changes: Any) -> Run:
     """A run that somebody wrote by hand and named as another dataset's."""
     record = {"id": "x", "record": "r", "text": "left", "language": "en", "removed": None, "text_digest": "0"}
     columns = {name: pa.string() for name in record}
-    rows = pa.Table.from_pylist([record | changes], schema=pa.schema(columns))
+    others = [record | {"id": name} for name in other_ids]
+    rows = pa.Table.from_pylist([*others, record | changes], schema=pa.schema(columns))
     facts = {"name": "set", "dataset": str(dataset), "region": "JP", "purpose": "train", "on": str(ON)}
     return write(rows, store.region("JP") / "runs", facts)
 
@@ -120,3 +121,14 @@ def test_what_was_taken_down_is_not_learnt_from_by_an_old_copy(
     shutil.copytree(tmp_path / "backup", run.folder)
     old = decide_training(store, "JP", run.digest, "JP", pack, ON)
     assert old.refused == "the run contains a document that was taken down"
+
+
+def test_one_stray_document_among_admitted_ones_refuses_the_run(store: Store, pack: Pack) -> None:
+    dataset = admit(
+        "set", [Document("d0", "r", prose(0))], {"r": OPEN}, ["train"], store, "JP", pack, ON
+    ).dataset
+    assert dataset is not None
+    run = crafted(store, dataset.digest, "d0")
+
+    training = decide_training(store, "JP", run.digest, "JP", pack, ON)
+    assert training.refused == "the run is empty, or contains documents that are not in its dataset"

@@ -275,3 +275,45 @@ def test_a_map_of_the_pacific_is_not_cut_and_names_stay_text():
     assert "<b>& 1.00 MW" in [label.text for label in drawn(answer, "text")]
     with pytest.raises(InputError, match="none for US"):
         draw(replace(case, regions=(region("US"),)), document(answer))
+
+
+@pytest.mark.parametrize(
+    ("route", "reason"),
+    [
+        ({"share": 0}, "cost or a limit of the plan"),
+        ({"size_limited": True}, "cost or a limit of the plan"),
+        ({"size_limited": True, "share": 0}, "law"),
+        ({"out_of_reach": "latency"}, "latency"),
+    ],
+)
+def test_a_shortfall_is_put_down_to_what_closes_each_route(route, reason):
+    result = document(example())
+    result["regions"][0]["routes"][0] |= route
+    for candidate in result["sites"]:
+        candidate["limited_by"] = []
+
+    expected = "law (2)" if reason == "law" else f"{reason} (1), law (1)"
+    assert f"shortfall, by site: {expected}\n" in text(result)
+
+
+def test_a_site_at_its_legal_size_is_shown_aligned_and_without_a_shortfall():
+    case = problem([site("JP", name="東京第一")], [region("KR")])
+    report = text(document(placed(case, [SMALL_SITE], (2,), [[[4000]]])))
+
+    assert "shortfall" not in report
+    assert (
+        "site      closed to       transfer  by\n東京第一  over 2 servers  chips     RULE: barred" in report
+    )
+
+
+@pytest.mark.parametrize(("servers", "moves"), [({}, ""), ({"A": 1, "B": -3, "C": 2}, " (B -3, C +2, …)")])
+def test_a_finished_what_if_shows_its_exact_saving_and_at_most_two_moves(servers, moves):
+    what_if = {
+        "limit": "power",
+        "site": "A",
+        "change": "more",
+        "finished": True,
+        "saves": 5,
+        "servers": servers,
+    }
+    assert what_if_text({"what_ifs": [what_if]}).endswith(f" 5  A: more{moves}")

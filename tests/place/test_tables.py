@@ -74,3 +74,22 @@ def test_a_flag_is_yes_or_no_and_an_empty_cell_is_no(table):
 def test_hours_are_read_as_people_write_them():
     hours = {"7": 7, "07:00": 7, "h7": 7, "7時": 7, "7 PM": 19, "12 am": 0, "12pm": 12, "7:30": None}
     assert {text: hour_of(text) for text in hours} == hours
+
+
+@pytest.mark.parametrize(
+    ("limit", "size", "fault"), [("MAX_ROWS", 2, "too many rows"), ("MAX_BYTES", 12, "too large")]
+)
+def test_a_table_beyond_a_limit_is_refused_and_not_cut(table, monkeypatch, limit, size, fault):
+    monkeypatch.setattr(f"mythos.place.tables.{limit}", size)
+
+    assert len(table("site,mw\nA,1\n").rows) == 1
+    with pytest.raises(InputError, match=fault):
+        table("site,mw\nA,1\nB,2\n")
+
+
+def test_an_unknown_country_is_refused(table):
+    known, unknown = table("site,country\nA,日本\nB,Atlantis\n").rows
+
+    assert known.country("country") == "JP"
+    with pytest.raises(InputError, match="row 3, column country"):
+        unknown.country("country")

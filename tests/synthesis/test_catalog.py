@@ -109,3 +109,24 @@ def test_who_sees_what(company: Path) -> None:
 def test_a_person_who_is_not_listed_sees_nothing(company: Path, person: str | None) -> None:
     with pytest.raises(InputError, match=r"nobody of that id|who asks"):
         view_for(read_catalog(company, today=TODAY), person)
+
+
+@pytest.mark.parametrize(
+    ("settings", "says"),
+    [
+        ("file: a, files: b", "both file and files"),
+        ("file: a, format: document", "under block"),
+        ("file: a, block: 1, tenant_column: x", "limited to people"),
+        ("file: a, layout: {}, limit_columns: {x: x}", "limited to people"),
+        ("file: a, layout: {}, header_row: 1", "either layout or header_row"),
+        ("file: a, layout: {}, format: parquet", "names its own columns"),
+        ("file: a, foreign_keys: [{column: x, references: t}]", r"TABLE\.COLUMN"),
+        ("file: a, duplicates: {rule: latest}", "by is missing"),
+        ("file: a, tenant_column: x", "no column 'x'"),
+        ("file: a, limit_columns: {area: x}", "no column 'x'"),
+        ("file: ../a", "outside the folder"),
+    ],
+)
+def test_a_table_whose_settings_do_not_fit_is_refused(settings: str, says: str) -> None:
+    with pytest.raises(DataError, match=says):
+        parse_catalog(f"tables: [{{name: t, {settings}}}]", Path("company"), today=TODAY)

@@ -12,7 +12,7 @@ pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[syn
 import duckdb
 
 from mythos.errors import DataError
-from mythos.synthesis.gate import check
+from mythos.synthesis.gate import MAX_SQL, check, parse
 from mythos.synthesis.terms import Column, Table
 
 TABLES = [
@@ -196,3 +196,43 @@ def test_whatever_passes_reads_listed_tables_only(database: duckdb.DuckDBPyConne
     with contextlib.suppress(duckdb.Error):
         assert "CANARY" not in str(database.execute(text).fetchall())
     assert database.execute("SELECT count(*) FROM secret").fetchone() == (1,)
+
+
+@pytest.mark.parametrize(
+    ("written", "canonical"),
+    [
+        ("mean(x), count(1), count(), count(x)", "AVG(x), COUNT(*), COUNT(*), COUNT(x)"),
+        ("string_split(x, '-')[2]", "SPLIT_PART(x, '-', 2)"),
+        ("x, y ORDER BY ALL DESC", "x, y ORDER BY 1 DESC, 2 DESC"),
+    ],
+)
+def test_what_has_several_spellings_gets_one(written: str, canonical: str) -> None:
+    assert parse(f"SELECT {written}").sql("duckdb") == f"SELECT {canonical}"
+
+
+@pytest.mark.parametrize(
+    ("sql", "cause"),
+    [
+        ("SELECT (", "not a query"),
+        ("SELECT 1; SELECT 2", "not one query"),
+        ("SELECT unheard_of(1)", "a part is not allowed"),
+        ("SELECT lpad('a', 101, 'x')", "a part is not allowed"),
+        ("SELECT id FROM orders FETCH FIRST 1 ROWS WITH TIES", "a part is not allowed"),
+        ("SELECT CAST(1 AS BLOB)", "a type is not allowed"),
+        ("SELECT extract(timezone FROM day) FROM orders", "a word is not allowed"),
+        ("WITH RECURSIVE a AS (SELECT 1) SELECT 1", "recursion"),
+        ("WITH Orders AS (SELECT 1) SELECT 1", "hides a table"),
+        ("SELECT 1 FROM main.orders", "only tables"),
+    ],
+)
+def test_a_refusal_names_its_cause(sql: str, cause: str) -> None:
+    with pytest.raises(DataError, match=cause):
+        check(sql, TABLES)
+
+
+def test_a_query_may_reach_the_limits_of_length_and_padding() -> None:
+    sql = "SELECT LPAD(id, 100, 'x'), ISOYEAR(day) FROM orders"
+    assert check(sql.ljust(MAX_SQL), TABLES) == sql
+
+    with pytest.raises(DataError, match="too long"):
+        check(sql.ljust(MAX_SQL + 1), TABLES)

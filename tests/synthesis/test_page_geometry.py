@@ -58,3 +58,43 @@ def test_a_group_heading_covers_one_cycle_of_the_headings_below_it():
     names, _ = named(headings, figures, NO_RULES)
 
     assert names == ["Shop", "2023 In", "2023 Out", "2024 In", "2024 Out"]
+
+
+@pytest.mark.parametrize(
+    ("heading", "underlined", "covered"),
+    [
+        ("             Net", None, "AB"),
+        ("                  Net", None, "B"),
+        ("             Net of returns", None, "ABC"),
+        ("                  Net of returns", None, "BC"),
+        ("        Net", (35, 110), "AB"),
+        ("        Net", (0, 110), "A"),
+        ("        Net       Gross", (35, 160), "A"),
+    ],
+)
+def test_a_heading_covers_the_columns_that_it_is_centred_or_underlined_over(heading, underlined, covered):
+    *headings, figures = typed(
+        heading,
+        "Shop     A         B         C",
+        "Elm     123       456       789",
+    )
+    rules = NO_RULES
+    if underlined:
+        left, right = underlined
+        rules = Rules([{"x0": left, "x1": right, "top": 11, "bottom": 11}], [])
+
+    names, _ = named(headings, figures, rules)
+
+    assert "".join(name[-1] for name in names if "Net" in name) == covered
+
+
+def test_a_heading_without_figures_keeps_its_column():
+    *headings, figures = typed("Shop    In    Lost    Out", "Elm     12            345")
+    assert named(headings, figures, NO_RULES)[0] == ["Shop", "In", "Lost", "Out"]
+
+
+def test_the_numbers_of_columns_are_no_part_of_their_names():
+    *headings, figures = typed(
+        "Shop    In    Lost    Out", " 1       2     3       4", "Elm     12     78     345"
+    )
+    assert named(headings, figures, NO_RULES)[0] == ["Shop", "In", "Lost", "Out"]

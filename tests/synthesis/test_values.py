@@ -120,3 +120,31 @@ def test_any_text_is_a_number_or_an_error(text: str) -> None:
 @given(st.text(max_size=40))
 def test_folding_twice_changes_nothing(text: str) -> None:
     assert fold(fold(text)) == fold(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "column", "value"),
+    [
+        ("2024年4月", Column("c", "date", kind="month"), "2024-04-01"),
+        ("202411", Column("c", "date", kind="month"), "2024-11-01"),
+        ("Apr 2024", Column("c", "date", kind="month"), "2024-04-01"),
+        ("3 Dec 2024", Column("c", "date"), "2024-12-03"),
+        ("45383", Column("c", "date"), "2024-04-01"),
+        ("45383.75", Column("c", "timestamp"), "2024-04-01 18:00:00"),
+        ("令和6年", Column("c", "integer", kind="year"), "2024"),
+        ("2024年", Column("c", "integer", kind="year"), "2024"),
+        ("1,200-", NUMBER, "-1200"),
+    ],
+)
+def test_cells_are_read_as_spreadsheets_and_ledgers_export_them(
+    text: str, column: Column, value: str
+) -> None:
+    assert str(read_cell(text, column)) == value
+
+
+@pytest.mark.parametrize(
+    ("text", "column"), [("10²", NUMBER), ("2024-04-01 13:00 pm", Column("c", "timestamp"))]
+)
+def test_a_footnote_mark_and_an_impossible_hour_are_refused(text: str, column: Column) -> None:
+    with pytest.raises(DataError, match="cannot be read"):
+        read_cell(text, column)
