@@ -6,11 +6,11 @@ from mythos.cli import _progress
 
 
 def test_a_log_file_gets_a_line_now_and_then(monkeypatch, capsys):
-    clock = SimpleNamespace(now=0.0)
+    clock = SimpleNamespace(now=100.0)
     monkeypatch.setattr(_progress, "time", SimpleNamespace(monotonic=lambda: clock.now))
     with _progress.progress("sealing") as report:
         for second in range(1, 41):
-            clock.now = second
+            clock.now = 100 + second
             report(second * 10**9, 40 * 10**9)
 
     assert capsys.readouterr().err.splitlines() == [

@@ -1,6 +1,7 @@
 """The commands that run a service start it as their options say, and show a secret only on a terminal."""
 
 import contextlib
+import json
 import signal
 from pathlib import Path
 from types import SimpleNamespace
@@ -8,14 +9,14 @@ from unittest.mock import Mock
 
 import click
 import pytest
-from tests.estate import HPKE, KEYS, POLICY, WEIGHTS, WHEN
+from tests.estate import HPKE, KEYS, POLICY, POLICY_TEXT, WEIGHTS, WHEN
 
 from mythos._base.files import write_private
 from mythos.cli import approve, up
 from mythos.client import VerifiedAnswer
 from mythos.engines.cell.drafts import RecipeTemplate
 from mythos.evidence.predicates import Recipe
-from mythos.home.services import last_starts
+from mythos.home.services import ServiceStart, last_starts, record_service_start
 from mythos.operations.up.journal import Journal, Progress
 
 
@@ -57,6 +58,11 @@ def test_a_console_on_a_socket_is_behind_a_sign_in_and_has_no_link(mythos, memor
         ("directive serve --sign --address unix:other", "own socket"),
         ("connect unix:hub --country JPN", "two letters"),
         ("connect unix:hub --country J1", "two letters"),
+        ("connect unix:hub --country 日本", "two letters"),
+        ("serve --slots 0", "range"),
+        ("serve --tenant-share 1.5", "range"),
+        ("serve --tls-cert absent", "does not exist"),
+        ("serve --tls-cert run", "is a directory"),
         ("cell recipe vllm --model a --out r -- hermes", "option of the server"),
         ("watch serve --original m --hours 1 --every 3600", "run out"),
         ("watch verify --original m --percent nan", "finite"),
@@ -141,6 +147,9 @@ def test_a_hub_announces_the_end_of_its_lease_only_for_sealed_weights(mythos, st
         "weights": str(WEIGHTS),
         "until": str(WHEN) if sealed else None,
     }
+    assert mythos(f"serve --grant {WEIGHTS} --sealed .").out.endswith(
+        f"url/v1 until {WHEN}\n" if sealed else "without sealed weights\n"
+    )
 
 
 @pytest.mark.parametrize("is_strict", [True, False])
@@ -244,6 +253,7 @@ def test_a_hub_takes_a_grant_and_only_a_new_version_is_refused_under_up(mythos, 
     assert (taken.party.name, taken.party.log, taken.grant) == ("host", "unix:log", "g")
     assert (taken.hub, taken.wait, taken.sealed, done.json["grant"]) == ("second", 5, sealed, str(WEIGHTS))
     assert vars(checked).get("hub") == (sealed and "second")
+    assert ("old version remains valid" in done.err) is bool(sealed)
 
 
 def test_a_recipe_has_the_given_limits_and_the_servers_own_options(mythos, stand_in):
@@ -256,3 +266,80 @@ def test_a_recipe_has_the_given_limits_and_the_servers_own_options(mythos, stand
     assert written.given == RecipeTemplate(slots=2, context=9, walls="full", cache="c")
     assert (written.model, written.out, written.adapter) == (Path("a"), Path("r"), True)
     assert (written.arguments, "no user namespaces" in done.out) == (("--parser", "hermes"), True)
+
+
+@pytest.mark.parametrize("is_json", [True, False])
+def test_a_front_announces_its_models_in_the_format_of_its_log(mythos, stand_in, is_json):
+    (mythos.home.path / "mythos.toml").write_text(
+        'models = ["a=http://gpu"]\n' + 'log_format = "json"' * is_json
+    )
+    stand_in("operations.serve.front.run_front", does=lambda given: given.ready("url", ["a", "b"]))
+
+    line = mythos("serve").out
+
+    if is_json:
+        assert json.loads(line) == {"url": "url", "models": ["a", "b"]}
+    else:
+        assert line == "the front of a, b listens at url/v1\n"
+
+
+def test_a_restored_log_reads_its_replica_without_being_told(mythos, memory_log, stand_in):
+    service = stand_in("operations.log_service.log_service", does=lambda given: given.log.close())
+    served = stand_in("services.serve")
+    assert "0 entries" in mythos("log serve").err
+    assert (served.address, last_starts(mythos.home)["log"].replica) == (mythos.home.address("log"), None)
+
+    record_service_start(mythos.home, "log", ServiceStart("log", "unix:log", replica="run", is_restored=True))
+    mythos("log serve")
+    assert service.replica == Path("run")
+
+
+def test_an_approvers_services_listen_where_they_are_told_and_publish_a_first_root(
+    mythos, memory_log, stand_in
+):
+    write_private(mythos.home.key("approver-b").with_suffix(".hpke"), HPKE["approver-b"].to_text().encode())
+    stand_in("cli.witness.witness")
+    stand_in("operations.release_service.service")
+    published = stand_in("operations.release_service.publish_first_root")
+    memory_log.silent = True
+
+    for kind in ("witness", "release"):
+        served = stand_in(f"cli.{kind}.run")
+        assert "unix:typed" in mythos(f"{kind} serve --as approver-b --address unix:typed").err
+        assert served.address == "unix:typed"
+
+    assert last_starts(mythos.home).keys() == {"approver-b", "release-approver-b"}
+    assert [party.name for party in vars(published).values()] == ["approver-b"]
+
+
+@pytest.mark.parametrize("revoked", ["use", "operate"])
+def test_up_says_how_to_replace_a_revoked_key_and_names_a_dossier_that_exists(
+    mythos, trial, stand_in, revoked
+):
+    stand_in("cli.up.api_key", does=lambda given: given.scope)
+    stand_in("cli.up.is_valid", does=lambda given: revoked not in vars(given).values())
+    trial.new_key = None
+    if revoked == "use":
+        (mythos.home.path / "dossier").mkdir()
+        (mythos.home.path / "dossier/dossier.html").touch()
+
+    text = mythos("up").err
+
+    assert ("Serving m at url" in text, "shown this once" in text) == (True, False)
+    assert ["KEY=$(mythos serve-key new" in text, "dossier.html" in text] == [revoked == "use"] * 2
+    assert ("--scope operate" in text) is (revoked == "operate")
+
+
+def test_a_policy_that_is_given_to_the_proxy_needs_none_in_the_data_directory(mythos, stand_in):
+    Path("given.txt").write_text(POLICY_TEXT)
+    opened = stand_in("cli.connect.open_connection", contextlib.nullcontext(SimpleNamespace(address="hub")))
+
+    async def relay(given):
+        given.ready("here")
+
+    stand_in("cli.connect.connect", does=relay)
+
+    done = mythos(f"connect tokyo --policy given.txt --weights {WEIGHTS}")
+
+    assert opened.demands.policy == POLICY
+    assert "relaying to hub; clients use here/v1" in done.err

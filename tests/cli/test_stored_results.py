@@ -1,14 +1,18 @@
 """Commands store and log exactly what their options name: marked copies, admitted data and API keys."""
 
 import json
+import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from tests.estate import WEIGHTS
 from tests.marks.attacks import save
 
 from mythos.errors import InputError
 from mythos.evidence.statement import Envelope
+from mythos.hub.storage.store import open_store
 from mythos.units import Instant
 from mythos.weights import identify
 
@@ -83,6 +87,7 @@ def test_an_api_key_has_its_limits_and_ends_on_time_unless_it_is_revoked(mythos,
         return mythos("serve-key list --json").json["keys"]
 
     listed("2026-06-12T00:00:00Z")
+    assert mythos("serve-key list").out == "no keys yet\n"
     made = mythos(
         "serve-key new --name acme --scope metrics --days 2 --requests 3 --tokens 4 --at-once 5 --country jp,kr --json"
     )
@@ -90,7 +95,70 @@ def test_an_api_key_has_its_limits_and_ends_on_time_unless_it_is_revoked(mythos,
     [key] = listed("2026-06-13T23:59:59Z")
     names = ("state", "scope", "requests", "tokens", "at_once", "countries")
     assert [key[name] for name in names] == ["open", "metrics", 3, 4, 5, "JP,KR"]
+    assert mythos("serve-key list").out.endswith(
+        "acme  until 2026-06-14T00:00Z  3 requests/min  4 tokens/min  5 at once  only in JP,KR\n"
+    )
     assert listed("2026-06-14T00:00:00Z")[0]["state"] == "ended"
 
     mythos(f"serve-key revoke {made.json['id']}")
     assert listed("2026-06-14T00:00:00Z")[0]["state"] == "revoked"
+
+
+def test_a_key_for_a_hub_that_never_ran_comes_with_a_warning_and_no_limits(mythos):
+    assert "no hub 'second' has run here" in mythos("serve-key new --name acme --hub second").err
+    assert mythos("serve-key list --hub second").out.endswith(" acme\n")
+
+    with pytest.raises(InputError, match="ISO 3166"):
+        mythos("serve-key new --name acme --country Japan")
+
+
+def test_usage_is_split_by_model_and_a_replica_says_that_it_has_only_its_own(mythos, memory_log, monkeypatch):
+    monkeypatch.setattr(Instant, "now", lambda: Instant.parse("2026-07-02T00:00:00Z"))
+    with pytest.raises(InputError, match="no such hub"):
+        mythos("serve-usage show")
+
+    (mythos.home.path / "mythos.toml").write_text('peers = ["a:1", "b:1"]\nreplica_number = 1')
+    hour = Instant.parse("2026-06-12T00:00:00Z").micros // 3_600_000_000
+    with open_store(mythos.home.party("host"), exclusive=False) as store:
+        store.use([(hour, model, model, "acme", 1, 2, 3, 4.0) for model in ("small", "")])
+        assert "tenant, model" not in mythos("serve-usage show --month 2026-06").out
+
+        store.use([(hour, "large", "large", "acme", 1, 2, 3, 4.0)])
+        done = mythos("serve-usage show --month 2026-06")
+
+    assert ("acme, small" in done.out, "acme, large" in done.out) == (True, True)
+    assert "replica 1 only" in done.err
+
+
+def test_a_local_folder_is_fetched_in_place_and_named_by_all_its_files(mythos):
+    Path("tiny.v2").mkdir()
+    Path("tiny.v2/config.json").write_text("{}")
+    Path("tiny.v2/model.safetensors").write_text("weights")
+
+    fetched = mythos("model fetch tiny.v2 --json").json
+
+    assert (fetched["name"], fetched["bytes"]) == ("tiny.v2", 9)
+    assert fetched["digest"] == str(identify(Path("tiny.v2")).root)
+    assert not (mythos.home.path / "cache").exists()
+
+
+@pytest.mark.parametrize("is_logged", [True, False])
+def test_an_export_logs_its_folder_as_its_parent_unless_told_not_to(
+    mythos, memory_log, monkeypatch, is_logged
+):
+    exporter = SimpleNamespace(
+        plan_export=lambda _, name, licence: SimpleNamespace(weights=WEIGHTS, notes=[f"{name} {licence}"]),
+        write_export=lambda _, out, precision: out.write_text(precision),
+    )
+    monkeypatch.setitem(sys.modules, "mythos.model", exporter)
+    size = len(memory_log.held)
+
+    done = mythos(
+        f"model export run --out m.gguf --precision q8_0 --licence MIT --json {'' if is_logged else '--no-log'}"
+    )
+
+    assert (Path("m.gguf").read_text(), done.err) == ("q8_0", "note: run MIT\n")
+    assert (done.json["weights"], done.json["parent"]) == (str(identify(Path("m.gguf")).root), str(WEIGHTS))
+    assert done.json["statements"] == [size, size + 1] * is_logged
+    predicates = [str(Envelope.parse(entry).statement().predicate) for entry in memory_log.held[size:]]
+    assert [WEIGHTS.hex in predicate for predicate in predicates] == [True, False] * is_logged

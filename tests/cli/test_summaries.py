@@ -1,5 +1,7 @@
 """What commands tell a person: every warning appears where it is due, and nowhere else."""
 
+import io
+import logging
 import sys
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -13,11 +15,11 @@ from mythos.cli import _progress, adapt, ask, evaluate, mark, seal, verify
 from mythos.compute.modified import Limit
 from mythos.engines.frames import LoadProgress
 from mythos.engines.machine import Finding
-from mythos.errors import EvidenceError, InputError
+from mythos.errors import EvidenceError, InputError, MachineError
 from mythos.marks import detect
 from mythos.marks.original import Coverage
 from mythos.operations.status.report import Status
-from mythos.units import Bytes
+from mythos.units import Bytes, Instant
 
 GRANT = {"digest": str(ZERO), "state": "granted", "until": "June", "leftSeconds": 120, "opensLeft": 7}
 MODEL = {"name": "m", "weights": ""}
@@ -29,6 +31,10 @@ MODEL = {"name": "m", "weights": ""}
         ({"incidents": [{"text": "changed"}]}, {"INCIDENT": "changed"}),
         ({"hub": {"state": "serving", "url": "here"}}, {"hub": "serving at here"}),
         ({"hub": {"state": "stopped", "url": "here"}}, {"hub": "stopped"}),
+        ({"hub": {"state": "starting", "url": None}}, {"hub": "starting"}),
+        ({"model": MODEL | {"weights": str(ZERO)}, "lease": {"until": "noon"}}, {"model": ZERO.hex[:12]}),
+        ({"grants": [GRANT | {"model": "m", "hub": "tokyo"}]}, {"grant": "7 engine starts left"}),
+        ({"peers": [{"name": "log", "reachable": True, "address": "a"}]}, {"peer": "log answers at a"}),
         ({"model": MODEL}, {"model": "m", "weights": "no grant protects them"}),
         ({"model": MODEL, "lease": {"until": "noon"}}, {"model": "m"}),
         ({"grant": GRANT, "lease": {"until": "noon"}}, {"grant": "2 minutes and 7 engine starts left", "lease": "noon"}),
@@ -80,6 +86,14 @@ def test_down_names_the_services_that_still_answer(mythos, stand_in):
     stand_in("cli.down.answers", does=lambda given: given.address.endswith("log.sock"))
 
     assert mythos("down --json").json == {"stopped": [], "running": ["log"]}
+    assert mythos("down").out.splitlines() == [
+        "neither `mythos up` nor a hub is running",
+        "these services were started by hand and are still running: log",
+    ]
+
+    (mythos.home.runtime / "log.sock").unlink()
+    stand_in("cli.down.stop_home", ["up", "hub host"])
+    assert mythos("down").out == "stopped: up, hub host\n"
     with pytest.raises(InputError, match="no Mythos home"):
         mythos("down --home elsewhere")
 
@@ -225,3 +239,91 @@ def test_loading_is_redrawn_on_a_terminal_and_told_every_twenty_seconds_elsewher
 
     printed = capsys.readouterr().err
     assert printed.count("\r") == 5 if is_terminal else printed == "at 5\nat 25\n"
+
+
+@pytest.mark.parametrize(
+    ("error", "told"),
+    [
+        (InputError("no \xe9"), "mythos: no \\xe9"),
+        (click.Abort(), "mythos: stopped"),
+        (click.UsageError("mistyped"), "Error: mistyped"),
+        (OSError(28, "full", "file"), "mythos: full: file\n"),
+        (OSError("broken"), "mythos: broken: \n"),
+        (KeyError(), f"mythos: a defect of mythos: KeyError at {__file__}:"),
+    ],
+    ids=["input", "abort", "usage", "file", "system", "defect"],
+)
+@pytest.mark.parametrize("debug", [[], ["--debug"]])
+def test_an_error_is_one_line_on_any_terminal_and_debug_adds_a_defects_stack(monkeypatch, error, told, debug):
+    def fail():
+        raise error
+
+    terminal = io.TextIOWrapper(io.BytesIO(), encoding="koi8-r", write_through=True)
+    system = SimpleNamespace(
+        stdout=None, stderr=terminal, exit=sys.exit, flags=SimpleNamespace(dev_mode=False)
+    )
+    with monkeypatch.context() as patch:
+        patch.setattr(command_line.cli, "get_command", lambda *_: click.Command("up", callback=fail))
+        patch.setattr(command_line, "_PEER_REQUEST_LOG", logging.RootLogger(logging.WARNING))
+        patch.setattr(command_line, "os", SimpleNamespace(environ={"SSL_CERT_FILE": "ca"}))
+        patch.setattr(command_line, "sys", system)
+        patch.setattr(sys, "argv", ["mythos", *debug, "up"])
+        patch.setattr(sys, "stderr", terminal)
+        with pytest.raises(SystemExit):
+            command_line.main()
+        assert command_line.os.environ["REQUESTS_CA_BUNDLE"] == "ca"
+
+    printed = terminal.buffer.getvalue().decode()
+    assert told in printed
+    assert (", in fail" in printed) is bool(debug and isinstance(error, KeyError))
+
+
+def test_the_help_lists_each_command_under_its_role(mythos):
+    text = " ".join(mythos("--help").out.split())
+
+    assert "Start: up Encrypt, approve" in text
+    assert "Approver: approve Approve, decline" in text
+
+
+@pytest.mark.parametrize(
+    ("module", "kind", "told"), [("torch", MachineError, "training"), ("other", ImportError, "absent")]
+)
+def test_a_missing_module_is_reported_as_the_extra_that_the_command_needs(
+    mythos, monkeypatch, module, kind, told
+):
+    monkeypatch.setattr(
+        evaluate, "limit_spinning", Mock(side_effect=ModuleNotFoundError("absent", name=module))
+    )
+
+    with pytest.raises(kind, match=told):
+        mythos("evaluate m --data a")
+
+
+def test_doctor_fixes_only_on_request_and_prints_each_finding_with_its_advice(mythos, memory_log, stand_in):
+    stand_in("cli.doctor.examine", [Finding("disk", "weaker", "small", "Free some.")])
+    stand_in("cli.doctor.status", does=Mock(side_effect=OSError("unreadable")))
+    mythos.home.key("host").chmod(0o644)
+
+    lines = [" ".join(line.split()) for line in mythos("doctor").out.splitlines()]
+
+    assert lines == ["weaker disk small Free some.", "weaker deployment it could not be examined: unreadable"]
+    assert "made private: 1 " in mythos("doctor --fix").err
+
+
+@pytest.mark.parametrize(
+    ("ahead", "option", "end"),
+    [
+        (None, "", "nothing was signed in .mythos yet"),
+        (0, "", "after it"),
+        (90, "", "behind it\nIf this clock is right: mythos clock --mend --home .mythos"),
+        (-90, "--mend", "after it\nreset: nothing is dated in the future"),
+        (90, "--mend", "0 witnesses, 0 proofs of receipts"),
+    ],
+)
+def test_the_clock_is_compared_with_the_last_signed_time(mythos, stand_in, monkeypatch, ahead, option, end):
+    last = None if ahead is None else WHEN.plus(ahead)
+    stand_in("home.clock.last_signed", last)
+    monkeypatch.setattr(Instant, "now", lambda: WHEN)
+
+    assert mythos(f"clock {option}").out.endswith(f"{end}\n")
+    assert mythos("clock --json").json["lastSigned"] == (last and str(last))

@@ -42,3 +42,33 @@ def test_a_terminal_gets_ticks_and_warnings(is_terminal, options, is_short, caps
     else:
         assert lines[:3] == [" 3  Compute", "     $ mythos compute declare", "     an example"]
         assert lines[4].startswith("     ✓ 1.61 × 10²¹ operations")
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_a_failed_step_is_wrapped_on_a_terminal_and_told_in_full_in_a_pipe(
+    mythos, stand_in, monkeypatch, capsys, is_terminal
+):
+    def fail(given):
+        given.progress.heading("Owner:", "seals")
+        given.progress.step(3, "Compute")
+        given.progress.command(["log", "serve"], service=True)
+        given.progress.table(["person", "answer"], [["ann", "refused"]])
+        given.progress.failed("word " * 12)
+        raise InputError("enough")
+
+    stand_in("cli.up.running", does=fail)
+    monkeypatch.setattr(up.signal, "signal", lambda *_: None)
+    monkeypatch.setenv("COLUMNS", "73")
+    monkeypatch.setenv("TERM", "xterm")
+    with pytest.raises(InputError, match="enough"):
+        mythos("up --once Hi", terminal="stderr" * is_terminal)
+
+    text = re.sub(r"\x1b\[[\d;]*[mK]", "", capsys.readouterr().err)
+    if is_terminal:
+        assert text.startswith("\r… Owner\r\r…  3 Compute")
+        assert text.endswith(f"word\n{' ' * 24}word word word\n")
+    else:
+        assert (
+            " ".join(text.split())
+            == "Owner: seals 3 Compute $ mythos log serve & person answer ann refused ✗" + " word" * 12
+        )

@@ -13,6 +13,7 @@ from tests.estate import LOG, POLICY, WEIGHTS, WHEN, MemoryLog, grant_request, k
 
 from mythos._base.http import Reply
 from mythos.drills import deployment, disk_full, drill, restored_backup, time_withheld, witness_down
+from mythos.drills.report import Report
 from mythos.errors import MythosError, ProcessError
 from mythos.evidence.log import Log
 from mythos.evidence.merkle import leaf_hash
@@ -111,6 +112,7 @@ class Simulated(deployment.DrillDeployment):
         super().__init__(home, SimpleNamespace(stop=list), SimpleNamespace(run=lambda answer: answer), log)
         self.fault = fault
         self.signals = {}
+        self.has_waited = False
 
     def key(self, party, name=None):
         return LOG if name == "log" else key(party)
@@ -178,7 +180,10 @@ class Simulated(deployment.DrillDeployment):
             if grant == str(Digest(leaf_hash(GRANT))):
                 return refusal("not_witnessed")
             if self.log.witnessed:
+                self.has_waited = True
                 raise UnansweredError
+        if self.has_waited and self.fault == "gives up the release":
+            return refusal("timeout")
         return Reply(200, "", b"share")
 
     def issue(self, _owner, _request):
@@ -251,9 +256,12 @@ class Restored(Simulated):
         Publisher(self.store, Projection(self.home.log), POLICY)
 
         for name in self.asked:
+            if (self.fault, name, self.store.size) == ("recovers with one witness", WITNESSES[1], 11):
+                continue
             old = getattr(self.witnessed_by(name), "size", 0)
             if old > self.store.size:
-                self.store.stop(f"the witness {name} contradicts it: it saw {old} entries")
+                reason = "" if self.fault == "gives no reason" else f": it saw {old} entries"
+                self.store.stop(f"the witness {name} contradicts it{reason}")
                 continue
             proof = tuple(self.store.consistency(old, self.store.size)) if old else ()
             self.witnesses[name].add_checkpoint(
@@ -327,13 +335,13 @@ FAULTS = {
     "witness-down": {
         "publishes nothing": [0], "hides the timeout": [1], "renews for too long": [2], "ignores revocations": [4],
         "releases too early": [5, 7], "ends late": [6], "crashes": [6], "forks": [8], "cosigns alone": [8],
-        "gives up the grant": [9],
+        "gives up the grant": [9], "gives up the release": [9],
     },
     "disk-full": {
         "misnames 1": [0, 1], "misnames 300": [0], "answers 500": [0], "dies at once": [1, 5],
         "releases too early": [2], "ends late": [3], "crashes": [3], "loses an entry": [6],
     },
-    "restored-backup": {"gives no reason": [0], "cosigns anything": [1, 4], "witnesses the branch": [3]},
+    "restored-backup": {"gives no reason": [0, 2], "cosigns anything": [1, 4], "witnesses the branch": [3]},
     "time-withheld": {
         "approver-b takes any date": [0], "never hangs": [1], "takes a replay": [1], "takes a forgery": [1],
         "ends late": [2, 3], "crashes": [2, 3], "dies at once": [4],
@@ -349,3 +357,26 @@ def test_a_fault_breaks_the_promises_that_concern_it_and_no_other(rehearse, name
         fault
     ]
     assert not report.kept
+
+
+def test_a_report_counts_its_times_from_the_start_and_marks_a_broken_promise(clock):
+    lines = []
+    report = Report("name", "title", clock.now, lines.append)
+
+    clock.sleep(1.5)
+    report.event("broke", "disk")
+    report.promise("first", kept=True, found=1)
+    report.promise("second", kept=False, found=2)
+
+    assert [" ".join(line.split()) for line in lines] == [
+        "1.50 s broke disk",
+        "1.50 s kept first (1)",
+        "1.50 s BROKEN second (2)",
+    ]
+    assert report.document()["seconds"] == report.events[0]["at"] == 1.5
+
+
+def test_a_recovery_counts_only_if_both_witnesses_cosign_again(rehearse):
+    report = rehearse("restored-backup", "recovers with one witness")
+
+    assert [promise["kept"] for promise in report.promises] == [True] * 6 + [False]

@@ -1,13 +1,14 @@
 """Which party acts in a data directory, and where it finds the other parties' services."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from mythos.errors import InputError
 from mythos.evidence.addresses import Addresses, Service, present_address
 from mythos.home.layout import Home, check_party, hub_folder
-from mythos.home.peers import ReleaseAddresses, find_peers, interface_for
+from mythos.home.peers import ReleaseAddresses, find_peers, interface_for, remember_peers
 
 LOG = Service("log", "log", "developer.example", 7000, "AAAA")
 RELEASE = Service("release", "ministry", "2001:db8::1", 7002, "AAAA")
@@ -127,9 +128,22 @@ def test_a_mistyped_party_is_refused_until_it_has_a_folder(home, typed, meant):
 def test_a_named_hub_has_a_folder_inside_its_partys(home):
     assert hub_folder(home, "host", None) == home.path / "host"
     assert hub_folder(home, "host", "b") == home.path / "host/hubs/b"
+    assert (home.path / "host/hubs/b/keys").stat().st_mode & 0o777 == 0o700
     with pytest.raises(InputError):
         hub_folder(home, "host", "../b")
 
 
 def test_each_home_has_its_own_sockets_however_its_path_is_written(home):
     assert Home(Path("home")).runtime == home.runtime != Home(Path("other")).runtime
+
+
+def test_only_the_addresses_of_a_newer_trust_root_are_learned(home, monkeypatch):
+    monkeypatch.setattr(Addresses, "of", lambda trust: Addresses(trust.version, trust.hosts))
+    log = home.address("log")
+    remember_peers(home, None)
+
+    for version, hosts, known in [(3, (HUB,), (HUB,)), (3, (LOG,), (HUB,)), (2, (LOG,), (HUB,)), (4, (), ())]:
+        remember_peers(home, SimpleNamespace(version=version, hosts=hosts))
+        assert find_peers(home).services == known
+
+    assert present_address(log) == LOG.address

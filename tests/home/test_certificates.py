@@ -1,6 +1,7 @@
 """The TLS certificate that a data directory makes, and the one that an organisation brings."""
 
 from datetime import UTC, datetime, timedelta
+from unittest.mock import Mock
 
 import pytest
 from cryptography import x509
@@ -117,3 +118,27 @@ def test_each_kind_of_file_has_its_own_notice(kind, hours):
 
     assert not expiry.is_due(expiry.until.plus(-hours * 3600))
     assert expiry.is_due(expiry.until.plus(1 - hours * 3600))
+
+
+@pytest.mark.parametrize("name", ["tls.crt", "issuer.key"])
+def test_a_damaged_certificate_or_key_is_named(tmp_path, name):
+    certificates.identity_for(tmp_path / "tls", "hub.example", NOW)
+    (tmp_path / "tls" / name).write_text("damaged")
+
+    with pytest.raises(HomeError, match=name):
+        certificates.identity_for(tmp_path / "tls", "new.example", NOW)
+
+
+def test_an_own_certificate_without_its_issuer_names_itself_with_a_warning(tmp_path, monkeypatch):
+    folder = tmp_path / "tls"
+    certificates.identity_for(folder, "hub.example", NOW)
+    for name in ("issuer.crt", "issuer.key"):
+        (folder / name).unlink()
+    monkeypatch.setattr(certificates, "_LOG", log := Mock())
+
+    issuer = certificates.identity_for(folder, "hub.example", NOW)
+
+    assert x509.load_der_x509_certificate(issuer) == read(folder / "tls.crt")
+    assert "holds no issuer" in log.warning.call_args.args[0]
+    with pytest.raises(InputError, match=r"another name.*hub\.example"):
+        certificates.identity_for(folder, "other.example", NOW)

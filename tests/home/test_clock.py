@@ -14,10 +14,12 @@ from mythos.errors import ClockError
 from mythos.evidence.log import Log
 from mythos.evidence.note import Checkpoint, Signature, SigningKey, cosign
 from mythos.evidence.witness import AddCheckpoint, Witness
-from mythos.home.clock import check_clock
+from mythos.home.clock import check_clock, last_signed, mend
 from mythos.home.layout import Home
+from mythos.home.replicas import REPLICAS
 from mythos.hub.storage.replica import Replica, note_replica
 from mythos.hub.storage.store import open_store
+from mythos.units import Instant
 
 DAY = 86_400
 
@@ -141,3 +143,28 @@ def test_mending_brings_usage_back_to_the_present_and_counts_nothing_twice(home)
         with open_store(outside, exclusive=False) as copy:
             assert copy.used()[1] == store.used()[1] == 1111
     assert run(home, "--mend")["mended"] == {}
+
+
+@pytest.mark.parametrize(("folder", "hours"), [("host", 1), (f"{REPLICAS}/host", None)])
+def test_future_usage_alone_is_mended_except_in_a_replica(tmp_path, folder, hours):
+    (tmp_path / folder).mkdir(mode=0o700, parents=True)
+    (tmp_path / "judged-log.json").touch()
+    with open_store(tmp_path / folder, exclusive=True) as store:
+        store.use([(100, "m", "w", "t", 0, 1, 0, 0.0)])
+
+    assert mend(Home(tmp_path), Instant(0).plus(DAY)).get("hours of use") == hours
+    assert (tmp_path / "judged-log.json").exists() is (hours is None)
+
+
+def test_the_time_of_a_logs_only_witness_counts_and_needs_no_mending_at_that_time(tmp_path):
+    home = Home(tmp_path)
+    log = SigningKey.generate("log")
+    witness = SigningKey.generate("a", cosigner=True)
+    home.policy.write_text(f"log {log.verify_key}\nwitness a {witness.verify_key}\nquorum none\n")
+    note = Checkpoint("log", 1, bytes(32)).sign(log)
+    write_private(
+        home.log / "witnessed", str(note.with_signatures([cosign(witness, note.text, DAY)])).encode()
+    )
+
+    assert last_signed(home) == Instant(0).plus(DAY)
+    assert mend(home, Instant(0).plus(DAY)) == {}

@@ -2,11 +2,14 @@
 
 from datetime import date
 from importlib import metadata
+from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from mythos.engines.machine import Finding
+from mythos.errors import ClockError, HomeError, InputError
 from mythos.home import doctor
 from mythos.home.layout import Home
 
@@ -122,3 +125,79 @@ def test_a_sandbox_is_fine_only_with_all_walls_fuse_and_checks(
     assert finding.verdict == verdict
     assert f"{passing} of 2" in finding.found
     assert "checks" not in doctor._cell(None, probe=False).found
+
+
+@pytest.fixture
+def examine(home, monkeypatch):
+    """Examine the data directory, with a sandbox service in its settings, on a machine that has no findings."""
+
+    def run(settings="", **options):
+        (home.path / "mythos.toml").write_text(f'cell = "cell.sock"\n{settings}')
+        return {finding.name: finding for finding in doctor.examine(home, **options)}
+
+    monkeypatch.setattr(doctor.machine, "examine", lambda _, port: [Finding("port", "ok", str(port))])
+    monkeypatch.setattr(doctor.machine, "examine_built_in_engine", lambda: Finding("engine", "ok", ""))
+    monkeypatch.setattr(doctor, "read_setting", lambda _: "")
+    monkeypatch.setattr(doctor, "examine_law", lambda *_: Finding("law", "ok", ""))
+    monkeypatch.setattr(metadata, "requires", lambda _: [])
+    monkeypatch.setattr(doctor.extras, "is_installed", lambda _: True)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("settings", "probe", "is_loaded"),
+    [
+        ('engine = "builtin"', True, True),
+        ('engine = "builtin"', False, False),
+        ('engine = "vllm"', True, False),
+        ('engine = "builtin"\nupstream = "u"', True, False),
+    ],
+)
+def test_the_built_in_engine_is_probed_only_where_it_would_serve(examine, settings, probe, is_loaded):
+    assert ("engine" in examine(settings, probe=probe)) is is_loaded
+
+
+def test_the_port_and_the_sandbox_service_come_from_the_settings(examine, monkeypatch):
+    findings = examine("port = 9")
+    assert (findings["port"].found, findings["cell"].verdict) == ("9", "lacking")
+
+    monkeypatch.setattr(Path, "is_socket", lambda path: path.name == "cell.sock")
+    findings = examine("port = 9", port=0)
+    assert (findings["port"].found, findings["cell"].verdict) == ("0", "weaker")
+
+
+@pytest.mark.parametrize(
+    ("call", "error", "name", "verdict"),
+    [
+        ("check_clock", ClockError("the cause"), "home's time", "lacking"),
+        ("check_clock", InputError("the cause"), "home's time", "weaker"),
+        ("check_clock", OSError("the cause"), "home's time", "weaker"),
+        ("tempfile.TemporaryFile", OSError(30, "the cause"), "home", "lacking"),
+        ("proxy.proxy_for", InputError("the cause"), "network", "weaker"),
+    ],
+)
+def test_a_check_that_fails_becomes_a_finding_with_its_cause(
+    examine, monkeypatch, call, error, name, verdict
+):
+    with monkeypatch.context() as failing:
+        failing.delenv("SSL_CERT_FILE", raising=False)
+        failing.setattr(f"mythos.home.doctor.{call}", Mock(side_effect=error))
+        finding = examine()[name]
+
+    assert (finding.verdict, "the cause" in finding.found) == (verdict, True)
+
+
+def test_a_missing_bundle_of_certificates_is_named(examine, tmp_path, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "absent.pem"))
+
+    finding = examine()["network"]
+
+    assert (finding.verdict, "absent.pem" in finding.found) == ("weaker", True)
+
+
+def test_fixing_fails_on_a_file_system_without_permissions(home, monkeypatch):
+    home.key("host").chmod(0o644)
+    monkeypatch.setattr(Path, "chmod", lambda *_: None)
+
+    with pytest.raises(HomeError, match=r"still access .*host\.key"):
+        doctor.make_private(home.path)

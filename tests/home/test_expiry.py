@@ -1,14 +1,21 @@
 """Whatever expires warns first, and only when it is near its end."""
 
+import base64
+import ssl
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding
 from tests.custody.makers import NOW, Amd, Nvidia
 
 from mythos._base.prometheus import Gauge, exposition
+from mythos.evidence.addresses import Addresses, Service
 from mythos.home import certificates
 from mythos.home.expiry import expiring_files
 from mythos.home.layout import Home, hardware_folder
+from mythos.home.services import home_gauges
 from mythos.operations.status import status
 from mythos.units import Instant
 
@@ -77,3 +84,46 @@ def test_a_label_stays_text_in_the_metrics():
     gauges = [Gauge("m", "Help.", 1, {"model": 'a"b\\\nm 2'}), Gauge("m", "Help.", False)]
 
     assert exposition(gauges) == '# HELP m Help.\n# TYPE m gauge\nm{model="a\\"b\\\\\\nm 2"} 1\nm 0\n'
+
+
+def certificate_until(year, issuer="O=Ministry"):
+    """Return the ministry's certificate in DER."""
+    key = Ed25519PrivateKey.generate()
+    names = map(x509.Name.from_rfc4514_string, (issuer, "O=Ministry"))
+    builder = x509.CertificateBuilder(*names, key.public_key(), 1)
+    builder = builder.not_valid_before(datetime(2020, 1, 1, tzinfo=UTC))
+    return (
+        builder.not_valid_after(datetime(year, 1, 1, tzinfo=UTC)).sign(key, None).public_bytes(Encoding.DER)
+    )
+
+
+@pytest.mark.parametrize(
+    ("issuer", "files", "told"),
+    [
+        ("O=Ministry", ["tls.crt"], "trust this very certificate"),
+        ("O=Authority", ["tls.crt"], "same authority"),
+        ("O=Authority", ["tls.crt", "issuer.crt"], "Mythos renews it"),
+        ("O=Authority", ["ca.crt"], "the certificate 'O=Ministry' in"),
+    ],
+)
+def test_the_way_to_renew_a_certificate_depends_on_who_issued_it(home, issuer, files, told):
+    for name in files:
+        (home.tls / name).write_text(ssl.DER_cert_to_PEM_cert(certificate_until(2030, issuer)))
+
+    [expiry] = expiring_files(home)
+
+    assert told in f"{expiry.title} {expiry.remedy}"
+
+
+def test_the_metrics_count_down_to_the_end_of_each_issuer_that_has_one(home, monkeypatch):
+    services = tuple(
+        Service("hub", name, f"{name}.example", 1, base64.b64encode(certificate_until(year)).decode())
+        for name, year in (("tokyo", 2030), ("osaka", 9999))
+    )
+    home.policy.write_text("\n".join(Addresses(1, services).lines()) + "\n")
+    monkeypatch.setattr(Instant, "now", lambda: Instant.parse("2029-12-31T23:00:00Z"))
+
+    _, left = home_gauges(home)
+
+    assert (left.name, left.value) == ("mythos_file_left_seconds", 3600)
+    assert left.labels == {"file": "of the issuer for tokyo.example in the trust root", "kind": "certificate"}

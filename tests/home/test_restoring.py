@@ -1,11 +1,13 @@
 """Which replica a restored data directory reads, and when it is only a copy."""
 
+import json
 import os
 import shutil
 
 import pytest
 
-from mythos.home.backup import back_up
+from mythos.errors import FormatError, HomeError, InputError
+from mythos.home.backup import Backup, back_up
 from mythos.home.layout import Home, state_folder
 from mythos.home.replicas import writable_replica
 from mythos.home.restore import restore
@@ -94,3 +96,64 @@ def test_a_backup_counts_the_tls_keys_that_are_not_encrypted(home, tmp_path):
         (home.tls / name).write_text(text)
 
     assert back_up(home, tmp_path / "backups")[0].plain_keys == 2
+
+
+def test_only_the_newest_backups_are_kept(home, tmp_path):
+    first, second = (back_up(home, tmp_path / "backups", keep=2)[0] for _ in range(2))
+
+    third, removed = back_up(home, tmp_path / "backups", keep=2)
+
+    assert removed == [first.folder]
+    assert sorted((tmp_path / "backups").iterdir()) == [second.folder, third.folder]
+
+
+def test_a_failed_backup_leaves_nothing_and_removes_no_older_one(home, tmp_path):
+    def fail(*_):
+        raise OSError(28, "No space left")
+
+    first, _ = back_up(home, tmp_path / "backups")
+    with pytest.raises(HomeError, match=r"no backup was made.*No space left"):
+        back_up(home, tmp_path / "backups", keep=1, progress=fail)
+    with pytest.raises(InputError, match="no home"):
+        back_up(Home(tmp_path / "mistyped"), tmp_path / "backups", keep=1)
+
+    assert list((tmp_path / "backups").iterdir()) == [first.folder]
+
+
+def test_a_backup_leaves_out_half_written_files_and_those_removed_meanwhile(home, tmp_path):
+    for name in (".half.tmp", ".hidden", "notes.tmp", "removed"):
+        (home.path / name).write_text("text")
+
+    backup, _ = back_up(
+        home, tmp_path / "backups", progress=lambda *_: (home.path / "removed").unlink(missing_ok=True)
+    )
+
+    assert backup.files.keys() == {".hidden", "format", "notes.tmp", "owner/keys/log.pub"}
+
+
+@pytest.mark.parametrize(
+    ("version", "name", "told"),
+    [
+        (2, "notes", "newer"),
+        (1, "/notes", "damaged"),
+        (1, "a/../../notes", "damaged"),
+        (None, "notes", "damaged"),
+    ],
+)
+def test_a_manifest_of_a_later_release_or_with_a_path_outside_is_refused(tmp_path, version, name, told):
+    files = {name: {"digest": "", "mode": 0o600, "changed": 0}}
+    manifest = {"format": version, "at": "2026-06-12T00:00:00Z", "entries": 0, "files": files}
+    (tmp_path / "backup.json").write_text(json.dumps(manifest))
+
+    with pytest.raises(FormatError, match=told):
+        Backup.read(tmp_path)
+
+
+def test_a_replica_that_is_the_logs_own_folder_is_read_too(home, tmp_path):
+    replica = with_checkpoint(tmp_path / "replica")
+    record_service_start(home, "log", ServiceStart("log", "unix:log", replica=str(replica)))
+    back_up(home, tmp_path / "backups")
+
+    restore(tmp_path / "backups", Home(tmp_path / "again"))
+
+    assert replica_to_recover(Home(tmp_path / "again")) == replica

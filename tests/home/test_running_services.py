@@ -3,13 +3,16 @@
 import contextlib
 import json
 import os
+import shutil
+import signal
 import socket
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from mythos._base.files import lock
-from mythos.errors import InputError, NetworkError
+from mythos.errors import HubError, InputError, NetworkError, ProcessError
 from mythos.home import descriptors, hubs, processes, self_check, services
 from mythos.home.last_backup import last_backup, recording_backup
 from mythos.home.layout import Home
@@ -98,11 +101,15 @@ def test_the_last_descriptor_goes_to_the_next_process_until_its_other_end_closes
 def test_a_process_takes_the_last_descriptor_of_a_name_if_it_is_meant(monkeypatch, pid, taken, closed):
     environment = {"LISTEN_PID": pid, "LISTEN_FDS": "4", "LISTEN_FDNAMES": "engine:other:engine:other"}
     calls = []
-    system = SimpleNamespace(environ=environment, getpid=lambda: 7, close=calls.append, set_inheritable=max)
+    inheritable = {}
+    system = SimpleNamespace(
+        environ=environment, getpid=lambda: 7, close=calls.append, set_inheritable=inheritable.__setitem__
+    )
     monkeypatch.setattr(descriptors, "os", system)
 
     assert descriptors.left("engine") == taken
     assert calls == closed
+    assert inheritable.get(5) is (False if taken else None)
 
 
 def test_the_metrics_show_a_failed_backup_and_its_age(home, tmp_path, monkeypatch):
@@ -134,3 +141,71 @@ def test_a_hub_follows_its_switch_and_its_renewals_until_the_switch_is_forgotten
     hubs.forget_version(folder)
     assert hubs.version_in_use(folder, first) == first
     assert hubs.fact(folder, NEXT) == b""
+
+
+@pytest.mark.parametrize(("name", "value"), [(VERSION, b'{"replaces": "a grant"}'), (NEXT, b"pending")])
+def test_a_completed_switch_and_a_pending_one_are_each_forgotten(home, name, value):
+    folder = home.party("host")
+    with open_store(folder, exclusive=False) as store:
+        store.set_fact(name, value)
+
+    hubs.forget_version(folder)
+
+    assert (hubs.last_switch(folder), hubs.fact(folder, NEXT)) == (None, b"")
+
+
+def test_an_empty_database_has_no_facts_and_a_damaged_one_is_an_error(tmp_path):
+    (tmp_path / "hub.db").touch()
+    assert hubs.last_crash(tmp_path) is None
+
+    (tmp_path / "hub.db").write_text("damaged" * 99)
+    with pytest.raises(HubError, match="cannot read"):
+        hubs.last_crash(tmp_path)
+
+
+@pytest.fixture
+def kernel(home, tmp_path, monkeypatch):
+    """A made-up /proc, in which process 7 holds the lock of `up`, 8 only reads it, and 9 holds another."""
+    for pid, name, info in [(7, "up.lock", "\nlock:"), (8, "up.lock", ""), (9, "other.lock", "\nlock:")]:
+        for folder in ("fd", "fdinfo"):
+            (tmp_path / f"proc/{pid}/{folder}").mkdir(parents=True)
+        (tmp_path / f"proc/{pid}/fd/3").symlink_to(home.path / name)
+        (tmp_path / f"proc/{pid}/fdinfo/3").write_text(info)
+
+    kernel = SimpleNamespace(signals=[], holder=tmp_path / "proc/7")
+    monkeypatch.setattr(processes, "Path", lambda _, *parts: tmp_path.joinpath("proc", *parts))
+    monkeypatch.setattr(processes, "open_process", lambda _: os.open(os.devnull, os.O_RDONLY))
+    monkeypatch.setattr(processes, "signal_process", lambda _, number: kernel.signals.append(number))
+    monkeypatch.setattr(processes, "select", SimpleNamespace(select=lambda *_: ([], [], [])))
+    with open(lock(home.path / "up.lock"), "rb"):
+        yield kernel
+
+
+def test_only_the_holder_of_a_lock_is_signalled_and_it_is_named_if_it_stays(home, kernel):
+    with pytest.raises(ProcessError, match=r"process 7\) is still stopping after 5 s"):
+        processes.stop_home(home, 5)
+
+    shutil.rmtree(kernel.holder)
+    with pytest.raises(ProcessError, match="another user"):
+        processes.stop_home(home, 5)
+
+    assert kernel.signals == [signal.SIGTERM]
+
+
+def test_a_process_that_took_over_the_holders_number_gets_no_signal(home, kernel, monkeypatch):
+    def open_successor(_pid):
+        (kernel.holder / "fd/3").unlink()
+        return os.open(os.devnull, os.O_RDONLY)
+
+    monkeypatch.setattr(processes, "open_process", open_successor)
+
+    assert (processes.stop_home(home, 5), kernel.signals) == (["up"], [])
+
+
+def test_a_service_for_other_machines_checks_itself_while_it_runs(home, monkeypatch):
+    monkeypatch.setattr(self_check, "threading", Mock())
+    checks = home.path / self_check.CHECKS / "log/lock"
+
+    with services.running_service(home, "log", ServiceStart("log", "https://log.example:1"), check=list):
+        assert processes.is_locked(checks)
+    assert not processes.is_locked(checks)

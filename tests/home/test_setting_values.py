@@ -48,6 +48,8 @@ def test_a_value_outside_its_setting_is_refused(name, written):
         (b"slots = 1\n\nport = -1", "line 3: port"),
         (b"slots = 1\r\nprot = 1", "line 2.*Did you mean port"),
         (b"slots = 1\nport = \nwait = 1", "line 2 is not TOML"),
+        (b"slots = 1\nnames = [", "line 2 is not TOML"),
+        pytest.param(b"#" * (2**20 + 1), "too large", id="large"),
         (b"slots = 1\nhost = '\xff'", "line 2 is not UTF-8"),
         ("host = \u201ca\u201d".encode(), "U\\+201C"),
     ],
@@ -95,3 +97,16 @@ def test_options_are_remembered_beside_what_a_person_wrote(tmp_path, text, given
 
     assert remember(Home(tmp_path), given) == unsaved
     assert read_values(Home(tmp_path)) == values
+
+
+def test_a_new_file_shows_each_default_or_the_form_of_a_value(tmp_path):
+    remember(Home(tmp_path), {})
+
+    lines = set((tmp_path / "mythos.toml").read_text().splitlines())
+    assert lines >= {
+        "# slots = 2",
+        "# egress = BYTES",
+        '# facts = "FILE"',
+        '# region = "CC"',
+        '# case = "tokyo"',
+    }

@@ -148,6 +148,7 @@ def test_only_an_idle_service_uses_up_the_patience(supervisor, machine, ticks, w
 
     assert machine.now == 1000 + waited
     assert len(reports) == waited // 16
+    assert all(f"after {16 * number} s" in line for number, line in enumerate(reports, 1))
 
 
 def test_a_loading_hub_is_waited_for_and_its_refusal_is_passed_on(supervisor, machine):
@@ -205,3 +206,22 @@ def test_a_failed_command_passes_on_its_message_and_status(monkeypatch, status, 
     with pytest.raises(ProcessError) as raised:
         supervision.run(["keys", "list"])
     assert (raised.value.message, raised.value.exit_status) == ("no key", passed_on)
+
+
+def test_a_service_that_dies_silently_at_its_start_is_reported_with_its_signal(supervisor):
+    supervisor.running["hub"].returncode = -40
+
+    with pytest.raises(ProcessError, match=r"signal 40 \(unknown\)"):
+        supervisor.await_ready("hub", ADDRESS)
+
+
+def test_a_service_that_fell_with_another_while_starting_is_started_again(supervisor, machine):
+    supervisor.start("log", ["log"])
+    fallen = dict(supervisor.running)
+    for process in fallen.values():
+        process.returncode = 3
+    machine.reply = lambda: None if supervisor.running["hub"] is fallen["hub"] else Reply(200, "", b"{}")
+
+    supervisor.await_ready("hub", ADDRESS, report=[].append)
+
+    assert [supervisor.cause(name) for name in fallen] == ["it is still running"] * 2
