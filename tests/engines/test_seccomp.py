@@ -1,14 +1,17 @@
 """The verdicts of assembled filters, which are interpreted here as seccomp(2) describes, and never loaded."""
 
 import errno
+import os
 import platform
+import socket
 import struct
 import sys
+from functools import partial
 
 import pytest
 
 from mythos._base.syscalls import AUDIT_ARCHITECTURE, numbers
-from mythos.engines import seccomp
+from mythos.engines import confine, seccomp
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 
@@ -18,10 +21,11 @@ FAILED = 0x5_0000
 LOAD, AND, RETURN = 0x20, 0x54, 0x06
 
 
-def verdict(rules, call, third_argument=0, architecture=None):
+def verdict(rules, call, *arguments, architecture=None):
     architecture = architecture or AUDIT_ARCHITECTURE[platform.machine()]
-    data = struct.pack("=II7Q", numbers()[call], architecture, 0, 0, 0, third_argument, 0, 0, 0)
-    program = list(struct.iter_unpack("=HBBI", seccomp.assemble(rules)))
+    data = struct.pack("=II7Q", numbers()[call], architecture, 0, *arguments, *[0] * (6 - len(arguments)))
+    code = rules if isinstance(rules, bytes) else seccomp.assemble(rules)
+    program = list(struct.iter_unpack("=HBBI", code))
     register = 0
 
     while True:
@@ -72,6 +76,85 @@ def test_a_rule_judges_one_argument_of_one_call_and_leaves_the_rest_to_later_rul
 ):
     rules = rule("socket", argument=2, **options) + seccomp.deny(["socket", "ptrace"], errno.EBUSY)
 
-    assert {verdict(rules, "socket", value) for value in denied} == {FAILED | error}
-    assert {verdict(rules, "socket", value) for value in passed} == {FAILED | errno.EBUSY}
-    assert {verdict(rules, "ptrace", value) for value in denied} == {FAILED | errno.EBUSY}
+    assert {verdict(rules, "socket", 0, 0, value) for value in denied} == {FAILED | error}
+    assert {verdict(rules, "socket", 0, 0, value) for value in passed} == {FAILED | errno.EBUSY}
+    assert {verdict(rules, "ptrace", 0, 0, value) for value in denied} == {FAILED | errno.EBUSY}
+
+
+@pytest.fixture
+def confined(monkeypatch):
+    """Take a step of confinement without the kernel. Return a function that tells whether a call passes."""
+    filters = []
+    monkeypatch.setattr(seccomp, "load_filter", filters.append)
+
+    def confined(step, **options):
+        step(**options)
+        [code] = filters
+        return lambda *call: verdict(code, *call) == ALLOWED
+
+    return confined
+
+
+def test_a_custodian_can_read_and_reach_its_server_but_not_write_fork_or_open_its_memory(confined):
+    passes = confined(confine.confine_custodian)
+    allowed = [
+        ("openat",),
+        ("socket", socket.AF_INET),
+        ("sendmsg",),
+        ("clone", 0x10000),
+        ("tgkill", os.getpid()),
+        ("prlimit64",),
+        ("close_range",),
+    ]
+    denied = [
+        ("socket", socket.AF_UNIX),
+        ("clone",),
+        ("tgkill",),
+        ("fcntl", 0, 8),
+        ("prctl", 4),
+        ("prctl", 0x59616D61),
+        ("prlimit64", 0, 0, 1),
+    ]
+    denied += [("execve",), ("unlinkat",), ("io_uring_setup",)]
+    denied += [("openat", 0, 0, flag) for flag in (os.O_WRONLY, os.O_RDWR, os.O_CREAT, os.O_TRUNC)]
+
+    assert [call for call in allowed + denied if passes(*call)] == allowed
+
+
+def test_a_reader_can_have_children_but_no_socket_and_no_hold_on_other_processes(confined):
+    passes = confined(confine.confine_reader)
+    allowed = [("clone",), ("execve",), ("prlimit64",), ("sched_setaffinity",), ("utimensat",)]
+    denied = [("clone", 0x1000_0000), ("prlimit64", 1), ("sched_setaffinity", 1), ("utimensat", 0, 0, 1)]
+    denied += [("fchmod",), ("setsid",), ("ptrace",), ("socket",), ("io_uring_setup",)]
+
+    assert [call for call in allowed + denied if passes(*call)] == allowed
+
+
+@pytest.mark.parametrize("reading", [True, False])
+def test_a_started_library_has_no_sockets_and_opens_files_only_if_it_must(confined, reading):
+    passes = confined(confine.confine_after_library, reading=reading)
+
+    assert (passes("openat"), passes("connect")) == (reading, False)
+
+
+@pytest.mark.parametrize(("truncation", "signals"), [(True, False), (False, True)])
+def test_each_gap_of_an_old_landlock_is_closed_on_request(confined, truncation, signals):
+    passes = confined(confine.close_gaps, truncation=truncation, signals=signals)
+
+    for mode in (os.O_RDONLY, os.O_ACCMODE):
+        assert passes("openat", 0, 0, mode | os.O_TRUNC) == passes("truncate") != truncation
+    assert passes("kill") == passes("tgkill") == passes("tkill") == passes("ioctl", 0, 0x8901) != signals
+    assert passes("openat", 0, 0, os.O_WRONLY | os.O_TRUNC)
+    assert passes("kill", os.getpid())
+    assert not passes("openat2")
+
+
+@pytest.mark.parametrize(("grouped", "new_session"), [(True, FAILED), (False, ALLOWED)])
+def test_a_server_stays_in_its_namespaces_and_if_grouped_in_its_session(grouped, new_session):
+    judged = partial(verdict, confine.server_filter(grouped=grouped))
+
+    assert judged("setsid") == judged("setpgid") == new_session
+    assert judged("socket", socket.AF_INET) == judged("clone") == ALLOWED
+    assert judged("socket", 40) == FAILED | errno.EAFNOSUPPORT  # AF_VSOCK
+    assert judged("clone", 0x1000_0000) == judged("setns") == FAILED | errno.EPERM
+    assert judged("io_uring_setup") == FAILED | errno.ENOSYS

@@ -159,3 +159,23 @@ def test_how_the_text_is_cut_makes_no_difference(markers, state, data):
     cuts = [0, *sorted(data.draw(st.lists(st.integers(0, len(text)), max_size=8))), len(text)]
     prompt, pieces = Prompt("", markers, state), [text[a:b] for a, b in pairwise(cuts)]
     assert read(prompt, pieces, ["STOP"]) == read(prompt, [text], ["STOP"])
+
+
+@pytest.mark.parametrize(
+    ("last", "text"), [("<tool_response>1</tool_response>", "new;False"), ("And?", "old;new;")]
+)
+def test_after_a_tools_result_only_the_reasoning_of_the_running_task_is_kept(last, text):
+    source = "{% for m in messages %}{{ m.content }}{% endfor %}|"
+    source += "{% for m in messages if m.reasoning_content %}{{ m.reasoning_content }};{% endfor %}"
+    messages = turns("First", "Answer", "Second", "Call", last)
+    messages[1]["reasoning_content"] = "old"
+    messages[3]["reasoning_content"] = "new"
+
+    prompt = ChatTemplate(source + "{{ clear_thinking }}", (), {}).render({"messages": messages})
+
+    assert prompt.text.partition("|")[2] == text
+
+
+def test_training_tags_render_their_body_and_json_is_not_escaped():
+    source = "{% for m in messages %}{% generation %}{{ m.content | tojson }}{% endgeneration %}{% endfor %}"
+    assert ChatTemplate(source, (), {}).render({"messages": turns("é<")}).text == '"é<"'

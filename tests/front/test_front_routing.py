@@ -13,7 +13,7 @@ from mythos._base.http_server import serving
 from mythos.hub import Limits, listen, open_store
 from mythos.hub.front.addresses import hub_addresses
 from mythos.hub.front.metrics import FrontMetrics
-from mythos.hub.front.model_hub import ModelHub, closing_hubs
+from mythos.hub.front.model_hub import ApiFault, ModelHub, closing_hubs
 from mythos.hub.front.routes import FrontRoutes
 from mythos.hub.front.watch import HubWatch
 from mythos.hub.http.readiness import STOPPING
@@ -34,12 +34,13 @@ def front(tmp_path):
     hubs = [ModelHub(address, KEYS["host"]) for address in addresses]
 
     with open_store(tmp_path, exclusive=True) as store:
-        app = FrontRoutes(hubs, store, Limits(), FrontMetrics(hubs, tuple), asyncio.Event()).app({"front"})
+        stop = asyncio.Event()
+        app = FrontRoutes(hubs, store, Limits(), FrontMetrics(hubs, tuple), stop).app({"front"})
         headers = {"x-api-key": store.add_key("acme", "use", Instant.now())}
         tenant = httpx.AsyncClient(
             transport=httpx.ASGITransport(app), base_url="http://front", headers=headers
         )
-        yield SimpleNamespace(hubs=hubs, store=store, tenant=tenant)
+        yield SimpleNamespace(hubs=hubs, store=store, tenant=tenant, stop=stop)
 
 
 def replying(document):
@@ -98,3 +99,40 @@ def test_a_hub_with_unreadable_keys_is_named_and_does_not_end_the_front(front, c
     handlers = {"key-digest": replying(b""), "keys": replying(table)}
     watch_until(front, lambda: "gets no API keys: " in caplog.text, **handlers)
     assert len(front.store.issued_keys()) == 1
+
+
+def test_each_route_takes_only_its_kind_of_key_and_a_stopping_front_takes_no_prompt(front):
+    watcher = {"x-api-key": front.store.add_key("watch", "metrics", Instant.now())}
+    for hub in front.hubs:
+        hub.api_fault = ApiFault("wrong", "")
+        hub.replicas.ask = replying(document=False)
+
+    async def scenario():
+        for path in ("/v1/models", "/v1/models/small", "/v1/receipts/r"):
+            assert (await front.tenant.get(path, headers=watcher)).status_code in {401, 403}
+        assert (await front.tenant.get("/metrics")).status_code in {401, 403}
+        for path in ("/metrics", "/readyz", "/healthz"):
+            assert (await front.tenant.get(path, headers=watcher)).status_code == 200
+
+        front.stop.set()
+        assert refusal(await front.tenant.get("/readyz")) == (503, STOPPING.code)
+        assert refusal(await front.tenant.post("/v1/responses", json={})) == (503, STOPPING.code)
+
+    asyncio.run(scenario())
+
+
+def test_the_front_lists_all_models_and_leaves_a_single_one_to_its_hub(front):
+    front.hubs[1].entries = {"small": {"context": 9}}
+    for hub in front.hubs:
+        hub.api_fault = ApiFault("wrong", "")
+
+    async def scenario():
+        entries = {entry["id"]: entry for entry in (await front.tenant.get("/v1/models")).json()["data"]}
+        assert entries.keys() == {"large", "small", "tiny", "ask:sales", "ask:staff"}
+        assert entries["small"]["context"] == 9
+
+        for path in ("/v1/models/tiny", "/v1/models?model=tiny"):
+            assert "'tiny'" in (await front.tenant.get(path)).json()["error"]["message"]
+        assert refusal(await front.tenant.get("/v1/models/other")) == (404, "model_not_found")
+
+    asyncio.run(scenario())

@@ -11,8 +11,9 @@ from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse
 from tests.estate import WEIGHTS, WHEN
 from tests.waiting import without_waiting
 
-from mythos.hub import Serving
-from mythos.hub.http.guard import WithLoopback, guarded_app
+from mythos.hub import Limits, Serving
+from mythos.hub.http.body import read_body
+from mythos.hub.http.guard import WithLoopback, guarded_app, with_origins
 from mythos.hub.http.memory import HeldMemory, RequestMemory
 from mythos.hub.http.prefix import prefixed
 from mythos.hub.http.readiness import readiness_route
@@ -121,3 +122,29 @@ def test_the_request_log_has_each_figure_and_no_successful_probe():
     probe, request = map(json.loads, stream.getvalue().splitlines())
     figures = ("queue_ms", "first_token_ms", "duration_ms", "input_tokens", "output_tokens", "key_id")
     assert (probe["status"], [request[name] for name in figures]) == (503, [10, 20, 40, 30, 2, "k"])
+
+
+@pytest.mark.parametrize(
+    ("seconds", "kind", "status"),
+    [(0, "http.request", 413), (2, "http.request", 408), (0, "http.disconnect", 499)],
+)
+def test_a_body_in_pieces_ends_at_its_size_its_time_or_its_clients_leaving(seconds, kind, status):
+    pieces = [{"type": kind, "body": b"1234", "more_body": more} for more in (False, True, True)]
+    http = SimpleNamespace(scope={"headers": []}, receive=lambda: asyncio.sleep(seconds, pieces.pop()))
+    held = HeldMemory(RequestMemory(MEBIBYTE), "acme")
+
+    with pytest.raises(ApiError) as refused:
+        without_waiting(read_body(http, held, Limits(body=11, body_seconds=5)))
+
+    assert refused.value.problem.status == status
+
+
+def test_only_a_listed_origin_may_read_an_answer_and_its_receipt_and_never_with_cookies():
+    def headers_for(origin):
+        return get(with_origins(JSONResponse(None), ["https://app"]), headers={"origin": origin}).headers
+
+    listed = headers_for("https://app")
+    assert listed["access-control-allow-origin"] == "https://app"
+    assert "x-mythos-receipt" in listed["access-control-expose-headers"]
+    assert "access-control-allow-credentials" not in listed
+    assert "access-control-allow-origin" not in headers_for("https://other")

@@ -8,6 +8,7 @@ import pytest
 from tests.estate import WEIGHTS, WHEN
 from tests.waiting import without_waiting
 
+from mythos.errors import InputError
 from mythos.hub import Serving
 from mythos.hub.asking import pool
 from mythos.hub.protocol.conversation import Asked
@@ -87,6 +88,7 @@ def test_an_answer_is_dropped_if_the_rights_changed_or_the_process_failed(ask):
     [
         ("aaaaaab", 32, [0, 10, 20, "overloaded", "overloaded", "rate_limit_exceeded", 0]),
         ("abcde", 2, [0, 0, 10, 10, "rate_limit_exceeded"]),
+        ("abc", 0, [0, 0, "rate_limit_exceeded"]),
     ],
 )
 def test_a_person_asks_one_question_at_a_time_and_few_may_wait(tmp_path, persons, queue, outcomes):
@@ -103,3 +105,78 @@ def test_a_person_asks_one_question_at_a_time_and_few_may_wait(tmp_path, persons
         return await asyncio.gather(*map(begin, persons))
 
     assert without_waiting(everybody()) == outcomes
+
+
+def test_an_invalid_plan_costs_nothing_and_an_answer_by_rules_names_no_model(ask):
+    by_rules = {"answer": {"kind": "answer", "read_by": "rules"}}
+
+    told, done = ask({"complete": {}}, by_rules, rights=lambda: {"quote": ["a.pdf"]})
+
+    assert told[1] == {"failed": "no_request"}
+    assert (done["promptTokens"], done["mythos"]["planned_by"]) == (0, None)
+
+
+@pytest.mark.parametrize(("code", "logged"), [("data", "data"), ("Ann earns 9", "unknown"), (9, "unknown")])
+def test_only_an_error_code_of_a_process_reaches_the_log(ask, caplog, code, logged):
+    ask({"failed": code})
+    assert caplog.messages == [f"data sales could not be read: {logged}"]
+
+
+@pytest.fixture
+def processes(monkeypatch):
+    started = []
+
+    async def start(*_):
+        started.append(SimpleNamespace(returncode=None))
+        return started[-1]
+
+    async def end(process):
+        process.returncode = 0
+
+    monkeypatch.setattr(pool, "start", start)
+    monkeypatch.setattr(pool, "end", end)
+    return started
+
+
+@pytest.mark.parametrize("change", [None, "died", "replaced"])
+def test_one_spare_process_waits_and_is_used_unless_it_died_or_its_folder_was_replaced(
+    tmp_path, processes, change
+):
+    cache = tmp_path / "cache"
+
+    async def scenario():
+        async with pool.Desk([], cache) as desk:
+            for _ in range(2):
+                desk.refill()
+                await asyncio.sleep(1)
+            [spare] = processes
+
+            if change == "died":
+                spare.returncode = 1
+            if change == "replaced":
+                cache.rename(tmp_path / "old")
+                cache.mkdir()
+            worker = await desk.worker()
+            assert (worker is spare) == (change is None)
+
+            desk.refill()
+            await asyncio.sleep(1)
+            assert processes[-2] is worker
+        assert [process for process in processes if process.returncode is None] == [worker]
+
+    without_waiting(scenario())
+
+
+@pytest.mark.parametrize(
+    ("seconds", "reply", "cause"),
+    [(0, {"wrong": "no people"}, "no people"), (0, None, "ended"), (61, {}, "in time")],
+)
+def test_data_whose_catalogue_fails_its_check_is_not_served(
+    tmp_path, monkeypatch, processes, seconds, reply, cause
+):
+    monkeypatch.setattr(pool, "said", lambda *_: asyncio.sleep(seconds, reply))
+
+    with pytest.raises(InputError, match=cause):
+        without_waiting(pool.Desk([pool.Data("sales", tmp_path)], tmp_path).__aenter__())
+
+    assert [process.returncode for process in processes] == [0]

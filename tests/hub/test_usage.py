@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from mythos.evidence.predicates import Usage
 from mythos.hub.http.egress import TENANT, EgressMiddleware
+from mythos.hub.serving.outlet import RESERVE
 from mythos.hub.storage.store import Store
 from mythos.hub.storage.usage import _STATED, UsageRecord, has_future_usage, redate_future_usage
 from mythos.units import Digest, Instant
@@ -219,3 +220,24 @@ def test_future_usage_moves_to_the_present_or_if_logged_to_the_hour_before(
         assert has_future_usage(store, 100) == (used != redated)
         assert redate_future_usage(store, 100) == int(used != redated)
         assert (store.usage(0), store.fact(_STATED)) == ([(redated, *sums)], restated)
+
+
+def test_a_reserved_response_is_counted_once_and_sent_even_if_others_use_up_the_limit():
+    usage = record(None, Clock())
+    start = {"status": 200, "headers": [(b"content-length", b"100")]}
+    messages = [start, {"body": b"x" * 100}]
+    sent = []
+
+    async def app(scope, _receive, send):
+        await scope[RESERVE](messages)
+        assert usage.left == 900 - len("HTTP/1.1 200 OK\r\ncontent-length: 100\r\n")
+        usage.add("other", sent=usage.left)
+        for message in messages:
+            await send(message)
+
+    scope = {"type": "http", "path": "/v1/messages", TENANT: "acme"}
+    asyncio.run(
+        EgressMiddleware(app, usage)(scope, None, lambda message: asyncio.sleep(0, sent.append(message)))
+    )
+
+    assert (sent, usage.total.bytes) == (messages, 1000)
