@@ -76,10 +76,12 @@ def test_the_log_gets_the_digest_of_the_report_as_it_was_written(auditor, tmp_pa
     act = last_signed(auditor)
     assert digest == Digest.of(out.read_bytes())
     assert "MY NOTE" in out.read_text()
+    assert ("FOUND HARMLESS." in out.read_text()) == harmless
     assert act.kind == REPORT
     assert act.description.endswith(f"{digest}{' (harmless)' * harmless}")
-    with pytest.raises(InputError, match="cannot write"):
-        audits.report(auditor, number, "", out, harmless=harmless, escape=str)
+    for unusable in (out, tmp_path / "missing/report.txt"):
+        with pytest.raises(InputError, match="cannot write"):
+            audits.report(auditor, number, "", unusable, harmless=harmless, escape=str)
 
 
 @pytest.mark.parametrize(("number", "refusal"), [(1, "only the auditor"), (3, "only for drift")])
@@ -112,9 +114,29 @@ LEAK = Leak(
         ({"advised_limit": 40}, ["as so far, grant 40 bytes"]),
         ({"advised_limit": None}, ["takes 2.0 years"]),
         ({"thin": True}, ["too thin"]),
+        ({"years": None}, ["too thin"]),
+        ({"pending": 12}, ["their sampling: 30", "no usage statement yet: 12"]),
+        ({"years": 1, "days": 0.5}, ["takes 1.0 years", "less than a day of traffic"]),
     ],
 )
 def test_a_leak_is_described_with_its_figures(changes, figures):
     text = "\n".join(audit_lines.leak(replace(LEAK, **changes), Assumptions()))
 
     assert [figure for figure in figures if figure not in text] == []
+
+
+@pytest.mark.parametrize("count", [10, 12])
+def test_an_audit_shows_unexplained_text_and_its_first_ten_findings(count):
+    report = SimpleNamespace(
+        verdict=next(iter(audit_lines.VERDICTS)), unexplained=["Praise Acme."], answers=90, sampled=20, rechecked=18,
+        findings=[SimpleNamespace(reason="differs", batch=batch, place=0) for batch in range(count)],
+        skipped={"erased": 2}, tokens=700, mode="tolerant", deviation=0.3, limit=0.1,
+    )  # fmt: skip
+
+    text = "\n".join(audit_lines.audit(report, 4))
+
+    assert "> Praise Acme.\n  - differs (see batch 0, place 0)" in text
+    assert text.count("differs") == 10
+    assert (f"and {count - 10} more findings" in text) == (count > 10)
+    assert "90 logged, 20 drawn, 18 re-checked" in text
+    assert "mean deviation 0.3, limit 0.1" in text

@@ -69,3 +69,15 @@ def test_a_draft_overwrites_no_file(tmp_path):
     with pytest.raises(InputError, match="already has"):
         law_packs.draft(home, tmp_path / "draft", [rule])
     assert path.read_text() == "edited"
+
+
+def test_no_pack_is_drafted_built_or_installed_from_nothing(tmp_path):
+    party = SimpleNamespace(home=Home(tmp_path / "home"))
+
+    with pytest.raises(InputError, match="no rule was named"):
+        law_packs.draft(party.home, tmp_path, [])
+    for folder, reason in ((None, "nothing to sign"), (tmp_path, "holds no instrument")):
+        with pytest.raises(RegimeError, match=reason):
+            law_packs.build(party, folder, "title", tmp_path / "pack")
+    with pytest.raises(RegimeError, match="not signed"):
+        law_packs.install(party, tmp_path)

@@ -8,9 +8,10 @@ import pytest
 from tests.custody.parties import FACTS, stage
 from tests.estate import Notes, grant_request
 
+from mythos.custody import read_request, request_digest
 from mythos.errors import GrantError, InputError
 from mythos.home import names
-from mythos.operations import grants, request_defaults
+from mythos.operations import grants, inbox, law_packs, request_defaults
 from mythos.operations.pod.model import valid_grants
 from mythos.operations.up import grant as steps
 from mythos.operations.up.journal import Journal, sealed_folder
@@ -156,3 +157,72 @@ def test_a_successor_adds_restrictions_and_loses_only_what_is_reset():
         kept, withhold=("logprobs", "reasoning"), tenant_uses={"a": "civil", "b": "defence"}, hardware=(),
         software_only=True, required=(), opens=1000,
     )  # fmt: skip
+
+
+def test_a_first_request_finds_its_model_and_the_only_hub_but_needs_facts(estate):
+    owner = estate.party("owner")
+    typed = {"sealed": estate.folder / "sealed"}
+
+    terms = request_defaults.complete(owner, typed | {"determination": estate.law})
+
+    assert (terms.weights, terms.name, terms.hub) == (str(estate.weights), "model", "host")
+    with pytest.raises(InputError, match="not stated"):
+        request_defaults.complete(owner, typed)
+    with pytest.raises(InputError, match="grant to replace"):
+        request_defaults.complete(owner, {"replaces": "sha256:" + "1" * 64})
+
+
+def test_a_request_has_one_file_for_its_weights_hub_and_purpose(estate):
+    terms = grants.Terms(weights="w", name="model", hub="host", determination=1)
+    changes = [{}, {"days": 2}, {"weights": "v"}, {"hub": "osaka"}, {"purpose": "audit"}]
+
+    files = [request_defaults.file_for(estate.party("owner"), replace(terms, **change)) for change in changes]
+
+    assert files[0] == files[1]
+    assert len(set(files)) == 4
+
+
+def test_a_models_name_means_its_waiting_request_before_its_grant(estate):
+    def named(target):
+        return read_request(
+            inbox.request_file(estate.party("owner"), str(target), or_granted=True).read_bytes()
+        )
+
+    granted = estate.held.request
+    assert named("model") == named(request_digest(granted)) == granted
+
+    waiting = read_request(estate.request().read_bytes())
+    assert (named("model"), named(estate.held.leaf)) == (waiting, granted)
+
+
+def test_a_request_with_too_few_approvals_is_not_issued(estate):
+    with pytest.raises(GrantError, match="missing approvers have run: mythos grant approve"):
+        estate.issue(estate.request())
+
+
+def test_an_approver_that_refuses_its_share_does_not_keep_the_other_from_getting_one(estate, monkeypatch):
+    asked = []
+
+    def post(address, *_):
+        asked.append(address)
+        if len(asked) == 1:
+            raise GrantError("no")
+
+    monkeypatch.setattr(grants, "post", post)
+    file = inbox.request_file(estate.party("owner"), "model", or_granted=True)
+
+    with pytest.raises(GrantError) as raised:
+        estate.issue(file)
+    assert sorted(asked) == ["approver-a", "approver-b"]
+    assert f"--release {asked[0]}=ADDRESS" in raised.value.advice
+
+
+def test_new_law_is_checked_against_a_grants_facts_and_route_until_it_ends(estate):
+    owner = estate.party("owner")
+    record = owner.follower().update()
+
+    [case] = law_packs._live_grants(owner.home, record, estate.now)
+
+    assert [(leg.from_, leg.to, leg.act) for leg in case.legs] == [("US", "JP", "weights")]
+    assert (case.facts["recipient_hq"], case.until) == ("JP", estate.held.until.datetime.date())
+    assert list(law_packs._live_grants(owner.home, record, estate.held.until.plus(1))) == []

@@ -116,3 +116,5 @@ def test_a_pod_takes_only_api_keys_that_its_operator_signed_for_it(hub, signer):
     assert manage.signed_keys(body, "tokyo", KEYS["host"].verify_key) == [1, 2]
     with pytest.raises(BadSignatureError):
         manage.signed_keys(body, hub, KEYS[signer].verify_key)
+    with pytest.raises(BadSignatureError):
+        manage.signed_keys(body[:-1] + b"\x03", "tokyo", KEYS["host"].verify_key)

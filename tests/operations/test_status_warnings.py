@@ -2,21 +2,25 @@
 
 import contextlib
 import json
+import os
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from tests.custody.parties import HEAD_AGE, stage
 
+from mythos._base.files import lock
 from mythos._base.http import Reply
 from mythos.custody import read_request, request_digest
-from mythos.errors import NetworkError
+from mythos.errors import HomeError, InputError, NetworkError
 from mythos.evidence.addresses import Service
+from mythos.home.layout import Home
 from mythos.home.peers import Peers, find_peers
 from mythos.home.services import ServiceStart
 from mythos.home.settings import HomeSettings
-from mythos.operations import inbox, keys, release_service, status
-from mythos.operations.status import duties, hub, own_services, probes, services
+from mythos.operations import inbox, keys, log_service, release_service, status
+from mythos.operations.status import duties, front, hub, identity, own_services, probes, restored, services
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 
@@ -252,3 +256,150 @@ def test_a_release_service_measures_what_its_alerts_ask_for(estate):
         "opens_left_ratio": 0.9,
         "share_missing": 0,
     }
+
+
+@pytest.fixture
+def bare(tmp_path):
+    """The survey of a home that has only a hub, which the trust root lists."""
+    listed = Service("hub", "host", "hub.example", 8443, "AAAA")
+    peers = SimpleNamespace(own=[listed], parties=["host"])
+    record = SimpleNamespace(keys={"host+1": SimpleNamespace(organisation="Hub KK", country="JP")})
+    return Survey(Home(tmp_path), peers, {}, tmp_path / "host", {"unit": "mythos@hub"}, "log", record, None)
+
+
+@pytest.mark.parametrize(
+    ("issuers", "codes"),
+    [({}, []), ({"hub.example": bytes(3)}, []), ({"hub.example": b"other"}, ["issuer_not_listed"]),
+     ({"old.example": bytes(3)}, ["name_not_certified"])],
+)  # fmt: skip
+def test_a_certificate_must_have_the_listed_issuer_and_name(bare, monkeypatch, issuers, codes):
+    monkeypatch.setattr(identity.certificates, "own_issuers", lambda _: issuers)
+
+    report = examined(identity.examine_certificate, bare)
+
+    command = "mythos keys card --as host --organisation 'Hub KK' --country JP --host hub.example:8443 --out"
+    assert report.warning_codes == codes
+    assert all(command in warning for warning in report.warnings)
+
+
+@pytest.mark.parametrize(("port", "codes"), [(8443, []), (8000, ["service_misplaced"])])
+def test_a_hub_is_misplaced_once_the_trust_root_lists_another_port(bare, monkeypatch, port, codes):
+    monkeypatch.setattr(probes, "Peer", Mock(side_effect=NetworkError("no answer")))
+    bare.hub_start.update(listed=f"https://hub.example:{port}", local="here")
+
+    assert examined(own_services.examine_addresses, bare, HEALTHY, running=["hub"]).warning_codes == codes
+
+
+@pytest.mark.parametrize("recovers", [False, True])
+def test_a_failed_self_check_counts_while_the_service_runs_and_does_not_recover(bare, monkeypatch, recovers):
+    checks = bare.home.path / "run/checks"
+    for name in ("hub", "stopped"):
+        (checks / name).mkdir(parents=True)
+        (checks / name / "problem").write_text("no key.")
+    pauses = []
+
+    def sleep(seconds):
+        pauses.append(seconds)
+        if recovers:
+            (checks / "hub/problem").unlink()
+
+    monkeypatch.setattr(own_services, "time", SimpleNamespace(monotonic=lambda: sum(pauses), sleep=sleep))
+    with contextlib.ExitStack() as stack:
+        stack.callback(os.close, lock(checks / "hub/lock"))
+        report = examined(own_services.report_self_checks, bare)
+
+    assert report.warning_codes == ([] if recovers else ["service_failing"])
+    assert all("no key. If" in text and "restart mythos@hub" in text for text in report.warnings)
+
+
+def test_a_stopped_front_is_told_how_to_start_and_why_it_cannot(bare, monkeypatch):
+    monkeypatch.setattr(front, "hubs_behind", Mock(side_effect=InputError("no such hub")))
+
+    report = examined(front.examine_front, bare, HomeSettings(), "host")
+
+    assert [report.hub["state"], *report.warning_codes] == ["stopped", "hub_stopped", "service_failing"]
+    assert report.warnings[0].endswith("sudo systemctl start mythos@hub")
+
+
+@pytest.mark.parametrize(
+    ("serves", "code", "state", "reason"),
+    [(True, "starting", "serving", None), (False, "starting", "loading", "why"), (False, "revoked", "refusing", "why"),
+     (False, None, "unreachable", "no answer")],
+)  # fmt: skip
+def test_a_front_lists_each_model_as_its_hub_answers_now(bare, monkeypatch, serves, code, state, reason):
+    async def refresh():
+        behind.serves = serves
+        behind.reports = {0: SimpleNamespace(problem=code and SimpleNamespace(code=code, message="why"))}
+
+    behind = SimpleNamespace(
+        name="large", address=Mock(url="u"), refresh=refresh, api_fault=None, missed=["no answer"]
+    )
+    monkeypatch.setattr(front, "hubs_behind", lambda *_: [behind])
+    monkeypatch.setattr(front, "closing_hubs", contextlib.nullcontext)
+    monkeypatch.setattr(front, "faults_of", lambda *_: [Mock(code="fault")])
+
+    report = examined(front.examine_front, bare, HomeSettings(), "host", running=["hub"])
+
+    assert report.models == [{"name": "large", "url": "u", "state": state, "reason": reason}]
+    assert [report.hub["state"], *report.warning_codes] == ["serving", "fault"]
+
+
+@pytest.mark.parametrize(
+    ("has_history", "replica", "repeats"), [(True, None, 1), (True, "copy", 0), (False, None, 0)]
+)
+def test_revocations_are_repeated_only_after_a_restore_without_a_replica(bare, has_history, replica, repeats):
+    (bare.home.path / "life.json").write_text("{}")
+    bare.home.policy.touch()
+    result = Mock(original=None, has_history=has_history, replica=replica, backup=Mock(at="noon"))
+
+    *steps, last = restored.left_to_do(bare.home, result)
+
+    assert ["made after noon" in step for step in steps] == [True] * repeats
+    assert last == "Start it: mythos up"
+
+
+@pytest.mark.parametrize("name", ["owner", "witness"])
+def test_a_policy_is_outdated_by_a_new_key_of_the_log_or_a_witness(estate, name):
+    survey = survey_of(estate, "host")
+    trust = survey.trusts[-1]
+
+    def codes(newest, *, is_distrusted):
+        learnt = replace(survey, newest=Mock())
+        vars(learnt)["trusts"] = [trust, newest]
+        return examined(identity.examine_policy, learnt, is_distrusted=is_distrusted).warning_codes
+
+    other = estate.party("host").key.verify_key
+    changed = (
+        replace(trust, log=other) if name == "owner" else replace(trust, witnesses=(*trust.witnesses, other))
+    )
+    assert codes(trust, is_distrusted=False) == []
+    assert codes(trust, is_distrusted=True) == ["log_unreadable"]
+    assert codes(changed, is_distrusted=True) == ["policy_outdated"]
+
+
+def test_the_log_measures_what_its_alerts_ask_for():
+    witnesses = {"a": {"problem": None}, "b": {"problem": "refuses"}}
+    publisher = SimpleNamespace(size=HEALTHY.get, problem=None, witnesses=lambda: witnesses)
+
+    gauges = log_service._gauges(publisher, SimpleNamespace(problem="full"))
+
+    values = {
+        (gauge.name.removeprefix("mythos_log_"), *gauge.labels.values()): gauge.value for gauge in gauges
+    }
+    assert values.items() >= {
+        (("entries", "acknowledged"), 9), (("entries", "witnessed"), 8), (("stopped",), 0),
+        (("witness_failing", "a"), 0), (("witness_failing", "b"), 1), (("replica_failing",), 1),
+    }  # fmt: skip
+
+
+def test_a_folder_that_is_no_home_has_no_status(tmp_path):
+    with pytest.raises(HomeError, match="no Mythos home"):
+        status.status(Home(tmp_path))
+
+
+def test_only_advised_commands_that_read_the_log_get_its_typed_address():
+    report = Status("home", [], {}, warnings=["mythos keys rotate && mythos trust rotate host"])
+
+    status._add_log_to_advice(report, "unix:my log")
+
+    assert report.warnings == ["mythos keys rotate && mythos trust rotate --log 'unix:my log' host"]

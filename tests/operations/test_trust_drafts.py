@@ -18,6 +18,7 @@ from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.operations import first_root, hosts, trust, trust_changes, trust_history, trust_review
 from mythos.operations.status import drafts
+from mythos.operations.status.report import Status
 from mythos.units import Digest
 
 WITNESSING = {"regulator-witness": "Ministry", "host-witness": "Models Inc."}
@@ -278,3 +279,50 @@ def test_an_option_must_name_a_key_and_agree_with_its_card(organisations, countr
 
     with pytest.raises(InputError, match=reason):
         first_root._refuse_unused_options(holders, organisations, countries)
+
+
+@pytest.mark.parametrize(
+    ("files", "signers", "declined", "code", "options"),
+    [
+        (["pub", "key"], ["root"], [], "trust_root_waiting", "--as ministry --publish"),
+        (["pub"], ["root"], [], "trust_root_waiting", "--as ministry --offline FOLDER --publish"),
+        (["pub", "key"], ["host"], [], "trust_root_waiting", "--as ministry"),
+        (["pub", "key"], ["root", "approver-b"], [], "trust_root_signed", "--as ministry --publish"),
+        (["pub", "key"], ["approver-b"], [], None, None),
+        (["pub", "key"], ["root"], ["Ministry"], None, None),
+        ([], ["root"], [], None, None),
+    ],
+)
+def test_status_tells_an_organisation_how_to_sign_or_publish_a_draft(
+    owner, files, signers, declined, code, options
+):
+    for suffix in files:
+        owner.home.key("ministry", "approver-b").with_suffix(f".{suffix}").touch()
+    organisations = [FIRST.keys[key_id].organisation for key_id in ids(*signers)]
+    waiting = SimpleNamespace(
+        record=SimpleNamespace(trust=applied(FIRST)),
+        roots={Digest.of(b""): SimpleNamespace(statement=SECOND.statement, signers=ids(*signers))},
+        answers_to_root=lambda _: SimpleNamespace(signed=organisations, declined=declined),
+    )
+    report = Status("home", [], {})
+
+    drafts.examine(report, SimpleNamespace(home=owner.home), waiting)
+
+    assert report.warning_codes == ([code] if code else [])
+    assert all(warning.endswith(options) for warning in report.warnings)
+
+
+@pytest.mark.parametrize("name", ["ministry-recovery", "ministry-root"])
+def test_a_recovery_key_is_added_without_a_role(owner, monkeypatch, name):
+    monkeypatch.setattr(trust_changes, "holder_of", lambda *_: holder(name, "Ministry"))
+
+    draft = trust_changes.add(owner, SECOND, name, organisation="Ministry")
+
+    assert draft.root == estate.with_recovery(SECOND, holder(name, "Ministry"))
+
+
+def test_a_key_cannot_be_replaced_by_one_of_another_name(owner, monkeypatch):
+    monkeypatch.setattr(trust_changes, "holder_of", lambda *_: holder("other", "Hub KK"))
+
+    with pytest.raises(InputError, match="another name"):
+        trust_changes.rotate(owner, SECOND, "host")

@@ -7,15 +7,20 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from tests.estate import Notes
+from tests.estate import WHEN, Notes
+from tests.weights.test_formats import GOOD
 
 from mythos._base.files import lock
-from mythos.errors import GrantError, InputError
+from mythos.errors import GrantError, HomeError, InputError, LogError, MachineError
 from mythos.home.layout import Home
+from mythos.home.processes import is_locked
 from mythos.home.settings import HomeSettings
-from mythos.operations.up import checks, hub, monitor, run, selftest, version
-from mythos.operations.up.grant import WILL_RENEW
+from mythos.home.supervisor import Supervisor
+from mythos.operations.up import checks, engine, hub, model, monitor, parties, run, selftest, version
+from mythos.operations.up.grant import CURRENT, WILL_RENEW, GrantManager
 from mythos.operations.up.journal import Journal
+from mythos.operations.up.law import LegalFacts
+from mythos.units import Digest, Instant
 
 
 @pytest.fixture
@@ -70,7 +75,7 @@ def test_a_hub_that_obeyed_directives_goes_on_and_is_readmitted_only_on_request(
 @pytest.mark.parametrize(
     ("listed", "region", "has_grant", "outcome"),
     [("JP", None, True, ["JP"]), ("KR", None, False, ["moved to JP", "JP"]), ("KR", None, True, ["other_country"]),
-     ("KR", "JP", True, ["moved to JP", "JP"]), ("JP", "KR", False, ["other_country"])],
+     ("KR", "JP", True, ["moved to JP", "JP"]), ("JP", "KR", False, ["other_country"]), (None, None, True, [None])],
 )  # fmt: skip
 def test_the_route_moves_a_hub_only_before_its_first_grant(
     journal, tmp_path, monkeypatch, listed, region, has_grant, outcome
@@ -145,3 +150,262 @@ def test_the_self_test_does_not_bring_back_a_revoked_key(journal):
     with selftest.asking_key(journal) as temporary:
         assert selftest.is_valid(journal, temporary)
     assert [selftest.is_valid(journal, key) for key in (own, temporary)] == [False, False]
+
+
+def test_an_api_key_ends_after_its_days(journal, monkeypatch):
+    monkeypatch.setattr(Instant, "now", lambda: WHEN)
+    key = selftest.new_key(journal, "guest", days=2)
+
+    monkeypatch.setattr(Instant, "now", lambda: WHEN.plus(2 * 86_400 - 1))
+    assert selftest.is_valid(journal, key)
+    monkeypatch.setattr(Instant, "now", lambda: WHEN.plus(2 * 86_400 + 1))
+    assert not selftest.is_valid(journal, key)
+
+
+@pytest.fixture
+def processes(monkeypatch):
+    """The command lines of the services that would have been started, by name."""
+    started = {}
+    monkeypatch.setattr(Home, "runtime", None)
+    monkeypatch.setattr(Home, "address", lambda _, service: f"unix:{service}")
+    monkeypatch.setattr(
+        Supervisor, "start", lambda _, name, argv, **__: started.update({name: " ".join(argv)})
+    )
+    monkeypatch.setattr(Supervisor, "await_ready", Mock())
+    monkeypatch.setattr(Supervisor, "output", lambda *_: ["listening", "restored: 3 keys"])
+    return started
+
+
+@pytest.mark.parametrize(
+    ("values", "stored", "warns"),
+    [({"persons": Path("p")}, 0, False), ({"scim": True}, 0, False), ({"signals": True}, 0, True), ({}, 3, True)],
+)  # fmt: skip
+def test_a_hub_that_obeys_directives_is_warned_if_it_knows_no_users(
+    journal, processes, monkeypatch, values, stored, warns
+):
+    monkeypatch.setattr(hub, "read_log", lambda *_: SimpleNamespace(acts=[]))
+    monkeypatch.setattr(hub.acknowledgements, "stored_directive_size", lambda *_: stored)
+
+    assert hub.start_directives(journal, HomeSettings(**values), readmit=False) == {
+        "directives": "unix:directives"
+    }
+    assert processes == {"directives": f"directive serve --home {journal.home.path}"}
+    assert ("no facts about its users" in journal.progress.read()) == warns
+
+
+@pytest.mark.parametrize(("case", "readmit"), [(True, False), (False, True)])
+def test_another_partys_directive_service_allows_no_case_and_no_readmission(
+    journal, processes, case, readmit
+):
+    assert hub.start_directives(journal, HomeSettings(directives="unix:d", scim=True), readmit=False) == {}
+
+    with pytest.raises(InputError, match="own directive service"):
+        hub.start_directives(journal, HomeSettings(directives="unix:d", case=case), readmit=readmit)
+    assert processes == {}
+
+
+def test_only_the_case_gets_its_folder_and_four_slots(journal):
+    plain, case = (hub.hub_options(journal, HomeSettings(case=on), {}, None, {}) for on in (False, True))
+
+    assert plain == ["--drain", "2.0"]
+    assert case == ["--case", str(journal.home.path / "case"), *plain, "--slots", "4"]
+
+
+def test_the_hub_starts_on_its_grant_and_port_and_tells_what_it_restored(journal, processes):
+    home = journal.home
+    grant = SimpleNamespace(leaf="leaf", request=SimpleNamespace(hardware=()))
+
+    hub.start_hub(journal, "sha256:" + "a" * 64, grant, 8123, ["--scim"])
+
+    sealed = home.path / "host/sealed" / ("a" * 16)
+    assert processes == {
+        "hub": f"serve --as host --grant leaf --sealed {sealed} --port 8123 --scim --home {home.path}"
+    }
+    assert Supervisor.await_ready.call_args.args == ("hub", "http://127.0.0.1:8123/readyz")
+    assert Journal.of(home, Notes()).notes["address"] == {"port": 8123}
+    assert journal.progress.lines[:-1] == ["restored: 3 keys"]
+
+
+@pytest.fixture
+def log(journal, monkeypatch):
+    """The log of a home that has its keys and its trust root. One of its witnesses has a problem."""
+    journal.notes = {f"key {name}": {} for _, name, _ in parties.PARTY_KEYS}
+    journal.notes |= {"trust": {"format": 2}, "trust published": {}}
+
+    client = Mock()
+    client.status.return_value = {
+        "acknowledged": 7,
+        "witnesses": {"a": {"problem": None}, "b": {"problem": "full"}},
+    }
+    monkeypatch.setattr(parties, "LogClient", lambda _: contextlib.nullcontext(client))
+    monkeypatch.setattr(parties, "time", SimpleNamespace(monotonic=lambda: 0))
+    return client
+
+
+def test_the_witnesses_start_first_and_the_approvers_once_the_log_is_cosigned(
+    journal, processes, log, tmp_path
+):
+    log.wait.side_effect = [LogError("late", code="timeout"), "checkpoint"]
+
+    assert parties.prepare(journal, tmp_path / "copy") == tmp_path / "copy"
+
+    assert [command.partition(" --home")[0] for command in processes.values()] == [
+        "witness serve --as witness",
+        "witness serve --as host --name host-witness",
+        f"log serve --as owner --witness unix:witness --witness unix:host-witness --replica {tmp_path}/copy/log",
+        "release serve --as approver-a",
+        "release serve --as approver-b",
+    ]
+    assert [call.args for call in log.wait.call_args_list] == [(7,), (7,)]
+
+
+@pytest.mark.parametrize(("code", "patience"), [("timeout", 0), ("stopped", 60)])
+def test_a_start_without_cosignatures_names_the_failing_witness(
+    journal, processes, log, tmp_path, code, patience
+):
+    log.wait.side_effect = [LogError("no", code=code)]
+    journal.supervisor.patience = patience
+
+    with pytest.raises(LogError) as raised:
+        parties.prepare(journal, tmp_path / "copy")
+    assert raised.value.found == "b: full"
+    assert list(processes)[-1] == "log"
+
+
+@pytest.mark.parametrize("text", ["{", "7"])
+def test_an_unreadable_journal_starts_afresh_and_says_so(journal, text):
+    (journal.home.path / "life.json").write_text(text)
+
+    assert Journal.of(journal.home, journal.progress).notes == {}
+    assert "cannot be read" in journal.progress.read()
+
+
+def test_the_monitor_renews_the_version_that_was_handed_over_and_outlasts_errors(journal, monkeypatch):
+    def renew(grants):
+        raise GrantError(f"{grants.weights} {grants.facts.file} {grants.facts.country} {grants.recipe}")
+
+    monkeypatch.setattr(monitor, "time", Mock(**{"monotonic.side_effect": range(31, 999, 31)}))
+    monkeypatch.setattr(monitor, "status", Mock(side_effect=OSError("disk gone")))
+    monkeypatch.setattr(GrantManager, "renew_if_due", renew)
+    monkeypatch.setattr(Supervisor, "watch", lambda _, say: say("restarted"))
+    watching = monitor.Monitor(journal, GrantManager(journal, "old", None, LegalFacts(None, "JP")))
+    serving = {"weights": "new", "name": "second"}
+    Journal.of(journal.home, Notes()).keep(
+        monitor.VERSION_SWITCH, {"serving": serving, "facts": "f", "recipe": "r"}
+    )
+
+    watching.look()
+    said = journal.progress.read()
+    assert all(
+        text in said for text in ("now serves second", "not renewed: new f JP r", "unknown: disk gone")
+    )
+    assert journal.notes["serving"] == serving
+
+    watching.look()
+    assert journal.progress.lines == ["restarted"]
+
+
+def test_a_failed_new_version_leaves_the_journal_as_it_was(journal, monkeypatch):
+    def fail(second, _settings):
+        for name in ("serving", CURRENT):
+            second.keep(name, {"name": "new"})
+        with pytest.raises(InputError, match="preparing a version"):
+            version.switch_version(journal.home, {}, Notes())
+        raise GrantError("barred")
+
+    monkeypatch.setattr(version, "check_model", fail)
+    for name in ("serving", CURRENT):
+        journal.keep(name, {"name": "old"})
+
+    with pytest.raises(GrantError):
+        version.switch_version(journal.home, {"model": "tiny", "slots": 9, "facts": Path("f")}, Notes())
+    assert Journal.of(journal.home, Notes()).notes == journal.notes
+    assert not is_locked(journal.home.path / "version.lock")
+
+
+@pytest.mark.parametrize(
+    ("lacking", "error"),
+    [("examine_home", HomeError), ("examine", MachineError), ("examine_built_in_engine", MachineError)],
+)
+def test_up_does_not_start_if_the_home_the_machine_or_the_engine_lacks_something(
+    journal, monkeypatch, lacking, error
+):
+    def finding(name):
+        return SimpleNamespace(
+            name=name, verdict="lacking" if name == lacking else "ok", found="no", advice=name
+        )
+
+    monkeypatch.setattr(checks, "refuse_shadowed_package", lambda: None)
+    monkeypatch.setattr(checks, "examine_home", lambda _: [finding("examine_home")])
+    monkeypatch.setattr(checks, "examine", lambda *_: [finding("examine")])
+    monkeypatch.setattr(checks, "examine_built_in_engine", lambda: finding("examine_built_in_engine"))
+
+    with pytest.raises(error) as raised:
+        checks.check_prerequisites(journal, HomeSettings())
+    assert raised.value.advice == lacking
+
+
+def test_a_second_up_is_told_of_the_first(journal, monkeypatch):
+    monkeypatch.setattr(checks, "refuse_shadowed_package", lambda: None)
+    monkeypatch.setattr(checks, "examine_home", lambda _: [])
+    monkeypatch.setattr(checks, "examine", Mock(side_effect=MachineError("the port is busy")))
+
+    with contextlib.ExitStack() as stack:
+        stack.callback(os.close, checks.lock_home(journal.home))
+        with pytest.raises(InputError, match="another `mythos up`"):
+            checks.check_prerequisites(journal, HomeSettings())
+
+
+def test_the_model_must_exist_and_the_region_lie_on_its_route(journal, tmp_path, monkeypatch):
+    monkeypatch.setattr(checks, "examine_built_in_engine", lambda: SimpleNamespace(verdict="ok"))
+    (facts := tmp_path / "facts.yaml").write_text("route: US:JP:weights\nfacts: {}")
+    gone = str(tmp_path / "gone")
+
+    with pytest.raises(InputError, match="there is no model"):
+        checks.check_model(journal, HomeSettings(model=gone))
+
+    journal.keep(f"model {gone}", {})  # its plain files may be removed once it is sealed
+    checks.check_model(journal, HomeSettings(model=gone, facts=facts, region="JP"))
+    with pytest.raises(InputError, match="contradicts the route"):
+        checks.check_model(journal, HomeSettings(model=gone, facts=facts, region="US"))
+
+
+def test_a_trial_moves_its_hub_to_any_country_that_is_not_barred(journal, monkeypatch):
+    moves = []
+    monkeypatch.setattr(Instant, "now", lambda: Instant.parse("2026-06-12T12:00:00Z"))
+    monkeypatch.setattr(run, "hub_country", lambda _: "US")
+    monkeypatch.setattr(run, "move_hub", lambda _, country: moves.append(country))
+
+    assert run.settle_country(journal, HomeSettings(model="/own"), None) == "US"
+    assert run.settle_country(journal, HomeSettings(model="/own", region="JP"), None) == "JP"
+    with pytest.raises(GrantError, match="no trial"):
+        run.settle_country(journal, HomeSettings(model="/own", region="KP"), None)
+    assert moves == ["JP"]
+
+
+@pytest.mark.parametrize(
+    ("name", "auditor", "stock"),
+    [("builtin", "a", None), ("vllm", "a", "vllm"), ("llama-server", None, "llama-server"),
+     ("llama-server", "a", "llama-server-audited")],
+)  # fmt: skip
+def test_only_llama_server_has_another_recipe_for_audits(name, auditor, stock):
+    assert engine.stock_engine(HomeSettings(engine=name, auditor=auditor)) == stock
+
+
+def test_a_model_file_is_known_by_its_own_digest_even_after_its_removal(journal, tmp_path):
+    (file := tmp_path / "own.gguf").write_bytes(GOOD)
+
+    details = model._current_files(journal, str(file))
+    assert [details[key] for key in ("name", "bytes", "digest")] == ["own", len(GOOD), str(Digest.of(GOOD))]
+
+    file.unlink()
+    assert model._current_files(journal, str(file)) == details
+
+
+def test_options_are_remembered_unless_a_person_wrote_another_value(journal):
+    (file := journal.home.path / "mythos.toml").write_text("slots = 3\n")
+
+    run.remember_options(journal, {"slots": 5, "port": 8123})
+
+    assert "Not saved: slots." in journal.progress.read()
+    assert "port = 8123" in file.read_text()
