@@ -3,6 +3,7 @@
 import io
 import logging
 import sys
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -327,3 +328,57 @@ def test_the_clock_is_compared_with_the_last_signed_time(mythos, stand_in, monke
 
     assert mythos(f"clock {option}").out.endswith(f"{end}\n")
     assert mythos("clock --json").json["lastSigned"] == (last and str(last))
+
+
+def test_what_is_no_evidence_fails_verification_and_a_page_is_refused(mythos):
+    assert mythos("verify a").status == 1
+
+    Path("dossier.html").touch()
+    with pytest.raises(InputError, match="Ask for the dossier"):
+        mythos("verify dossier.html")
+
+
+@pytest.mark.parametrize("option", ["--request", "--answer"])
+def test_a_proof_is_not_compared_with_another_request_or_answer(mythos, option):
+    Path("a").write_text('{"kind":"exchange",')
+
+    with pytest.raises(click.UsageError, match="leave out both"):
+        mythos(f"verify a {option} b")
+
+
+@pytest.mark.parametrize(("due", "is_late"), [("2026-06-11", True), ("2026-06-12", False), (None, False)])
+def test_an_erasure_is_late_only_after_the_promised_day(mythos, stand_in, due, is_late):
+    stand_in("client.receipts.opened_fact", {"eraseBy": due})
+    stand_in("client.receipts.hub_country", "JP")
+    stand_in("client.receipts.verify_erasure", SimpleNamespace(erased_at=WHEN, to_dict=dict))
+    lines = []
+    document = {}
+
+    verify._describe_receipt({}, None, Path("a"), lines, document)
+
+    assert lines == [f"the hub signed that it was erased at {WHEN}" + ", which is LATE" * is_late]
+    assert document["erasure"] == {"late": is_late}
+
+
+def test_examined_hardware_shows_its_makers_verdict_and_which_certificates_were_not_checked(mythos, stand_in):
+    quote = Mock(
+        kind="tdx", chip="c", registers={}, firmware={}, features=[], verdict="OutOfDate", advisories=["SA-1"]
+    )
+    device = {"serial": "7", "driver": "d", "bios": "b", "measurements": "", "measured": "m"}
+    gpu = SimpleNamespace(is_switch=False, vouched=True, **device)
+    switch = SimpleNamespace(is_switch=True, vouched=False, **device)
+    given = stand_in(
+        "cli.custody.hardware.platforms.examine", Mock(quote=quote, gpus=[gpu], switches=[switch])
+    )
+
+    lines = [" ".join(line.split()) for line in mythos("custody examine a").out.splitlines()]
+    document = mythos(f"custody examine a --at {WHEN} --json").json
+
+    assert lines[3:] == [
+        "protections none",
+        "verdict OutOfDate SA-1",
+        "GPU 7, driver d, BIOS b; certificates: good; measures m",
+        "switch 7, BIOS b; certificates: NOT ASKED; measures m",
+    ]
+    assert [document[kind][0]["certificates"] for kind in ("gpus", "switches")] == ["good", "not asked"]
+    assert (document["verdict"], list(vars(given).values())) == ("OutOfDate", [Path("a"), WHEN])
