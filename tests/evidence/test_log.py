@@ -418,6 +418,20 @@ def test_lost_entries_that_repeat_each_other_are_all_taken_back(folder):
         assert log.append([b"b"])[0].index == 1
 
 
+@pytest.mark.parametrize("kept", range(5))
+@pytest.mark.parametrize("group_size", [1, 100])
+def test_a_restore_rebuilds_a_history_with_repeats_wherever_the_backup_ended(
+    folder, monkeypatch, kept, group_size
+):
+    monkeypatch.setattr("mythos.evidence.log.GATHER", group_size)
+    history = [b"a", b"a", b"b", b"a", b"b"]
+
+    with closing(_open(folder)) as log:
+        log.take_back(history[:kept])
+        log.take_back(history[kept:])
+        assert log.entries(0, 9) == history
+
+
 def test_an_unreadable_entry_is_taken_back_and_ignored_only_after_a_trust_root(folder):
     entries = [LIFE[0], b"junk", LIFE[1]]
     with closing(_open(folder, policy=samples.POLICY)) as log:

@@ -295,7 +295,8 @@ class Log:
             self._admit(request, trust)
             trust = request.after
             if request.key in seen or self._store.keyed(request.key) is not None:
-                request.key = f"{request.key} at {at}"  # the log contained these bytes twice
+                # The log contained these bytes twice. Under either old key, this would count as a retry.
+                request.key = request.caller_key = f"{request.key} at {at}"
             seen.add(request.key)
         for start in range(0, len(requests), GATHER):
             group = requests[start : start + GATHER]
