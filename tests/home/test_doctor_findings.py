@@ -147,6 +147,7 @@ def examine(home, monkeypatch):
 @pytest.mark.parametrize(
     ("settings", "probe", "is_loaded"),
     [
+        ("", True, True),
         ('engine = "builtin"', True, True),
         ('engine = "builtin"', False, False),
         ('engine = "vllm"', True, False),

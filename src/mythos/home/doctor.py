@@ -62,7 +62,7 @@ def examine(home: Home, port: int | None = None, *, probe: bool = False) -> list
         findings.append(Finding("settings", "lacking", str(error)))
     port = settings.port if port is None else port
     findings += machine.examine(home.path, port)
-    if probe and settings.engine == "builtin" and not settings.upstream:
+    if probe and settings.engine in {None, "builtin"} and not settings.upstream:
         findings.append(machine.examine_built_in_engine())
     if _serves(home, port):
         findings = [_while_serving(finding, port) for finding in findings]
