@@ -80,3 +80,13 @@ def test_one_changed_character_never_breaks_anything_but_the_directive(data):
         Directive.parse(changed)
     except (AccessError, InputError) as error:
         assert error.exit_status == 2  # noqa: PT017 (either outcome is right; no other exception is)
+
+
+def test_a_misspelt_list_is_answered_with_the_defined_ones():
+    data = (
+        (GOLDEN / "us-bis-2026-06-26.yaml").read_bytes().replace(b"entity_in: annex-a", b"entity_in: annex")
+    )
+
+    with pytest.raises(AccessError, match="not defined") as refusal:
+        Directive.parse(data)
+    assert (refusal.value.expected or "").split(", ") == ["annex-a"]

@@ -7,7 +7,7 @@ from mythos.access.identity import directory as stored
 from mythos.access.identity.directory import Tenant, open_directory
 from mythos.access.identity.scim import ENTERPRISE, PERSON_TEXT
 from mythos.access.people import UNKNOWN
-from mythos.errors import AccessError
+from mythos.errors import AccessError, HubError
 
 ACME = Tenant("acme", 2, {"Acme KK": "acme-jp"}, "https://id.example")
 OTHER = Tenant("other")
@@ -120,3 +120,12 @@ def test_invalid_settings_or_facts_and_one_resource_too_many_are_refused(directo
     directory.delete("b")
     with pytest.raises(AccessError, match="at most 2"):
         directory.save(ACME, "Group", {"id": "g"}, WHEN)
+
+
+@pytest.mark.parametrize(("write", "verb"), [(True, "write to"), (False, "read")])
+def test_a_damaged_file_is_reported_with_what_could_not_be_done(tmp_path, write, verb):
+    path = tmp_path / "directory.db"
+    path.write_bytes(b"no database" * 100)
+
+    with pytest.raises(HubError, match=f"could not {verb} "), open_directory(path, write=write):
+        pass

@@ -118,3 +118,9 @@ def test_lineage_is_read_strictly():
     ):
         with pytest.raises(AccessError):
             read_lineage(wrong)
+
+
+def test_a_merge_of_a_model_with_its_own_descendant_is_no_cycle():
+    lineage = Lineage.of([("mythos-5", A)], [(Q, [A]), (M, [Q, A])])
+
+    assert lineage.model(M).reached_by(names("mythos-5"))

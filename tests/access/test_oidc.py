@@ -108,6 +108,7 @@ def test_the_time_of_verification_begins_the_lifetime_and_is_not_ahead():
     found = proven(token(checked="2026-06-10T00:00:00Z"), provider=provider)
     assert found.person.verified_until == at("2026-06-20T00:00:00Z")
     assert check(token(checked="2026-06-13T00:00:00Z"), provider=provider) == TokenRejection("not_yet")
+    assert proven(token(checked=str(NOW.plus(60))), provider=provider), "clocks may differ by a minute"
     old = proven(token(checked="2020-01-01T00:00:00Z"), provider=provider)
     assert str(old.person.verified_until) == "2020-01-11T00:00:00Z", "an old verification is an expired one"
 

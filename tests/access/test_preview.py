@@ -174,3 +174,7 @@ def test_a_model_that_nobody_named_is_asked_about():
         one.message for one in examine(draft, Directives.of([]), ACME, names, NOW) if one.code == "unbound"
     ]
     assert found == ["no identity statement names 'n': check the spelling"]
+
+
+def test_a_draft_that_lifts_an_unknown_directive_is_not_said_to_lift_a_permission():
+    assert "lifts-allow" not in codes(directive("relief", effect="allow", lifts=["absent"]))

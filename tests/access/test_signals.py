@@ -124,3 +124,26 @@ def test_notices_and_good_news_withdraw_nothing():
     risk = REVOKED.replace("session-revoked", "risk-level-change")
     assert not heard(event(events={risk: {"current_level": "LOW"}})).subjects
     assert heard(event(events={risk: {"current_level": "HIGH"}})).subjects
+
+
+@pytest.mark.parametrize(
+    "subject",
+    [
+        {"format": "aliases"},
+        {"format": "opaque", "identifiers": [{"format": "email", "email": "a@b.example"}]},
+        {"format": "email", "email": "@b.example".rjust(321, "a")},
+    ],
+)
+def test_malformed_aliases_and_an_overlong_address_name_nobody(subject):
+    rejection = heard(event(sub_id=subject))
+
+    assert isinstance(rejection, TokenRejection)
+    assert rejection.reason == "subject"
+
+
+def test_an_address_may_have_320_characters():
+    address = "@b.example".rjust(320, "a")
+    signal = heard(event(sub_id={"format": "email", "email": address}))
+
+    assert isinstance(signal, Signal)
+    assert signal.subjects == (f"mailto:{address}",)

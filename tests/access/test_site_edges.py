@@ -37,8 +37,21 @@ def test_a_warning_may_start_at_the_threshold_but_a_refusal_must_start_below_the
 def test_a_known_device_takes_the_operators_figures_only_all_together():
     assert site("{device: nvidia-b200, count: 2, tops: 5, bits: 4, source: sheet}").own_tpp == 40
 
-    with pytest.raises(AccessError, match="not known"):
+    with pytest.raises(AccessError, match="not known") as refusal:
         site("{device: nvidia-b200, count: 2, tops: 5}")
+    assert refusal.value.found == "5, -, -"
+    assert "nvidia-b200" in str(refusal.value.expected)
+
+
+def test_a_blank_is_no_source_of_a_figure():
+    with pytest.raises(AccessError, match="source"):
+        site("{device: own, count: 2, tops: 5, bits: 4, source: ' '}")
+
+
+@pytest.mark.parametrize("start", [b"PK\x03\x04", b"\x1f\x8b"])
+def test_a_packed_table_of_owners_is_refused_as_such(start):
+    with pytest.raises(AccessError, match="an archive or a workbook"):
+        read_owners(start + b"\x81\xff", today=TODAY)
 
 
 @pytest.mark.parametrize(("days", "doubt"), [(10, ""), (9, "old_evidence")])

@@ -10,6 +10,7 @@ from tests.hub.relayed import hello
 from tests.waiting import wait_until
 
 from mythos.cli import cli
+from mythos.client.weights import AllowedWeights
 from mythos.errors import InputError
 
 
@@ -144,3 +145,8 @@ def test_a_binding_that_lacks_a_part_is_refused(text, message, tmp_path):
     )
     assert isinstance(result.exception, InputError)
     assert message in str(result.exception)
+
+
+def test_a_digest_that_is_bound_to_an_empty_name_is_refused():
+    with pytest.raises(InputError, match="name is missing"):
+        AllowedWeights.parse([f"={OTHER}"])

@@ -3,14 +3,16 @@
 import json
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from tests.dossier.conftest import WEIGHTS, Story, digest
 from tests.dossier.unsigned import Verified
 
 from mythos.compute.figure import ComputeFigure
 from mythos.dossier.build import Capture, find
 from mythos.dossier.compute import DossierCompute, about_ancestors
-from mythos.dossier.standards import cyclonedx
-from mythos.errors import MalformedError
+from mythos.dossier.standards import cyclonedx, oms_key
+from mythos.errors import InputError, MalformedError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.statement import Subject
 
@@ -120,3 +122,14 @@ def test_the_ml_bom_names_the_data_that_a_model_was_trained_on():
 def test_only_a_dossier_of_a_later_format_asks_for_a_newer_release(kind, version, cause):
     with pytest.raises(MalformedError, match=cause):
         Capture.of_file(canonical({"kind": kind, "formatVersion": version}))
+
+
+def test_a_key_of_another_kind_does_not_sign_a_model(tmp_path):
+    path = tmp_path / "oms.pem"
+    path.touch(mode=0o600)
+    path.write_bytes(
+        Ed25519PrivateKey.generate().private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    )
+
+    with pytest.raises(InputError, match="another kind of key"):
+        oms_key(path)

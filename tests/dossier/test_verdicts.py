@@ -165,3 +165,10 @@ def test_a_marked_copy_refers_to_its_originals_compute_until_it_has_a_figure(log
 
     log.compute(modelFlop="900")
     assert verdict(log.passport(), "compute").answer.key != "dossier-copy"
+
+
+def test_only_the_audits_that_are_left_out_are_counted(log):
+    for number in range(5):
+        audit(log, hub=str(number))
+
+    assert verdict(log.passport(), "audit").answer.values["n"] == "2"

@@ -311,3 +311,20 @@ def test_the_file_of_the_manual_lacks_no_fact_with_or_without_its_customer(root,
 def test_an_operator_with_one_restricted_tie_belongs_to_that_country(tie):
     facts = {"operator_hq": "JP", "recipient_hq": "JP", "controlled_from": "JP"} | {tie: "CN"}
     assert deployment.Deployment("JP", facts, shipped()).own_serving().facts["operator_hq"] == "CN"
+
+
+def test_weights_of_unstated_origin_come_from_an_unknown_country():
+    site = deployment.Deployment("JP", MODEL, shipped())
+
+    assert site.weights("").facts["origin"] is None
+    assert "origin" not in site.weights("US").facts
+
+
+@pytest.mark.parametrize(
+    ("route", "expected"),
+    [("JP:SG:api,JP:KR:api", "country: KR or SG"), ("US:JP:weights", "a leg of answers in the route")],
+)
+def test_a_customer_off_the_route_is_answered_with_the_countries_that_are_served(route, expected):
+    with pytest.raises(MythosError) as refusal:
+        route_legs(read_route(route), {"customers": [{"country": "DE"}]}, shipped())
+    assert refusal.value.expected == expected

@@ -280,3 +280,7 @@ def test_of_too_many_tenants_the_longest_silent_is_forgotten(monkeypatch):
 
     assert monitor.detector(None) is monitor.hub
     assert set(monitor.tenants) == {"a", "c"}
+
+
+def test_a_text_is_cut_only_above_the_limit():
+    assert (excerpt("abcd", 4), excerpt("abcde", 4)) == ("abcd", "ab de")

@@ -370,3 +370,10 @@ def test_alarms_about_two_tenants_that_read_the_same_stay_two_entries(tmp_path):
 
     alarms = State.load(watcher.folder, WEIGHTS).alarms
     assert {alarm.tenant for alarm in alarms.values()} == {"t-0", "t-1"}
+
+
+def test_a_damaged_note_of_the_first_response_is_not_taken_for_none(tmp_path):
+    (tmp_path / "first-response").write_bytes(b"")
+
+    with pytest.raises(FormatError, match="damaged"):
+        AuditFolder(tmp_path).note_response(7)

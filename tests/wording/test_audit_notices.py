@@ -29,3 +29,13 @@ def test_the_tone_of_an_audit_follows_its_verdict_its_auditor_and_the_alarms(ver
     notices = audit_notices(oversight, NAMES, {"tokyo": "Tokyo", "osaka": "Osaka"})
 
     assert {notice.acts: notice.tone for notice in notices} == {(4,): tone, (): "open"}
+
+
+@pytest.mark.parametrize(("count", "is_good"), [({"tokens": 9}, True), ({}, False)])
+def test_an_audit_that_counts_no_tokens_is_no_good_news(count, is_good):
+    audit = WatchAct(4, ZERO, "audit", {"hub": "tokyo", **count}, ("auditor",), ZERO)
+    oversight = Oversight((), (LatestAudit(audit, "licensed-model"),))
+
+    [notice] = audit_notices(oversight, NAMES, {"tokyo": "Tokyo"})
+
+    assert (notice.tone == "good") == is_good
