@@ -207,3 +207,29 @@ def test_a_revocation_in_the_log_or_from_an_approver_ends_the_work(job, revoked_
     with pytest.raises(GrantError) as error:
         job.do(60, DONE)
     assert (error.value.code, job.wipe) == ("revoked", (100, "the grant was revoked"))
+
+
+def test_a_lease_is_renewed_at_half_its_time_also_after_a_failure_of_the_disk(job):
+    job.renewals = [OSError("no disk"), None, None]
+
+    with pytest.raises(OSError, match="unreadable"):
+        job.do(199, OSError(errno.EIO, "unreadable"))
+
+    assert job.wipe == (200, "the work is over")
+
+
+def test_a_job_fails_if_the_log_does_not_take_its_statements(job, adapter):
+    async def publish():
+        raise NetworkError("no answer")
+
+    job.publish = publish
+
+    with pytest.raises(NetworkError):
+        job.do(*adapter.frames, keys(adapter.manifest.digest), DONE)
+
+
+def test_an_engine_that_falls_silent_has_not_finished(job):
+    with pytest.raises(MythosError, match="nothing more"):
+        job.do(file("part"))
+
+    assert not job.place.out.exists()

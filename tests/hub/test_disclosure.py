@@ -224,3 +224,13 @@ def test_a_thousand_keys_of_fifty_tenants_are_stopped_at_their_parents_limit(tmp
         assert 4000 - 4 * 8 <= sum(r["usage"]["completion_tokens"] for r in replies if "usage" in r) <= 4000
         assert {reply["error"]["code"] for reply in replies if "error" in reply} == {"parent_limit"}
         assert hub.chat().is_success
+
+
+def test_a_withheld_request_is_logged_and_one_without_messages_is_not_withheld():
+    replica = hub(withheld=frozenset({"reasoning"}))
+    assert asyncio.run(replica.ask("a", {"input": ["Hi"]}))[1] is None
+
+    _, problem = asyncio.run(replica.ask("a", {"prompt": "Hi"}))
+
+    assert (problem.status, problem.param) == (403, "prompt")
+    assert [refused.code for refused in replica.logged] == ["withheld"]

@@ -15,13 +15,20 @@ from tests.waiting import without_waiting
 from mythos.custody import Follower
 from mythos.custody.messages import ReleaseAnswer, Renewal, RenewalRequest, sign_message
 from mythos.engines import Ended
-from mythos.errors import EngineError, GrantError, HubError, InputError, NetworkError
-from mythos.evidence.predicates import Share
+from mythos.errors import EngineError, GrantError, HubError, InputError, LogError, NetworkError
+from mythos.evidence.predicates import Grant, Share
 from mythos.evidence.statement import Envelope
 from mythos.hub.backends import renewal, sealed
-from mythos.hub.backends.approver_answers import require_share
+from mythos.hub.backends.approver_answers import (
+    error_in,
+    read_nonce,
+    require_identity,
+    require_renewal,
+    require_share,
+)
 from mythos.hub.backends.site import Site, require_grant
-from mythos.hub.backends.versions import VersionOpener
+from mythos.hub.backends.switches import last_successor, with_successor
+from mythos.hub.backends.versions import VersionOpener, latest_grant
 from mythos.units import Digest, Instant
 
 A, B, D = APPROVERS = ("approver-a", "approver-b", "approver-d")
@@ -146,7 +153,11 @@ def log(tmp_path_factory):
     base = site("base", egress_bytes_per_day=5000, withheld=("reasoning",), parent_tokens_per_day=900)
     tuned = site("tuned", retention_days=3, withheld=("logprobs",), not_after=NOW.plus(7200))
     return SimpleNamespace(
-        base=base, tuned=tuned, next=site("base", retention_days=1), follower=Follower(world, POLICY)
+        base=base,
+        tuned=tuned,
+        next_tuned=site("tuned", retention_days=2),
+        next=site("base", retention_days=1),
+        follower=Follower(world, POLICY),
     )
 
 
@@ -316,6 +327,9 @@ def test_a_restarted_front_goes_on_only_with_the_engine_of_its_last_request(hub,
     anew = [("wiped",), ("incident",), ("opened",), ("lease", 0), ("lease", 1)]
     assert hub.outbox.told("renewal") == ([("lease", 2)] if is_its_own else anew)
 
+    without_waiting(release.wiped(after, Ended("stopped", "")))
+    assert hub.outbox.told("grant") == [("wiped", after.lease["grant"])]
+
 
 def test_a_switch_brings_the_new_terms_outlasts_a_restart_and_both_grants_get_the_wipe(hub, log):
     release = hub.release()
@@ -325,6 +339,7 @@ def test_a_switch_brings_the_new_terms_outlasts_a_restart_and_both_grants_get_th
 
     after = without_waiting(asyncio.wait_for(release.watch(before), 60))
     assert (after.engine, after.lease["grant"], after.retention_days) == (before.engine, new, 1)
+    assert "replica" not in after.lease
     assert after.lease["releaseRequest"] != before.lease["releaseRequest"]
     assert (hub.outbox.facts["take"], json.loads(hub.outbox.facts["taken"])) == (b"", [new, ""])
 
@@ -381,3 +396,251 @@ def test_a_renewal_is_tried_again_soon_unless_it_was_refused(monkeypatch):
         assert (attempts.is_due(ZERO), attempts.is_due(WEIGHTS)) == (False, True)
         clock.now += 1
         assert attempts.is_due(ZERO)
+
+
+@pytest.mark.parametrize(
+    ("error", "pause"),
+    [
+        (HubError("away", code="approvers_away"), 2),
+        (GrantError("early", code="not_yet_valid"), 2),
+        (LogError("behind"), 2),
+        (OSError("no disk"), 3600),
+    ],
+)
+def test_only_a_failure_that_may_have_spent_an_opening_delays_a_renewal_for_long(monkeypatch, error, pause):
+    clock = SimpleNamespace(now=0)
+    monkeypatch.setattr(renewal, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    attempts = renewal.RenewalAttempts()
+    attempts.failed(WEIGHTS, GrantError("no"))
+
+    attempts.failed(ZERO, error)
+
+    clock.now = pause - 1
+    assert not attempts.is_due(ZERO)
+    clock.now = pause
+    assert attempts.is_due(ZERO)
+
+
+async def assert_nothing_changes(opener, serving):
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(opener.watch(serving), 3.5)
+
+
+def test_a_lease_that_all_renewed_need_not_grow(hub):
+    release = hub.release()
+    serving = without_waiting(release.open())
+    serving.engine.step = 0
+
+    assert without_waiting(release.renew(serving)).until == serving.until
+
+
+def test_the_engine_gets_no_renewals_if_nobody_renewed_the_adapter(hub, log):
+    release = hub.release(replace(log.base, adapter=log.tuned))
+    serving = without_waiting(release.open())
+    answer = hub.services.answer
+
+    def answer_for_the_base(name, step, body):
+        if RenewalRequest.of(Envelope.parse(body).statement()).grant == log.tuned.grant:
+            raise NetworkError("no answer")
+        return answer(name, step, body)
+
+    hub.services.answer = answer_for_the_base
+    with pytest.raises(NetworkError):
+        without_waiting(release.renew(serving))
+    assert len(serving.engine.frames) == 1
+
+
+@pytest.mark.parametrize("is_in_use", [True, False])
+def test_a_switch_to_a_grant_in_use_or_an_unknown_one_spends_no_opening(hub, log, is_in_use):
+    release = hub.release(replace(log.base, adapter=log.tuned))
+    serving = without_waiting(release.open())
+    grant = str(log.tuned.grant if is_in_use else ZERO)
+    hub.outbox.facts["take"] = grant.encode()
+    hub.services.asked.clear()
+
+    without_waiting(assert_nothing_changes(release, serving))
+
+    answered, problem = json.loads(hub.outbox.facts["taken"])
+    assert (answered, problem == "") == (grant, is_in_use)
+    assert (hub.outbox.facts["take"], hub.services.asked) == (b"", [])
+
+
+def test_base_and_adapter_switch_their_grants_separately(hub, log):
+    release = hub.release(replace(log.base, adapter=log.tuned))
+    serving = without_waiting(release.open())
+    grants = [str(log.base.grant), str(log.tuned.grant)]
+
+    for part, site in ((1, log.next_tuned), (0, log.next), (1, log.tuned)):
+        grants[part] = str(site.grant)
+        hub.outbox.facts["take"] = grants[part].encode()
+        serving = without_waiting(asyncio.wait_for(release.watch(serving), 5))
+
+        assert [serving.lease["grant"], serving.lease["adapterGrant"]] == grants
+        assert serving.engine.frames[-1]["part"] == part
+
+
+def test_a_switch_asked_of_a_stopped_hub_holds_for_every_later_start(hub, log):
+    hub.outbox.facts["take"] = str(log.next.grant).encode()
+
+    for _ in range(2):
+        assert without_waiting(hub.release().open()).lease["grant"] == str(log.next.grant)
+        assert hub.outbox.facts["take"] == b""
+
+
+@pytest.mark.parametrize("follow", [last_successor, latest_grant])
+def test_a_grant_that_is_taken_again_succeeds_all_others(follow):
+    first, second, third = grants = [Digest.of(bytes([number])) for number in range(3)]
+    successors = {}
+    for former, taken in ((first, second), (second, third), (third, first)):
+        successors = with_successor(successors, former, taken)
+
+    assert {follow(grant, successors) for grant in grants} == {first}
+
+
+def queue_version(hub, site):
+    hub.outbox.facts["next"] = json.dumps([str(site.grant), str(site.folder)]).encode()
+
+
+@pytest.mark.parametrize(
+    ("grant", "folder", "problem", "engines"),
+    [
+        ("base", "base", "", 1),
+        ("base", "tuned", "already serves this grant", 1),
+        ("tuned", "tuned", "no room for both", 2),
+    ],
+)
+def test_a_version_that_is_not_new_or_does_not_load_leaves_the_old_one_serving(
+    hub, log, monkeypatch, grant, folder, problem, engines
+):
+    site = replace(getattr(log, grant), folder=getattr(log, folder).folder)
+
+    async def fail(*_):
+        raise EngineError("too large", code="out_of_memory")
+
+    async def upgrade():
+        opener = VersionOpener(log.base, hub.release, hub.outbox)
+        old = await opener.open()
+        monkeypatch.setattr(Engine, "until_ready", fail)
+        queue_version(hub, site)
+        await assert_nothing_changes(opener, old)
+        await opener.close()
+
+    without_waiting(upgrade())
+
+    answered, reason = json.loads(hub.outbox.facts["taken"])
+    assert (answered, bool(reason), hub.outbox.facts["next"]) == (str(site.grant), bool(problem), b"")
+    assert problem in reason
+    assert (len(hub.engines), hub.engines[0].is_closed) == (engines, False)
+
+
+@pytest.mark.parametrize("is_stopped", [True, False])
+def test_a_version_that_got_ready_unwatched_serves_next_or_is_wiped_at_a_stop(
+    hub, log, monkeypatch, is_stopped
+):
+    async def upgrade():
+        opener = VersionOpener(log.base, hub.release, hub.outbox)
+        old = await opener.open()
+        monkeypatch.setattr(Engine, "until_ready", lambda *_: asyncio.sleep(5))
+        queue_version(hub, log.tuned)
+        await assert_nothing_changes(opener, old)
+        assert json.loads(hub.outbox.facts["coming"])
+
+        await asyncio.sleep(10)
+        if not is_stopped:
+            assert (await opener.open()).model == "tuned"
+        await opener.close()
+
+    without_waiting(upgrade())
+
+    assert [engine.is_closed for engine in hub.engines] == [False, is_stopped]
+    assert (("wiped", str(log.tuned.grant)) in hub.outbox.told("grant")) == is_stopped
+    assert bool(hub.outbox.facts["next"]) == is_stopped
+
+
+def test_the_opener_of_versions_names_the_approvers_who_are_missing(hub, log):
+    opener = VersionOpener(log.base, hub.release, hub.outbox)
+    assert (opener.loading, opener.waiting_for, opener.not_renewing) == (None, (), ())
+
+    hub.services.faults = {(B, "ready"): "no_share", (D, "ready"): "no_share"}
+    with refused("approvers_away"):
+        without_waiting(opener.open())
+    assert [absence.approver for absence in opener.waiting_for] == [B, D]
+
+    hub.services.faults = {(A, "renew"): NetworkError("no answer")}
+    assert without_waiting(opener.renew(without_waiting(opener.open()))).lease["renewal"] == 1
+    assert [absence.approver for absence in opener.not_renewing] == [A]
+
+
+@pytest.mark.parametrize(
+    ("status", "code", "expected"),
+    [
+        (403, "revoked", (GrantError, "revoked", "rule")),
+        (503, "network", (HubError, "log", "there: no")),
+        (500, "disk_full", (HubError, "disk_full", "rule at there")),
+    ],
+)
+def test_only_the_status_403_is_an_approvers_refusal(status, code, expected):
+    error = error_in(status, json.dumps({"message": "no", "found": "rule", "code": code}).encode(), "there")
+
+    assert (type(error), error.code, error.found) == expected
+
+
+@pytest.mark.parametrize(
+    "page", [b"<html>", b"[]", b"{}", b'{"approver": 1, "nonce": 1}', b'{"approver": "other+1", "nonce": ""}']
+)
+def test_another_page_passes_for_no_answer_of_a_release_service(page):
+    with pytest.raises(HubError, match="not the release service"):
+        require_identity(A, page)
+    with pytest.raises(HubError, match="no nonce"):
+        read_nonce(page)
+    with pytest.raises(HubError, match="answer is no"):
+        require_share(A, page, b"request")
+
+
+def test_a_nonce_is_at_most_256_ascii_characters():
+    assert read_nonce(json.dumps({"nonce": "n" * 256}).encode()) == "n" * 256
+    for nonce in ("n" * 257, "é"):
+        with pytest.raises(HubError, match="no nonce"):
+            read_nonce(json.dumps({"nonce": nonce}).encode())
+
+
+@pytest.mark.parametrize("change", [{"grant": WEIGHTS}, {"release_request": WEIGHTS}, {"renewal": 2}])
+def test_a_renewal_counts_only_for_its_grant_release_and_number(change):
+    asked = Renewal(ZERO, ZERO, str(KEYS[A].verify_key), 1, NOW.plus(60), NOW)
+    answer = sign_message(replace(asked, **change), WEIGHTS, KEYS[A])
+
+    with pytest.raises(HubError, match="another request"):
+        require_renewal(A, answer, asked)
+
+
+def test_a_hub_takes_the_newest_renewal_unasked_once_its_shares_arrive(hub, log, monkeypatch):
+    clock = SimpleNamespace(now=0)
+    monkeypatch.setattr(renewal, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    _, model = log.follower.update().act(log.base.grant, Grant)
+    world = World()
+    world.address = "log"
+    request = world.modern(manifest=model.request.manifest, model="base", version=3, software_only=True)
+
+    def grant(**changes):
+        changed = replace(request, **changes)
+        return world.grant(
+            changed, *(world.approve(changed, name) for name in APPROVERS), shares=model.shares
+        )
+
+    site = replace(log.base, grant=grant())
+    follower = Follower(world, POLICY)
+    release = sealed.Release(site, KEYS["host"], follower, hub.outbox, renew=False)
+    serving = without_waiting(release.open())
+    newest = grant(replaces=grant(replaces=site.grant))
+    follower.update()
+
+    for faults in ({(name, "ready"): "no_share" for name in APPROVERS}, {}):
+        hub.services.faults = faults
+        without_waiting(assert_nothing_changes(release, serving))
+        assert release.waiting_for == ()
+
+    clock.now = 2
+    assert without_waiting(asyncio.wait_for(release.watch(serving), 5)).lease["grant"] == str(newest)
+
+    grant(replaces=newest, retention_days=1)
+    assert renewal.renewal_of(newest, world.record()) is None

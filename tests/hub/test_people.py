@@ -1,11 +1,13 @@
 """Who stands behind a key once directories and signals have spoken, and what the replica brings back."""
 
+import asyncio
 import json
 import os
 
 import pytest
 from tests.estate import ZERO
 from tests.hub.orders import KNOWN, NOW, people
+from tests.waiting import without_waiting
 
 from mythos.access.identity.directory import Member
 from mythos.access.identity.signals import Transmitter, email_subject
@@ -124,3 +126,26 @@ def test_a_restored_hub_gets_back_each_signal_once(tmp_path):
 
     assert (replica.recover(), replica.recover()) == (True, False)
     assert signals.read_bytes() == b"first\nown\nsecond\n"
+
+
+def test_signals_are_copied_when_they_change_and_once_more_at_the_stop(tmp_path):
+    signals = tmp_path / "signals"
+    copy = tmp_path / "outside" / "signals"
+    replica = PeopleReplica(tmp_path / "directory", signals, copy.parent)
+
+    async def serve():
+        signals.write_bytes(b"first\n")
+        replica.start_copying()
+        await asyncio.sleep(0.5)
+        assert copy.read_bytes() == b"first\n"
+
+        inode = copy.stat().st_ino
+        replica.copy()
+        assert copy.stat().st_ino == inode
+        signals.write_bytes(b"first\nlast\n")
+
+    without_waiting(serve())
+
+    restored = tmp_path / "restored" / "signals"
+    assert PeopleReplica(tmp_path / "directory", restored, copy.parent).recover()
+    assert restored.read_bytes() == b"first\nlast\n"
