@@ -184,3 +184,10 @@ def test_a_folder_for_sockets_that_another_user_made_first_is_refused(tmp_path, 
             home.socket("log")
     finally:
         planted.rmdir()
+
+
+def test_a_private_folder_must_be_writable(tmp_path, monkeypatch):
+    monkeypatch.setattr("os.access", lambda *_, **__: False)
+
+    with pytest.raises(HomeError, match="cannot write into"):
+        files.private_folder(tmp_path / "home")

@@ -100,3 +100,16 @@ def test_a_time_limit_holds_for_all_requests_in_its_block():
     ):
         assert "timed out" in failure_of(peer)
         assert "timed out" in failure_of(peer)
+
+
+def test_a_request_follows_a_party_that_has_moved():
+    class Moved(Peer):
+        def _present_address(self):
+            return present
+
+    answer = OK + b"Content-Length: 3\r\n\r\n"
+    with server(answer + b"old") as old, server(answer + b"new") as new, Moved(old) as peer:
+        present = old
+        assert peer.request("GET", "/").body == b"old"
+        present = new
+        assert peer.request("GET", "/").body == b"new"

@@ -99,3 +99,8 @@ def test_any_document_is_read_or_refused(document: Any) -> None:
     except InputError as error:
         found = str(error)
     assert isinstance(found, Whole) or found.startswith("f")
+
+
+def test_a_type_that_no_document_can_hold_has_no_reader() -> None:
+    with pytest.raises(TypeError, match="no document holds"):
+        READER.reads(complex)

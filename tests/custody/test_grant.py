@@ -12,11 +12,13 @@ from mythos.custody.approval import (
     Refused,
     check_request,
     is_named_override,
+    newest_seal,
     read_request,
     request_bytes,
     request_digest,
 )
 from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals
+from mythos.custody.history import later_determinations
 from mythos.custody.record import Record
 from mythos.errors import MalformedError
 from mythos.evidence.note import VerifyKey
@@ -369,3 +371,12 @@ def test_a_grant_holds_only_where_every_rule_does(
 
 def test_instants_are_compared_not_printed() -> None:
     assert Instant.parse("2026-06-12T21:00:00+09:00") == NOW
+
+
+def test_a_seal_or_determination_that_the_log_lacks_has_no_successor() -> None:
+    world = World()
+    request = replace(world.request(), seal=ZERO, determination=ZERO)
+    record = world.record()
+
+    assert newest_seal(request, record) is None
+    assert later_determinations(request, record) == []

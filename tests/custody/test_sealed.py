@@ -166,3 +166,19 @@ def test_checking_a_sealed_folder_reports_altered_missing_unlisted_and_linked_fi
 def test_a_folder_without_manifest_is_not_sealed(tmp_path: Path) -> None:
     with pytest.raises(SealError, match="not a sealed folder"):
         read_manifest(tmp_path)
+
+
+def test_a_list_of_files_is_logged_only_if_it_fits_into_an_entry(monkeypatch: pytest.MonkeyPatch) -> None:
+    manifest = read_manifest(GOLDEN)
+    size = len(canonical([file.to_dict() for file in manifest.predicate().files]))
+
+    monkeypatch.setattr("mythos.custody.sealed.LOGGED_LIST_BYTES", size)
+    assert len(manifest.predicate().files) == 2
+    monkeypatch.setattr("mythos.custody.sealed.LOGGED_LIST_BYTES", size - 1)
+    assert manifest.predicate().files == ()
+
+
+def test_a_manifest_tells_each_files_format_by_its_path() -> None:
+    listed = json.loads((GOLDEN / "seal.json").read_bytes())["files"]
+
+    assert read_manifest(GOLDEN).formats == {file["path"]: file["format"] for file in listed}

@@ -272,3 +272,11 @@ def test_a_hub_gives_its_people_keys_only_once_it_has_a_lease(monkeypatch, tmp_p
 
     announced = json.loads(ready.read_text())
     assert (announced["port"], list(announced["keys"])) == (7, ["p"])
+
+
+@pytest.mark.parametrize(("needed", "is_reached"), [(0.5, True), (1.5, False)])
+def test_a_condition_is_awaited_for_the_given_time_and_no_longer(clock, needed, is_reached):
+    start = clock.now
+
+    assert deployment.until(lambda: clock.now >= start + needed, 1) is is_reached
+    assert clock.now - start == pytest.approx(min(needed, 1), abs=0.05)

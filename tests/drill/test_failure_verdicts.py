@@ -65,6 +65,8 @@ class FaultyLog(MemoryLog):
 
     def append(self, entries, key=""):
         if self.is_full:
+            if self.fault == "keeps a refused entry" and len(entries) > 1:
+                super().append(entries[:1])
             raise MythosError(
                 "full", code="other" if self.fault == f"misnames {len(entries)}" else "log_full"
             )
@@ -228,6 +230,8 @@ class Restored(Simulated):
     def start(self, name, witnesses=WITNESSES):
         self.store = Log.open(self.home.log, LOG, policy=None)
         self.log.entries = self.store.entries
+        if self.fault == "reorders" and self.store.size == 10:
+            self.log.entries = lambda *span: self.store.entries(*span)[::-1]
         self.asked = witnesses
         try:
             Publisher(self.store, Projection(self.home.log), POLICY)
@@ -359,6 +363,10 @@ def test_a_fault_breaks_the_promises_that_concern_it_and_no_other(rehearse, name
     assert not report.kept
 
 
+def test_a_full_log_must_keep_nothing_of_what_it_refused(rehearse):
+    assert not rehearse("disk-full", "keeps a refused entry").promises[0]["kept"]
+
+
 def test_a_report_counts_its_times_from_the_start_and_marks_a_broken_promise(clock):
     lines = []
     report = Report("name", "title", clock.now, lines.append)
@@ -378,5 +386,11 @@ def test_a_report_counts_its_times_from_the_start_and_marks_a_broken_promise(clo
 
 def test_a_recovery_counts_only_if_both_witnesses_cosign_again(rehearse):
     report = rehearse("restored-backup", "recovers with one witness")
+
+    assert [promise["kept"] for promise in report.promises] == [True] * 6 + [False]
+
+
+def test_a_recovery_counts_only_if_the_entries_keep_their_order(rehearse):
+    report = rehearse("restored-backup", "reorders")
 
     assert [promise["kept"] for promise in report.promises] == [True] * 6 + [False]

@@ -3,6 +3,7 @@
 import math
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -278,3 +279,19 @@ def test_a_renamed_matrix_with_shuffled_columns_is_looked_for_in_the_nearest_lay
     [pair] = align.pairs(layered, suspect({"other.9": LAYERS["layer.7"][:, ::-1]}))
 
     assert pair.original.name == "layer.7"
+
+
+@pytest.mark.parametrize(("misses", "goes_on"), [(2, True), (3, False)])
+def test_a_search_gives_up_after_too_much_work_since_its_last_find(monkeypatch, misses, goes_on):
+    values = np.ones((3, 8), np.float32)
+    matrix = SimpleNamespace(rows=3, columns=8, read=lambda start, stop: values[start:stop])
+    index = Lookalikes([matrix])
+    multiplications = 3 * 3 * 8
+    monkeypatch.setattr("mythos.marks.lookalikes._MOST_IN_VAIN", 2 * multiplications)
+
+    assert index.of(values * 0, 8, [matrix]) == []
+    assert index.of(values / 8, 8, [matrix]) == [matrix]
+    for _ in range(misses):
+        index.of(values * 0, 8, [matrix])
+
+    assert bool(index.of(values / 8, 8, [matrix])) is goes_on

@@ -110,5 +110,14 @@ def test_a_safetensors_header_may_be_as_long_as_the_limit(monkeypatch):
     monkeypatch.setattr("mythos.weights.safetensors.HEADER_LIMIT", 3)
     assert parse(b"{} ", 0).data == 11
 
-    with pytest.raises(FormatError, match="length"):
+    with pytest.raises(FormatError, match=r"length.*at most 3 bytes"):
         parse(b"{}  ", 0)
+
+
+def test_a_gguf_file_that_is_cut_short_is_told_how_long_it_should_be(read):
+    tensor = ("a", (8,), 0, 0)
+    size = read(tensor, data=32).data + 32
+
+    with pytest.raises(WeightsError) as refusal:
+        read(tensor, data=31)
+    assert (refusal.value.expected, refusal.value.found) == (f"{size} bytes", f"{size - 1}")
