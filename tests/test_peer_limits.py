@@ -113,3 +113,8 @@ def test_a_request_follows_a_party_that_has_moved():
         assert peer.request("GET", "/").body == b"old"
         present = new
         assert peer.request("GET", "/").body == b"new"
+
+
+@pytest.mark.parametrize(("error", "is_dns"), [(socket.gaierror(), True), (ConnectionRefusedError(), False)])
+def test_only_a_name_that_does_not_resolve_is_blamed_on_dns(error, is_dns):
+    assert ("Check DNS" in http.unanswered("http://log.example", error).advice) is is_dns

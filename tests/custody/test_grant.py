@@ -19,6 +19,7 @@ from mythos.custody.approval import (
 )
 from mythos.custody.grant import Granted, Quorum, approvals_of, check, check_approvals
 from mythos.custody.history import later_determinations
+from mythos.custody.in_force import was_approved
 from mythos.custody.record import Record
 from mythos.errors import MalformedError
 from mythos.evidence.note import VerifyKey
@@ -380,3 +381,13 @@ def test_a_seal_or_determination_that_the_log_lacks_has_no_successor() -> None:
 
     assert newest_seal(request, record) is None
     assert later_determinations(request, record) == []
+
+
+@pytest.mark.parametrize(("second", "is_approved"), [("approver-b", True), ("approver-c", False)])
+def test_a_grant_was_ever_approved_only_with_two_organisations(second, is_approved) -> None:
+    world = World()
+    request = world.request()
+    leaf = world.grant(request, world.approve(request, "approver-a"), world.approve(request, second))
+    record = world.record()
+
+    assert was_approved(*record.act(leaf, Grant), record) is is_approved

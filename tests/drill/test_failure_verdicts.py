@@ -164,6 +164,8 @@ class Simulated(deployment.DrillDeployment):
         asked = Envelope.parse(message).statement().predicate
         if path == "/v1/release":
             return self.release(asked["grant"])
+        if self.fault == "queues renewals" and self.has_waited and seconds < 1:
+            raise MythosError("no answer", code="network")
 
         if (
             abs(Instant.parse(asked["requestedAt"]).since(Instant.now())) > 86_400
@@ -394,3 +396,20 @@ def test_a_recovery_counts_only_if_the_entries_keep_their_order(rehearse):
     report = rehearse("restored-backup", "reorders")
 
     assert [promise["kept"] for promise in report.promises] == [True] * 6 + [False]
+
+
+def test_a_renewal_that_waits_behind_a_release_is_reported(rehearse):
+    report = rehearse("witness-down", "queues renewals")
+
+    assert report.facts["renewalBehindRelease"] == "network"
+    assert [event["what"] for event in report.events if "waits behind" in event["text"]] == ["stopped"]
+
+
+def test_appends_that_are_slow_without_the_witness_break_the_promise(rehearse, clock, monkeypatch):
+    def append(*arguments):
+        clock.sleep(witness_down.SLOW / 4)
+        return deployment.DrillDeployment.append(*arguments)
+
+    monkeypatch.setattr(Simulated, "append", append)
+
+    assert not rehearse("witness-down").promises[0]["kept"]
