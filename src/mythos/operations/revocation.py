@@ -17,7 +17,7 @@ from typing import Any, Final
 from mythos._base.http import time_limit
 from mythos.custody import Follower, Record, read_request, request_digest
 from mythos.custody.approver_files import ApproverFiles
-from mythos.custody.grant import Granted
+from mythos.custody.grant import Granted, check
 from mythos.custody.in_force import present_and_coming_grants, was_approved
 from mythos.custody.record import hub_name
 from mythos.custody.related import Relations
@@ -266,8 +266,12 @@ def _is_outdated(party: Party, target: str, stored: _Stored, result: RevocationR
         return True
 
     status = after.status(stored.leaf)
-    has_ended_a_grant = stored.leaf in result.ended and status is not None and status.replacement is None
-    if has_ended_a_grant or after.size == stored.signed.target.log_size:
+    if status is not None and stored.leaf in result.ended:
+        had_begun = isinstance(check(stored.leaf, _without(stored, after), Instant.now()), Granted)
+        if had_begun and status.replacement is None:
+            return False
+
+    if after.size == stored.signed.target.log_size:
         return False
 
     try:
