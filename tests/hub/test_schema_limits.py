@@ -45,6 +45,7 @@ def refusal_of(request):
         {"pattern": "(?si:" + r"[\S]" * 129 + ")"},
         {"pattern": "(?x)( ?i)" + r"[\S]" * 129},
         {"pattern": r"(?i)[\S" + r"&&\S" * 128 + "]"},
+        {"pattern": "(?i)" + r"[^]\S]" * 129},
         {"patternProperties": {"(?i)" + r"[\S]" * 129: {}}},
         {"anyOf": [{"pattern": r"(?i)[\S]"}] * 129},
     ],
@@ -59,14 +60,15 @@ def test_the_bounds_of_all_tools_count_together():
 
 
 def test_as_many_tools_as_a_request_may_have_keep_their_usual_patterns_and_bounds():
+    uuid = "(?i)^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$"
     fields = {f"count{number}": {"type": "integer", "minimum": 0} for number in range(20)}
-    fields["code"] = {"type": "string", "pattern": "(?i)^[a-z]+$"}
+    fields["code"] = {"type": "string", "pattern": uuid}
     fields["time"] = {"type": "string", "pattern": "^[0-2][0-9]:[0-5][0-9]$"}
 
     fitted = fit(with_tools(*[{"properties": fields}] * 128), Abilities())
-    assert fitted.body["grammar"].count("(?i)^[a-z]+$") == 128
+    assert fitted.body["grammar"].count(uuid) == 128
 
 
 def test_an_auditor_can_still_repeat_what_an_earlier_release_answered():
-    pattern = "(?i)" + "[a-z]" * 129
+    pattern = "(?i)" + "[a-z ]" * 129
     assert pattern in fit(with_tools({"pattern": pattern}), Abilities(), before_0_6=True).body["grammar"]

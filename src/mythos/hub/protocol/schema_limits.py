@@ -21,7 +21,8 @@ _CASELESS_CLASSES: Final = 128
 """To ignore case in one character class, the compiler may visit every character of Unicode."""
 
 _INLINE_FLAGS: Final = re.compile(r"\(\?[A-Za-z-]*[ix]")  # After `x`, white space could hide an `i`.
-_CLASS_OR_SET_OPERATION: Final = re.compile(r"\[|\\[pP]|&&|--|~~")
+_REST_OF_ASCII_CLASS: Final = r"\^?(?:[A-Za-z0-9_.+%@:/,-]|\\[-.])+\]"  # Such a class costs nothing.
+_CLASS_OR_SET_OPERATION: Final = re.compile(rf"\[(?!{_REST_OF_ASCII_CLASS})|\\[pP]|&&|--|~~")
 
 
 def check_size(schema: Json | None, param: str) -> None:
@@ -47,7 +48,7 @@ def check_patterns_and_bounds(schemas: Json | list[Json] | None, param: str) -> 
         if caseless_classes > _CASELESS_CLASSES:
             message = (
                 f"The patterns of '{param}' with the flag (?i) or (?x) have over {_CASELESS_CLASSES} "
-                "character classes. Write them without the flag, as in [a-zA-Z]."
+                "character classes beyond ASCII. Write them without the flag, as in [a-zA-Z]."
             )
             raise invalid(param, message)
 
