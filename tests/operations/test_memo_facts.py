@@ -5,7 +5,7 @@ import pytest
 from mythos.errors import InputError
 from mythos.operations import customers, memo
 from mythos.operations.memo_file import take_from
-from mythos.operations.regimes import LegalCase
+from mythos.operations.regimes import LegalCase, every_fact
 from mythos.operations.typed_facts import typed_fact
 from mythos.regimes import Leg, shipped
 
@@ -95,3 +95,35 @@ def test_of_two_cells_about_control_the_stricter_wins(row, agreed):
     facts = customers._control_facts(*row, shipped())
 
     assert (facts["controlled_from"], facts["recipient_controlled_d5"]) == agreed
+
+
+@pytest.mark.parametrize(
+    ("content", "meanings", "said"),
+    [
+        ("customer,country,hq\n", {}, "has no customers"),
+        ("", {"x": "end_uze"}, "end_use or"),
+        ("", {"x": "zzz"}, "a fact such as"),
+        ("customer,country,hq\n" + "a,??,JP\n" * 102, {}, "and 2 more"),
+    ],
+    ids=["empty", "misspelt", "unknown", "many"],
+)
+def test_a_faulty_table_of_customers_is_explained(tmp_path, content, meanings, said):
+    (file := tmp_path / "customers.csv").write_text(content)
+
+    with pytest.raises(InputError, match=said):
+        customers.read_customers(file, shipped(), meanings)
+
+
+def test_a_csv_file_that_lacks_a_column_gets_no_advice_about_sheets(tmp_path):
+    (file := tmp_path / "customers.csv").write_text("customer,country\na,JP\n")
+
+    with pytest.raises(InputError) as raised:
+        customers.read_customers(file, shipped())
+    assert raised.value.advice.endswith("--column 'TITLE=headquarters'.")
+
+
+def test_the_template_shows_a_facts_choices_or_else_its_type():
+    lines = dict(line.split(":", 1) for line in every_fact(shipped()).splitlines())
+
+    assert "# boolean." in lines["foss"]
+    assert " | " in lines["transfer"]

@@ -51,6 +51,11 @@ def test_evidence_adds_or_replaces_an_image_and_lowers_no_minimum(change, differ
         (KNOWN, PlatformChange(evidence=evidence({"measurement": "00"})), "do not measure"),
         (KNOWN, PlatformChange(pod=replace(POD, kind="tdx")), "another kind"),
         (None, PlatformChange(pod=POD, machines=MACHINES, least={"snp": "1"}), "minimum firmware"),
+        (
+            None,
+            PlatformChange(pod=POD, least=dict.fromkeys(platforms.KINDS[POD.kind].firmware_parts, "1")),
+            "needs its machines",
+        ),
     ],
 )
 def test_an_image_that_does_not_fit_is_refused(known, change, reason):
@@ -137,3 +142,12 @@ def test_only_listed_devices_are_pinned_and_a_comparison_holds_for_its_own_value
     drafted = device_pins.with_pins(known, known, devices, (), drop_others=drop_others)
 
     assert drafted.pins == {"a1": tuple(DevicePin(*pin) for pin in pins), "b1": compared}
+
+
+@pytest.mark.parametrize("site", ['" "', "[1]"])
+def test_an_inspection_must_name_its_site(tmp_path, site):
+    path = tmp_path / "machines.yaml"
+    path.write_text(f'- {{chip: ab, gpus: [], site: {site}, country: JP, inspector: M, date: "2026-06-01"}}')
+
+    with pytest.raises(InputError, match="expected text"):
+        platforms.read_machines(path, date(2026, 6, 1))

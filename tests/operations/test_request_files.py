@@ -30,6 +30,7 @@ def test_json_has_its_requests_in_lines_an_array_or_one_row(tmp_path, content, t
         ("r.json", "\n", "has no requests"),
         ("r.json", '{"some": ["a"], "others": ["b"]}', "some, others"),
         ("r.csv", "id;text\n1;a;b", "row 2 has more cells"),
+        ("r.json", '{"text": "a", "text": "b"}', "cannot read the requests"),
     ],
 )
 def test_a_faulty_file_is_refused_with_the_place_of_its_fault(tmp_path, name, content, reason):

@@ -10,6 +10,7 @@ from mythos.access.served import Use
 from mythos.errors import ClockError, InputError, NotTrustedError
 from mythos.home.layout import Home
 from mythos.operations import site_report
+from mythos.operations.serve.site import site_monitor
 from mythos.operations.site_report import Period, SiteFiles
 from mythos.units import Instant
 
@@ -119,3 +120,29 @@ def test_a_refusal_extends_to_the_parents_other_tenants(site):
 @pytest.mark.parametrize(("seconds", "is_ahead"), [(7200, False), (7201, True)])
 def test_usage_more_than_two_hours_ahead_shows_a_wrong_clock(site, seconds, is_ahead):
     assert bool(site([], last=NOW.plus(seconds)).look(DECEMBER, NOW).ahead) == is_ahead
+
+
+@pytest.mark.parametrize(("countries", "logged"), [(["JP"], ["2026-12", "2026-12", "2026-11"]), ([], [])])
+def test_a_hub_states_each_month_with_usage_once_and_retries_a_failure(
+    tmp_path, monkeypatch, countries, logged
+):
+    attempts = []
+
+    def state(_files, month, _now):
+        attempts.append(month.name)
+        if len(attempts) == 1:
+            raise ClockError("late")
+
+    judgement = SimpleNamespace(notices=[], refused={"cn"})
+    usage = SimpleNamespace(found=judgement, tally=SimpleNamespace(countries=countries))
+    monkeypatch.setattr(Instant, "now", lambda: NOW)
+    monkeypatch.setattr(SiteFiles, "read", lambda *_: (SimpleNamespace(refuse_from=None), None))
+    monkeypatch.setattr(SiteFiles, "look", lambda *_, **__: usage)
+    monkeypatch.setattr(SiteFiles, "state", state)
+    monitor = site_monitor(Home(tmp_path), "host", tmp_path / "site.yaml", None)
+
+    (warnings, refused), *later = (monitor._look() for _ in range(4))
+
+    assert attempts == logged
+    assert ("statement" in warnings, refused) == (bool(countries), {"cn"})
+    assert later == [({}, {"cn"})] * 3

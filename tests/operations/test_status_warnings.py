@@ -13,14 +13,26 @@ from tests.custody.parties import HEAD_AGE, stage
 from mythos._base.files import lock
 from mythos._base.http import Reply
 from mythos.custody import read_request, request_digest
-from mythos.errors import HomeError, InputError, NetworkError
+from mythos.errors import EvidenceError, HomeError, InputError, NetworkError
 from mythos.evidence.addresses import Service
 from mythos.home.layout import Home
 from mythos.home.peers import Peers, find_peers
+from mythos.home.rules import rules_folder
 from mythos.home.services import ServiceStart
 from mythos.home.settings import HomeSettings
-from mythos.operations import inbox, keys, log_service, release_service, status
-from mythos.operations.status import duties, front, hub, identity, own_services, probes, restored, services
+from mythos.operations import inbox, keys, law_packs, log_service, release_service, status, witness_service
+from mythos.operations.next_steps import next_steps
+from mythos.operations.status import (
+    duties,
+    front,
+    hub,
+    identity,
+    own_rules,
+    own_services,
+    probes,
+    restored,
+    services,
+)
 from mythos.operations.status.report import Status
 from mythos.operations.status.survey import Survey
 
@@ -403,3 +415,76 @@ def test_only_advised_commands_that_read_the_log_get_its_typed_address():
     status._add_log_to_advice(report, "unix:my log")
 
     assert report.warnings == ["mythos keys rotate && mythos trust rotate --log 'unix:my log' host"]
+
+
+@pytest.mark.parametrize(("is_reachable", "codes"), [(True, ["threshold_crossed"]), (False, [])])
+def test_an_approver_is_told_how_to_end_a_grant_that_crossed_a_threshold(
+    estate, monkeypatch, is_reachable, codes
+):
+    monkeypatch.setattr(
+        own_rules.thresholds, "crossed", lambda *_: SimpleNamespace(text=lambda _: "Crossed.")
+    )
+
+    report = examined(own_rules.examine, survey_of(estate, "approver-a"), is_log_reachable=is_reachable)
+
+    assert report.warning_codes == codes
+    assert all("--as approver-a" in warning for warning in report.warnings)
+
+
+def test_an_approver_is_warned_of_rules_that_it_cannot_read(estate):
+    survey = survey_of(estate, "approver-a")
+    folder = rules_folder(survey.home, "approver-a")
+    folder.mkdir(parents=True)
+    (folder / "own.yaml").write_text("nonsense: 1")
+
+    assert examined(own_rules.examine, survey, is_log_reachable=False).warning_codes == [
+        "own_rule_unreadable"
+    ]
+
+
+def test_a_party_is_sent_to_its_status_and_an_unfinished_trial_to_up(tmp_path):
+    (tmp_path / "owner/keys").mkdir(parents=True)
+    (tmp_path / "owner/keys/owner.key").touch()
+    assert "mythos status" in next_steps(tmp_path)
+    assert "mythos backup --help  copy" in next_steps(tmp_path)
+
+    (tmp_path / "life.json").write_text("{}")
+    assert "mythos doctor" in next_steps(tmp_path)
+
+
+@pytest.mark.parametrize(("latest", "ages"), [(0, []), (940, [60])])
+def test_a_witness_measures_the_age_of_its_last_cosignature(monkeypatch, latest, ages):
+    monkeypatch.setattr(witness_service, "time", SimpleNamespace(time=lambda: 1000))
+
+    assert [gauge.value for gauge in witness_service._gauges(SimpleNamespace(latest=latest))] == ages
+
+
+@pytest.mark.parametrize(
+    ("error", "is_reachable", "warns"),
+    [(DOWN, True, True), (DOWN, False, False), (EvidenceError("bad"), False, True)],
+)
+def test_a_log_that_is_merely_down_is_not_also_called_unreadable(error, is_reachable, warns):
+    report = examined(status._read_log, Mock(**{"update.side_effect": error}), is_reachable=is_reachable)
+
+    assert report.warning_codes == ["log_unreadable"] * warns
+
+
+@pytest.mark.parametrize(("log_status", "is_stuck"), [(DOWN, False), (HEALTHY, True)])
+def test_a_home_without_a_record_is_stuck_only_if_the_log_answers(log_status, is_stuck):
+    assert status._is_stuck(log_status, None, None) == is_stuck
+
+
+@pytest.mark.parametrize(("name", "missing"), [(None, "no party 'p'"), ("h", "no hub 'h' of the party 'p'")])
+def test_a_mistyped_party_or_hub_is_named(tmp_path, name, missing):
+    [warning] = examined(status._check_names, Home(tmp_path), tmp_path / "p", "p", name).warnings
+
+    assert missing in warning
+
+
+def test_new_law_is_checked_against_a_grant_until_it_ends(estate):
+    survey = survey_of(estate, "owner")
+
+    [grant] = law_packs._live_grants(survey.home, survey.record, estate.now.plus(-DAY))
+
+    assert grant.until > estate.now.plus(28 * DAY).datetime.date()
+    assert list(law_packs._live_grants(survey.home, survey.record, estate.now.plus(31 * DAY))) == []

@@ -326,3 +326,40 @@ def test_a_key_cannot_be_replaced_by_one_of_another_name(owner, monkeypatch):
 
     with pytest.raises(InputError, match="another name"):
         trust_changes.rotate(owner, SECOND, "host")
+
+
+@pytest.fixture
+def card(monkeypatch):
+    """The card of the host's key. It states no country and no machine."""
+    card = SimpleNamespace(host=None, holder={"host": holder("host", "Hub KK")}.get)
+    monkeypatch.setattr(trust_changes, "read_card", lambda _: card)
+    monkeypatch.setattr(trust_changes, "holder_of", lambda *_: card.holder("host"))
+    monkeypatch.setattr(trust_changes, "find_spare_keys", lambda *_: [])
+    return card
+
+
+def test_a_card_without_a_country_keeps_the_listed_one_and_takes_none_from_an_option(owner, card):
+    [host] = ids("host")
+    root = replace(SECOND, keys=SECOND.keys | {host: replace(SECOND.keys[host], country="JP")})
+
+    assert trust_changes.add(owner, root, "host", roles=["sandbox"], cards=["card"]).root.keys == root.keys
+    with pytest.raises(InputError, match="Hub KK, no country"):
+        trust_changes.add(owner, root, "host", country="JP", cards=["card"])
+
+
+@pytest.mark.parametrize(
+    ("beside", "own_ports", "port"), [("host", {}, 9000), ("other", {}, None), ("host", {"log": 7}, 7)]
+)
+def test_the_log_moves_only_with_the_key_that_it_runs_beside(owner, card, beside, own_ports, port):
+    root = replace(SECOND, hosts=(Host("old.example", "Hub KK", "AAAA", {"log": 1, beside: 3}),))
+    card.host = Host("new.example", "Hub KK", "AAAA", {"host": 9002, **own_ports})
+
+    [machine] = trust_changes._hosts_on_cards(owner, root, "host", ["card"])
+
+    assert machine.ports.get("log") == port
+
+
+def test_a_mistyped_name_is_answered_with_the_listed_keys():
+    with pytest.raises(InputError) as raised:
+        trust_changes.remove(SECOND, "hos")
+    assert key("host").id in raised.value.found

@@ -11,7 +11,7 @@ from tests.estate import WHEN, Notes
 from tests.weights.test_formats import GOOD
 
 from mythos._base.files import lock
-from mythos.errors import GrantError, HomeError, InputError, LogError, MachineError
+from mythos.errors import GrantError, HomeError, InputError, LogError, MachineError, WeightsError
 from mythos.home.layout import Home
 from mythos.home.processes import is_locked
 from mythos.home.settings import HomeSettings
@@ -409,3 +409,44 @@ def test_options_are_remembered_unless_a_person_wrote_another_value(journal):
 
     assert "Not saved: slots." in journal.progress.read()
     assert "port = 8123" in file.read_text()
+
+
+@pytest.mark.parametrize("case", [True, False])
+def test_the_people_of_the_case_stay_known_but_only_the_case_signs(journal, processes, monkeypatch, case):
+    monkeypatch.setattr(hub, "read_log", lambda *_: SimpleNamespace(acts=[]))
+    monkeypatch.setattr(hub.acknowledgements, "stored_directive_size", lambda *_: 0)
+    monkeypatch.setattr("mythos.operations.up.case.prepare_case", lambda _: {"persons": "example"})
+    if not case:
+        (journal.home.path / "case").mkdir()
+
+    values = hub.start_directives(journal, HomeSettings(case=case, scim=not case), readmit=False)
+
+    assert values == {"directives": "unix:directives", "persons": "example"}
+    assert ("--sign" in processes["directives"]) == case
+
+
+@pytest.mark.parametrize(
+    ("config", "said"), [("{", "not a JSON object"), ('{"quantization_config": {"bits": 4}}', "quanti")]
+)
+def test_a_folder_that_no_engine_serves_is_refused_before_it_is_sealed(tmp_path, monkeypatch, config, said):
+    monkeypatch.setattr("mythos._base.extras.require", lambda *_: None)
+    header = b'{"w":{"dtype":"U8","shape":[1],"data_offsets":[0,1]}}'
+    (tmp_path / "model.safetensors").write_bytes(len(header).to_bytes(8, "little") + header + b"\0")
+    (tmp_path / "config.json").write_text(config)
+    (tmp_path / "tokenizer.json").write_text("{}")
+
+    with pytest.raises((InputError, WeightsError), match=said):
+        model.check_servable(tmp_path)
+
+
+@pytest.mark.parametrize("finished", [True, False])
+def test_an_interrupted_training_is_resumed_once_and_said_to_be_incomplete(journal, monkeypatch, finished):
+    monkeypatch.setattr(model, "run", process := Mock(return_value={"finished": finished, "said": "9 steps"}))
+    if not finished:
+        (journal.home.party("owner") / "trained/tiny-2").mkdir(parents=True)
+
+    assert model._train(journal) == model._train(journal)
+
+    [call] = process.call_args_list
+    assert ("--resume" in call.args[0]) != finished
+    assert ("not fully trained" in journal.progress.read()) != finished

@@ -27,6 +27,10 @@ def test_a_cell_takes_no_other_recipe_than_the_measured_one():
         with pytest.raises(GrantError, match="another recipe"):
             cell.receive()
 
+        Channel(near).send({"kind": "stop"})
+        near.shutdown(socket.SHUT_WR)
+        assert [cell.receive(), cell.receive()] == [{"kind": "stop"}, None]
+
 
 @pytest.mark.parametrize(
     ("error", "patience"),
