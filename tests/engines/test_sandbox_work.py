@@ -96,12 +96,23 @@ def test_an_export_is_sealed_for_the_grants_hub_and_the_approvers_organisations(
     ]
 
 
-def test_training_takes_no_grant_but_the_one_that_was_released_under():
+def test_training_takes_no_grant_but_the_one_that_was_released_under(system):
     custodian = leased(9.0)
     custodian.grant = Digest(leaf_hash(b"released"))
     custodian.open_gguf.return_value.facts = {}
     digest = str(Digest.of(b""))
     frame = {"kind": "open", "trustRoot": {}, "run": digest, "dataset": digest, "grant": encode64(b"another")}
+    front = Front()
 
     with pytest.raises(GrantError, match="not the grant"):
-        sandbox.adapt(Front(), custodian, frame)
+        sandbox.adapt(front, custodian, frame)
+    assert (system.mock_calls[0], front.sent) == (call.arm(9.0), [{"kind": "opened"}])
+
+
+@pytest.mark.parametrize("work", [sandbox.adapt, sandbox.export])
+def test_nothing_is_decrypted_unless_the_first_frame_asks_to_open(work):
+    custodian = leased(9.0)
+
+    with pytest.raises(EngineError):
+        work(Front(), custodian, WORK)
+    assert custodian.mock_calls == []

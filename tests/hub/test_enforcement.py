@@ -13,7 +13,7 @@ from tests.waiting import until, without_waiting
 from mythos.access.follow import DirectiveSet
 from mythos.access.hub_state import Followed
 from mythos.access.record import read_records
-from mythos.errors import AccessError
+from mythos.errors import AccessError, NetworkError
 from mythos.evidence.predicates import DecisionRoot
 from mythos.units import Instant
 
@@ -29,6 +29,7 @@ def test_nobody_is_served_before_the_first_lease_and_everybody_after(tmp_path: P
         async with site(given, tmp_path) as hub:
             await asyncio.sleep(0.05)
             assert hub.refusal("citizen") == "directives_unknown"
+            assert hub.enforcement.refusal().code == "directives_unknown"
             task = hub.stream("citizen")
             await task
             assert hub.ended == {"citizen": "directives_unknown"}
@@ -36,6 +37,7 @@ def test_nobody_is_served_before_the_first_lease_and_everybody_after(tmp_path: P
         async with site(given, tmp_path) as hub:
             await hub.enforcement.leased.wait()
             assert hub.refusal("citizen") == ""
+            assert hub.enforcement.refusal() is None
             assert hub.decide("nobody-knows").reason == "no_directive"
 
     without_waiting(scenario())
@@ -465,5 +467,24 @@ def test_a_state_survives_and_is_judged_again(tmp_path: Path) -> None:
         assert again.owners() == [KEYS["owner"].verify_key]
         assert again.lineage.names == {str(WEIGHTS): frozenset({"m"})}
         assert Followed.load(tmp_path, POLICY) == Followed(POLICY, DirectiveSet())
+
+    without_waiting(scenario())
+
+
+def test_a_hub_has_a_lease_within_two_seconds_after_a_long_outage(tmp_path: Path) -> None:
+    def lose_at_first(_path: str, reply: bytes) -> bytes:
+        if asyncio.get_running_loop().time() < 7:
+            raise NetworkError("no answer")
+        return reply
+
+    async def scenario() -> None:
+        given = world()
+        given.tamper = lose_at_first
+        async with site(given, tmp_path) as hub:
+            await asyncio.sleep(7)
+            assert hub.refusal("citizen") == "directives_unknown"
+
+            await asyncio.wait_for(hub.enforcement.leased.wait(), 2)
+            assert hub.refusal("citizen") == ""
 
     without_waiting(scenario())

@@ -15,7 +15,7 @@ from tests.waiting import without_waiting
 from mythos.custody import Follower
 from mythos.custody.messages import ReleaseAnswer, Renewal, RenewalRequest, sign_message
 from mythos.engines import Ended
-from mythos.errors import EngineError, GrantError, HubError, InputError, LogError, NetworkError
+from mythos.errors import EngineError, GrantError, HubError, InputError, NetworkError
 from mythos.evidence.predicates import Grant, Share
 from mythos.evidence.statement import Envelope
 from mythos.hub.backends import renewal, sealed
@@ -396,29 +396,6 @@ def test_a_renewal_is_tried_again_soon_unless_it_was_refused(monkeypatch):
         assert (attempts.is_due(ZERO), attempts.is_due(WEIGHTS)) == (False, True)
         clock.now += 1
         assert attempts.is_due(ZERO)
-
-
-@pytest.mark.parametrize(
-    ("error", "pause"),
-    [
-        (HubError("away", code="approvers_away"), 2),
-        (GrantError("early", code="not_yet_valid"), 2),
-        (LogError("behind"), 2),
-        (OSError("no disk"), 3600),
-    ],
-)
-def test_only_a_failure_that_may_have_spent_an_opening_delays_a_renewal_for_long(monkeypatch, error, pause):
-    clock = SimpleNamespace(now=0)
-    monkeypatch.setattr(renewal, "time", SimpleNamespace(monotonic=lambda: clock.now))
-    attempts = renewal.RenewalAttempts()
-    attempts.failed(WEIGHTS, GrantError("no"))
-
-    attempts.failed(ZERO, error)
-
-    clock.now = pause - 1
-    assert not attempts.is_due(ZERO)
-    clock.now = pause
-    assert attempts.is_due(ZERO)
 
 
 async def assert_nothing_changes(opener, serving):

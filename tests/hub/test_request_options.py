@@ -5,7 +5,8 @@ import json
 import pytest
 from tests.hub.reading import read_as
 
-from mythos.hub.asking.requests import question_of, read_question
+from mythos.hub.asking.requests import question_of, read_question, written_out
+from mythos.hub.asking.requests import tool as ask_tool
 from mythos.hub.protocol.conversation import Asked
 from mythos.hub.protocol.errors import ApiError, Problem
 from mythos.hub.protocol.fields import ParseContext, serialised
@@ -267,3 +268,38 @@ def test_search_results_tool_references_and_examples_reach_the_model_as_text():
     for word in ("Tea", "Almanac", "Green", "brew"):
         assert word in body["messages"][0]["content"]
     assert body["tools"][0]["function"]["description"] == "Brews.\nExamples of its input: [{}]"
+
+
+def test_the_tool_for_asking_is_strict_and_its_arguments_are_a_question():
+    parameters = ask_tool(["sales"])["function"]["parameters"]
+    arguments = {"question": "How many?", "data": "sales", "language": None}
+
+    assert (set(parameters["required"]), parameters["additionalProperties"]) == (set(arguments), False)
+    assert parameters["properties"]["data"]["enum"] == ["sales"]
+    assert read_question(json.dumps(arguments).encode()).ask == Asked("How many?", "sales")
+
+
+@pytest.mark.parametrize(
+    ("fields", "notes"),
+    [
+        ({}, []),
+        ({"doubts": ["a*b"], "read_as": "sum\nsort"}, [r"Check: a\*b", "(read as: sum; sort)"]),
+        ({"planned_by": "m"}, ["(planned by: m)"]),
+        (
+            {"language": "ja", "doubts": ["a"], "read_as": "b", "planned_by": "m"},
+            ["要確認: a", "(解釈: b; 計画したモデル: m)"],
+        ),
+        ({"kind": "refusal", "reason": "unclear", "why": "a*b"}, [r"(unclear: a\*b)"]),
+        ({"kind": "refusal", "reason": "unclear", "why": ""}, ["(unclear)"]),
+    ],
+)
+def test_a_chat_shows_an_answer_from_data_with_its_doubts_and_its_reading(fields, notes):
+    answer = {
+        "kind": "answer",
+        "language": "en",
+        "parts": [{"text": "Seven"}],
+        "read_as": "",
+        "planned_by": None,
+    }
+
+    assert written_out(answer | fields).split("\n\n") == ["Seven", *notes]

@@ -75,11 +75,13 @@ def test_a_batch_is_added_whole_or_not_at_all(tmp_path: Path) -> None:
 
 def test_batches_that_were_proven_ahead_of_time_are_proven_again(tmp_path: Path) -> None:
     log, witness = SigningKey.generate("log"), SigningKey.generate("witness", cosigner=True)
+    punctual = SigningKey.generate("punctual", cosigner=True)
     note = Checkpoint("log", 3, bytes(32)).sign(log)
     store = Store(tmp_path / "hub.db")
     for number, seconds in ((1, 1_700_000_000), (2, 1_800_000_000)):
         store.add_batch(number, b"entry", [])
-        proof = {"checkpoint": str(note.with_signatures([cosign(witness, note.text, seconds)]))}
+        signatures = [cosign(witness, note.text, seconds), cosign(punctual, note.text, 1_750_000_000)]
+        proof = {"checkpoint": str(note.with_signatures(signatures))}
         store.prove(number, json.dumps(proof).encode())
     assert store.forget_proofs(1_750_000_000) == 1
     assert [row.number for row in store.unproven()] == [2]

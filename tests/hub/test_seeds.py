@@ -1,0 +1,62 @@
+"""What an audited hub keeps for its auditor of an answer that was cut."""
+
+from types import SimpleNamespace
+
+import pytest
+from tests.estate import WEIGHTS
+from tests.waiting import without_waiting
+
+from mythos.errors import HubError
+from mythos.hub.backends.seeds import SeedKeys, recording
+from mythos.hub.storage.receipts import CLOSED
+
+
+async def generate(_kind, body):
+    assert body.get("claims") or body["contract_seed"]
+    yield {"kind": "delta", "text": "a", "tokens": [1], "claims": [1], "prompt": [9]}
+    yield {"kind": "delta", "text": "b", "tokens": [2], "claims": [2]}
+    yield {"kind": "done", "finish": "stop", "cachedTokens": 0}
+
+
+def facts_of_two_choices(lease, delivered):
+    serving = SimpleNamespace(
+        engine=SimpleNamespace(generate=generate), lease=lease, weights=WEIGHTS, withheld=()
+    )
+    keys = SimpleNamespace(get=lambda _: bytes(32))
+    answer = recording(serving, keys, SimpleNamespace(raw=b"{}", api="chat"), "receipt")
+
+    async def deliver():
+        frames = []
+        answer.mark_delivered()
+        for _ in range(2):
+            async for frame in answer.generate("chat", {}):
+                frames.append(frame)
+                if len(frames) <= delivered:
+                    answer.mark_delivered()
+
+    without_waiting(deliver())
+    answer.drop_undelivered()
+    return answer.facts
+
+
+@pytest.mark.parametrize(
+    ("delivered", "tokens", "finishes"),
+    [(0, [], []), (1, [[1]], [None]), (3, [[1, 2]], ["stop"]), (4, [[1, 2], [1]], ["stop", None])],
+)
+def test_only_the_tokens_and_claims_of_delivered_text_are_kept(delivered, tokens, finishes):
+    seeded = facts_of_two_choices({}, delivered)
+    claimed = facts_of_two_choices({"recipe": "stock"}, delivered)
+
+    assert seeded["tokenIds"] == tokens
+    assert [choice["finish"] for choice in seeded["sampler"]["choices"]] == finishes
+    assert claimed == {CLOSED: {"choices": [{"prompt": [9], "claims": claims} for claims in tokens]}}
+
+
+@pytest.mark.parametrize("text", ["{", "[]", '{"1": 2}', '{"1": "no hex"}'])
+def test_a_damaged_file_of_seed_keys_is_named(tmp_path, text):
+    path = tmp_path / "seeds"
+    path.touch(mode=0o600)
+    path.write_text(text)
+
+    with pytest.raises(HubError, match="seeds is damaged"):
+        SeedKeys(path)
