@@ -157,12 +157,11 @@ def test_a_grant_that_has_yet_to_begin_is_reported_as_remaining_and_then_as_ende
 
 
 def test_a_home_that_knows_only_a_coming_grant_of_a_name_also_revokes_the_present_one(estate):
-    next_release = estate.seal("model", GOOD + bytes(32), release=2)
     estate.skew = {"owner": 120, "approver-a": 120}
-    estate.grant(**next_release)
+    estate.grant()
     estate.skew = {}
     laptop = shutil.copytree(estate.party("approver-b").home.path, estate.folder / "laptop")
-    present = estate.grant()
+    present = estate.grant(**estate.seal("model", GOOD + bytes(32), release=2))
 
     result = revocation.revoke(Party(Home(laptop), "approver-b", "log"), "model", "ended")
     assert present in result.ended
