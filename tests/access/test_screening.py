@@ -31,6 +31,19 @@ def found(watchlist: Watchlist, name: str) -> list[str]:
     return [hit.entry.id for hit in Screen(watchlist).search(name)]
 
 
+@pytest.mark.parametrize(
+    ("romanised", "arabic"),
+    [
+        ("Mutasim al-Qadhafi", "معتصم القذافي"),
+        ("Ibtisam Khalil", "ابتسام خليل"),
+        ("Muntasir Hasan", "منتصر حسن"),
+    ],
+)
+def test_two_arabic_consonants_are_not_read_as_one_sound(romanised, arabic):
+    assert found(listed(romanised), arabic) == ["0"]
+    assert found(listed(arabic), romanised) == ["0"]
+
+
 def test_order_spelling_and_script_are_found_and_others_are_not() -> None:
     watchlist = listed("Gaddafi, Muammar", "KIM, Jong Un", "Maria Garcia")
     assert found(watchlist, "Mu'ammar al-Qadhafi") == ["0"]

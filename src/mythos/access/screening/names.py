@@ -15,6 +15,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, lru_cache
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final
 
@@ -284,6 +285,7 @@ def _readings(text: str) -> Iterator[str]:
         yield _transliterated(text, _CYRILLIC)
     if "arabic" in scripts:
         yield _transliterated(text, _ARABIC)
+        yield _arabic_with_consonants_apart(text)
     if "greek" in scripts:
         yield _transliterated(unicodedata.normalize("NFD", text), _GREEK).replace("oy", "ou")
 
@@ -293,6 +295,24 @@ def _readings(text: str) -> Iterator[str]:
 
 def _transliterated(text: str, letters: Mapping[str, str]) -> str:
     return "".join(letters.get(letter, letter) for letter in text.casefold())
+
+
+def _arabic_with_consonants_apart(text: str) -> str:
+    """Romanise with a short vowel wherever `fold` would read two letters as one sound, as it does "ts"."""
+    letters = [_ARABIC.get(letter, letter) for letter in text.casefold()]
+
+    spelled = letters[:1]
+    for previous, letter in pairwise(letters):
+        if _merge_when_folded(previous, letter):
+            spelled.append("a")
+        spelled.append(letter)
+    return "".join(spelled)
+
+
+def _merge_when_folded(first: str, second: str) -> bool:
+    if not {first, second}.issubset(_ARABIC.values()):
+        return False
+    return skeleton(fold(first + second)) != skeleton(fold(f"{first}a{second}"))
 
 
 @lru_cache(1 << 14)
