@@ -208,6 +208,25 @@ def test_a_rotation_builds_on_an_earlier_draft_and_names_who_will_not_sign(mytho
     assert draft["without"] == ["Ministry"]
 
 
+def test_who_will_not_sign_is_taken_from_an_earlier_draft_but_not_from_the_root_in_force(
+    mythos, memory_log, stand_in
+):
+    stand_in("operations.trust_changes.in_force", (replace(FORMAT_2, without=("Hub KK",)), []))
+
+    mythos("trust add host --role data-holder --without Ministry --out next")
+    mythos("trust add host --role sandbox --draft next --out next")
+
+    assert json.loads(Path("next").read_text())["without"] == ["Ministry"]
+
+
+def test_a_root_without_a_notice_period_cannot_leave_an_organisation_out(mythos, memory_log, stand_in):
+    stand_in("operations.trust_changes.in_force", (ROOT, []))
+
+    with pytest.raises(InputError, match="format 1 has none"):
+        mythos("trust add host --role data-holder --without Ministry --out next")
+    assert not Path("next").exists()
+
+
 def test_an_enactment_keeps_the_organisations_that_did_not_sign(mythos, memory_log, stand_in):
     stand_in("operations.trust_changes.enact", Draft(replace(FORMAT_2, version=2, without=("Ministry",))))
 

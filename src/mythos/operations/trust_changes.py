@@ -39,15 +39,21 @@ class Draft:
     roles: tuple[str, ...] = ()
 
     def write(self, out: Path, without: Sequence[str] = ()) -> None:
-        """Write it for the signers. `without` names the organisations that cannot or will not sign."""
-        root = replace(self.root, without=tuple(sorted(without)))
+        """Write it for the signers. `without` names further organisations that cannot or will not sign."""
+        if without and self.root.notice_seconds is None:
+            raise InputError(
+                "--without needs a notice period, and a trust root of format 1 has none",
+                advice="Leave the option out, or first run: mythos trust upgrade",
+            )
+
+        root = replace(self.root, without=tuple(sorted({*self.root.without, *without})))
         write_atomic(out, json.dumps(root.to_dict(), indent=1).encode())
 
 
 def begin(party: Party, earlier: Path | None = None) -> TrustRoot:
     """Return what a change starts from: the trust root in force or an earlier draft, as the next version."""
     current, _ = in_force(party)
-    root = read_draft(earlier) if earlier else current
+    root = read_draft(earlier) if earlier else replace(current, without=())
     return replace(root, version=current.version + 1, issued_at=Instant.now(), notice=None)
 
 

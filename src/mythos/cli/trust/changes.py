@@ -219,7 +219,7 @@ def enact(actor: Party, announced: Path, out: Path) -> None:
     mythos trust sign now.json --as owner --out now.dsse
     """
     enacted = trust_changes.enact(actor, announced)
-    drafted(actor, enacted, out, enacted.root.without)
+    drafted(actor, enacted, out, ())
 
 
 def describe(signed: trust.SignedRoot) -> dict[str, Any]:
