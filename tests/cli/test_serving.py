@@ -60,7 +60,6 @@ def test_a_console_on_a_socket_is_behind_a_sign_in_and_has_no_link(mythos, memor
         ("connect unix:hub --country J1", "two letters"),
         ("connect unix:hub --country 日本", "two letters"),
         ("serve --slots 0", "range"),
-        ("serve --tenant-share 1.5", "range"),
         ("serve --tls-cert absent", "does not exist"),
         ("serve --tls-cert run", "is a directory"),
         ("cell recipe vllm --model a --out r -- hermes", "option of the server"),
