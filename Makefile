@@ -1,5 +1,5 @@
 # make up       the whole life of a real model on this machine, then serves it on http://127.0.0.1:8642
-# make test     the quick tests, with most attack tests (extras that are missing are skipped, and said)
+# make test     the quick tests, with most attack tests (those that need PyTorch or Ray are skipped, and said)
 # make test-all all tests but the soak tests, with every extra but vllm; only missing hardware, programs or shared data may skip
 # make vectors  download the test vectors that others publish, such as real attestation reports, into .vectors
 # make soak     the long random searches, simulations and training runs, and every property with more examples
@@ -91,8 +91,8 @@ $(CORE): lock/core.txt lock/build.txt pyproject.toml | $(BIN)/python
 	@$(PIP) install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
-$(TEST): $(CORE) lock/test.txt lock/templates.txt
-	@$(PIP) install --quiet --no-deps --require-hashes -r lock/test.txt -r lock/templates.txt
+$(TEST): $(CORE) lock/test.txt lock/light-extras.txt lock/templates.txt
+	@$(PIP) install --quiet --no-deps --require-hashes -r lock/test.txt -r lock/light-extras.txt -r lock/templates.txt
 	@touch $@
 
 $(SITE): $(CORE) lock/site.txt

@@ -39,6 +39,42 @@ def test_a_command_names_the_extra_it_lacks(tmp_path, command, extra):
     assert "defect" not in result.stderr
 
 
+IMPORT_WITHOUT_EXTRAS = """
+import importlib, sys
+from mythos._base.extras import EXTRAS
+sys.modules.update({module: None for modules in EXTRAS.values() for module in modules})
+for name in sys.argv[1:]:
+    importlib.import_module(name)
+"""
+
+NEED_AN_EXTRA = """
+    access.screening compute.counter compute.graph compute.huggingface compute.meter compute.ops
+    compute.signature compute.spans data engines.hf engines.tensors engines.vllm_loader evidence.stores.token
+    hub.asking.agents hub.asking.worker hub.backends.cluster hub.monitoring.telemetry hub.scim model.export
+    model.gpt model.tokenizer operations.adaptation operations.agents operations.asking operations.screening
+    operations.training synthesis train watch.folder_reference
+""".split()
+
+
+def test_all_other_modules_are_imported_without_any_extra(root):
+    source = root / "src" / "mythos"
+    names = [".".join(path.relative_to(source).with_suffix("").parts) for path in source.rglob("*.py")]
+    modules = [name for name in names if not name.endswith(("__init__", "__main__"))]
+    plain = [f"mythos.{name}" for name in modules if not name.startswith(tuple(NEED_AN_EXTRA))]
+
+    assert "mythos.cli.up" in plain
+    subprocess.run([sys.executable, "-c", IMPORT_WITHOUT_EXTRAS, *plain], check=True)
+
+
+def test_the_light_extras_are_locked_at_the_versions_of_all_extras(root):
+    def versions(lock):
+        return dict(re.findall(r"(?m)^([\w-]+)==(\S+)", (root / "lock" / lock).read_text()))
+
+    light = versions("light-extras.txt")
+    assert "duckdb" in light
+    assert light.items() <= (light | versions("extras.txt")).items()
+
+
 def test_every_extra_is_known(root):
     declared = tomllib.loads((root / "pyproject.toml").read_text())["project"]["optional-dependencies"]
     assert declared.keys() - {"hf", "test", "vllm"} == extras.EXTRAS.keys() - {"vllm"}
