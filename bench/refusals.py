@@ -49,6 +49,7 @@ TESTS = (
     "hub/test_auth.py",
     "test_units.py",
 )
+QUICK = "(slow(recorded=True) or not slow) and not long and not soak"
 MOST_TESTS = 25  # tried for one refusal
 PATIENCE = 30  # seconds of CPU for one refusal, and ten times as many by the clock
 REFUSAL = re.compile(
@@ -295,7 +296,7 @@ def main():
         run = Run(tried, options.recording or Path(folder, "recording"))
         quietly = ["-qq", "--tb=no", "-p", "no:randomly", "-p", "no:cacheprovider", "--assert=plain"]
         quietly += [f"--basetemp={folder}/t"]
-        pytest.main([*options.tests, "-m", "not slow and not long and not soak", *quietly], [run])
+        pytest.main([*options.tests, "-m", QUICK, *quietly], [run])
     results = {name: "redundant" if name in redundant else run.results[name] for name in names}
     for name in sorted(redundant - places.keys()):
         print(f"listed, but no longer there: {name}")

@@ -10,6 +10,7 @@ import gc
 import json
 import os
 import shutil
+import ssl
 import sys
 import tempfile
 from collections.abc import Generator
@@ -17,6 +18,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+import httpx
 import pytest
 from click.testing import CliRunner, Result
 from hypothesis import HealthCheck, settings
@@ -165,13 +167,27 @@ def released_documents(pytestconfig: pytest.Config) -> Generator[None]:
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def one_tls_context() -> Generator[None]:
+    """Let the tests' own HTTP clients share the public root certificates, which each would load again."""
+    usual_context = httpx.create_ssl_context()
+
+    def create(verify: Any, cert: Any, trust_env: bool) -> ssl.SSLContext:
+        if verify is True and cert is None:
+            return usual_context
+        return httpx.create_ssl_context(verify, cert, trust_env)
+
+    with patch("httpx._transports.default.create_ssl_context", create):
+        yield
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Mark as slow the tests that load the real model or install a wheel, and those that `tests/slow.txt` records."""
     name = item.nodeid.partition("[")[0]
     if {"smollm2", "installed"} & set(getattr(item, "fixturenames", ())):
         item.add_marker(pytest.mark.slow)
-    if name in SLOW or name.partition("::")[0] in SLOW:
+    if name in SLOW and not item.config.getoption("--measurements", None):
         item.add_marker(pytest.mark.slow(recorded=True))
 
 
@@ -191,11 +207,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items.sort(key=lambda item: (item.path not in longest, item.path not in first))
 
 
+def pytest_collection() -> None:
+    """Importing the tests makes millions of objects that stay, and searching them for garbage takes seconds."""
+    gc.disable()
+
+
 def pytest_collection_finish() -> None:
     """Keep the collected tests and their modules out of every later garbage collection, and make those rarer."""
     gc.collect()
     gc.freeze()
     gc.set_threshold(20_000)
+    gc.enable()
 
 
 def _missing(error: BaseException | None) -> str | None:

@@ -1,52 +1,162 @@
-"""Write tests/slow.txt, the tests that `make test` leaves out, from the durations of a run on an idle machine.
+"""Write tests/slow.txt, the tests that `make test` leaves out. Run it on an idle machine:
 
-make test-all PYTEST="--numprocesses 2 --dist loadfile --junitxml durations.xml"
-python tests/record_slow.py durations.xml
+    .venv/bin/python tests/record_slow.py
+
+It measures each test, and fills the time of `make test` with those that run the most rarely tested lines for
+each second. A test that cannot run here, because an extra is missing, stays in the list or out of it.
 """
 
+import heapq
+import json
 import subprocess
 import sys
-from collections import defaultdict
+import tempfile
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
 from pathlib import Path
-from xml.etree import ElementTree
 
-CASE = 0.15
-"""Seconds from which one case of a test makes the test slow."""
-TEST = 0.5
-"""Seconds from which all cases of a test together do."""
-IMPORTANT_CASE = 1.0
-"""Seconds from which one case makes an attack test slow, or a test of the trusted core or of verdicts."""
-TRUSTED_CORE = ("custody", "evidence", "pod", "services", "hub/test_auth")
-"""These have to notice each refusal that `bench/refusals.py` removes."""
+ROOT = Path(__file__).parents[1]
+SLOW = ROOT / "tests" / "slow.txt"
+
+BUDGET = 380
+"""Seconds for the chosen tests, as they are measured: both workers together, and slowed by the tracer."""
+CHEAP = 0.1
+"""Seconds below which a test is always chosen. Such tests check edges, which lines do not tell apart."""
+CHEAP_CASE = 0.02
+"""The same for each case of a table."""
+CHEAP_IF_IMPORTANT = 0.4
+"""The same for a test of an attack, the trusted core or a verdict."""
+ALWAYS_QUICK = (
+    "tests/protocol/test_vectors.py",
+    "tests/regimes/test_cases.py::test_our_own_cases",
+    "tests/regimes/test_verdict.py",
+    "tests/released/test_surface.py",
+    "tests/test_docs.py",
+    "tests/test_style.py",
+    "tests/test_texts.py",
+)
+"""These check data and texts, so the lines that they run do not show their worth."""
+REPEAT = 0.6
+"""The part of its worth that a line keeps each time that a chosen test runs it."""
+
+TRUSTED_CORE = ("custody", "evidence", "services", "hub/http/auth")
 VERDICTS = ("regimes", "dossier", "access", "watch", "client")
-IMPORTANT = tuple(f"tests/{name}" for name in (*TRUSTED_CORE, *VERDICTS))
-ALWAYS_QUICK = ("tests/protocol", "tests/test_style")
-"""Of these tests, `make test` leaves out only those that are marked in their source."""
+IMPORTANT_LINE = 5
+"""The worth of a line of the trusted core or of a verdict. That of any other line is 1."""
 
 
-def attack_tests() -> set[str]:
-    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", "-m", "attack"]
-    listing = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    return {line.partition("[")[0] for line in listing.splitlines() if "::" in line}
+@dataclass
+class Measurements:
+    """`seconds` and `lines` have the shared fixtures too; `fixtures` has each test that passed."""
+
+    seconds: Counter = field(default_factory=Counter)
+    lines: dict = field(default_factory=lambda: defaultdict(set))
+    fixtures: dict = field(default_factory=dict)
+    cases: dict = field(default_factory=dict)
+    important: set = field(default_factory=set)
+
+    def add(self, report):
+        self.seconds.update(report["seconds"])
+
+        for name, files in report["lines"].items():
+            for file, lines in files.items():
+                self.lines[name].update((file, line) for line in lines)
+
+        for name, test in report["tests"].items():
+            self.fixtures[name] = set(test["fixtures"])
+            self.cases[name] = test["cases"]
+            if test["is_attack"] or name.removeprefix("tests/").startswith(TRUSTED_CORE + VERDICTS):
+                self.important.add(name)
 
 
-def is_slow(name: str, times: list[float], attacks: set[str]) -> bool:
-    if name.startswith(ALWAYS_QUICK):
-        return False
-    if name in attacks or name.startswith(IMPORTANT):
-        return max(times) > IMPORTANT_CASE
-    return max(times) > CASE or sum(times) > TEST
+class Choice:
+    """The tests and fixtures that are chosen so far."""
+
+    def __init__(self, measured):
+        self.measured = measured
+        self.chosen = set()
+        self.seconds = 0.0
+        self.runs = Counter()
+
+    def additions(self, test):
+        return ({test} | self.measured.fixtures[test]) - self.chosen
+
+    def cost(self, test):
+        return sum(self.measured.seconds[name] for name in self.additions(test))
+
+    def worth_per_second(self, test):
+        worth = 0.0
+        for name in self.additions(test):
+            for file, line in self.measured.lines[name]:
+                weight = IMPORTANT_LINE if file.startswith(TRUSTED_CORE + VERDICTS) else 1
+                worth += weight * REPEAT ** self.runs[file, line]
+        return worth / self.cost(test)
+
+    def is_certain(self, test):
+        limit = CHEAP_IF_IMPORTANT if test in self.measured.important else CHEAP
+        limit = max(limit, CHEAP_CASE * self.measured.cases[test])
+        return test.startswith(ALWAYS_QUICK) or self.cost(test) < limit
+
+    def take(self, test):
+        self.seconds += self.cost(test)
+        for name in self.additions(test):
+            self.runs.update(self.measured.lines[name])
+            self.chosen.add(name)
 
 
-def slow_tests(reports: list[Path], attacks: set[str]) -> list[str]:
-    durations = defaultdict(list)
-    for case in (case for report in reports for case in ElementTree.parse(report).iter("testcase")):
-        module, _, group = case.attrib["classname"].partition(".Test")
-        place = module.replace(".", "/") + ".py" + (f"::Test{group}" if group else "")
-        durations[f"{place}::{case.attrib['name'].partition('[')[0]}"].append(float(case.attrib["time"]))
-    return sorted(name for name, times in durations.items() if is_slow(name, times, attacks))
+def quick_tests(measured, budget):
+    choice = Choice(measured)
+    queue = []
+
+    def offer(tests):
+        for test in sorted(tests - choice.chosen):
+            if choice.is_certain(test):
+                choice.take(test)
+            else:
+                heapq.heappush(queue, (-choice.worth_per_second(test), test))
+
+    offer(measured.fixtures.keys())
+    while queue:
+        rank, test = heapq.heappop(queue)
+        if test in choice.chosen or choice.seconds + choice.cost(test) > budget:
+            continue
+
+        # Tests that were chosen since this one was ranked may have lowered its worth.
+        if choice.worth_per_second(test) < -rank:
+            offer({test})
+            continue
+
+        # A fixture is paid for once, so its other users become cheaper.
+        paid = choice.additions(test)
+        choice.take(test)
+        offer({other for other, fixtures in measured.fixtures.items() if fixtures & paid})
+
+    return choice.chosen & measured.fixtures.keys()
+
+
+def measure():
+    command = [sys.executable, "-m", "pytest", "-p", "tests.measuring", "--numprocesses=2", "--dist=loadfile"]
+    command += ["-m", "not soak and (attack or not (slow or long))"]
+
+    measured = Measurements()
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([*command, f"--measurements={folder}"], cwd=ROOT, check=True)
+        for path in Path(folder).iterdir():
+            measured.add(json.loads(path.read_text()))
+    return measured
+
+
+def still_exists(test):
+    path = ROOT / test.partition("::")[0]
+    function = test.rpartition("::")[2]
+    return path.exists() and f"def {function}(" in path.read_text(encoding="utf-8")
+
+
+def record(measured):
+    recorded = set(filter(still_exists, SLOW.read_text(encoding="utf-8").split()))
+    slow = (recorded | measured.fixtures.keys()) - quick_tests(measured, BUDGET)
+    SLOW.write_text("".join(f"{test}\n" for test in sorted(slow)), encoding="utf-8")
 
 
 if __name__ == "__main__":
-    names = slow_tests([Path(name) for name in sys.argv[1:]], attack_tests())
-    Path(__file__).with_name("slow.txt").write_text("".join(f"{name}\n" for name in names), encoding="utf-8")
+    record(measure())

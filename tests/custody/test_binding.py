@@ -25,8 +25,6 @@ from mythos.units import Digest, Instant
 
 from .parties import APPROVERS, LEASE, START, stage
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def made():

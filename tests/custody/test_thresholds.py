@@ -32,8 +32,6 @@ from mythos.units import Digest, Flop
 from .parties import FACTS, stage
 from .world import refused
 
-pytestmark = pytest.mark.slow
-
 EXAMPLE = files("mythos.regimes").joinpath("example", "frontier.yaml").read_text(encoding="utf-8")
 SHORT_LEASE = re.sub(r"  - \{fact: request\.(?!lease).*\n", "", EXAMPLE)
 """The example with one condition: above 10^26 operations, a lease of an hour at most."""

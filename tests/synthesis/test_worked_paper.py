@@ -60,7 +60,6 @@ def findings(made):
     return markdown(made).partition("## Workings")[0].replace("\\", "")
 
 
-@pytest.mark.slow
 class TestWorkings:
     def test_a_figure_leads_through_its_steps_to_its_cells(self, write):
         made = write(
@@ -129,7 +128,6 @@ class TestWorkings:
         assert "Read as" not in markdown(made)
 
 
-@pytest.mark.slow
 class TestProse:
     @pytest.mark.parametrize(
         "sql", ["SELECT 98765 AS n", "SELECT SUM(amount) * 7.7 AS n FROM orders", "DROP TABLE orders"]
@@ -264,7 +262,6 @@ def test_any_text_is_read_or_refused_and_every_digit_is_marked():
         assert not any("7" in span.text for span in spans if span.kind == "text")
 
 
-@pytest.mark.slow
 def test_a_workbook_names_its_sheet_and_the_letters_of_its_cells(tmp_path):
     book = pytest.importorskip("openpyxl").Workbook()
     book.active.title = "Stock"
@@ -289,7 +286,6 @@ def write_pdf(path, contents):
     writer.write(path)
 
 
-@pytest.mark.slow
 def test_figures_of_a_pdf_that_are_in_no_table_are_named(tmp_path):
     def lines(*rows):
         cells = (
@@ -317,7 +313,6 @@ def test_figures_of_a_pdf_that_are_in_no_table_are_named(tmp_path):
         ]
 
 
-@pytest.mark.slow
 def test_a_quotation_from_a_pdf_has_its_page_also_from_the_cache(tmp_path):
     (tmp_path / "data").mkdir()
     sentences = [b"(Le d\351but.)", b"", b"(The canteen opens at noon.)"]
