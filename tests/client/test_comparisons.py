@@ -135,3 +135,11 @@ def test_a_document_in_a_response_must_be_the_one_of_its_receipt():
     compare_facts(ParsedResponse(documents=[{"rows": 1}]), WEIGHTS, engine, {})
     with pytest.raises(EvidenceError, match="another document"):
         compare_facts(ParsedResponse(documents=[{"rows": 1}, {"rows": 2}]), WEIGHTS, engine, {})
+
+
+@pytest.mark.parametrize(("namespace", "is_beginning"), [("n", True), ("other", False), (None, False)])
+def test_a_call_in_a_cut_answer_must_have_its_committed_namespace(namespace, is_beginning):
+    committed = b'{"content":null,"functions":[{"name":"f","namespace":"n","arguments":"12"}]}'
+    arrived = ParsedResponse(choices=[Choice("", calls("1", namespace=namespace))])
+
+    assert is_beginning_of(committed, arrived) == is_beginning

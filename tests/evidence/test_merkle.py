@@ -245,3 +245,8 @@ def test_two_checkpoints_of_one_size_take_no_proof():
     [root] = leaves(1)
     with pytest.raises(InconsistentError):
         verify_consistency(1, 1, [root], root, root)
+
+
+def test_a_leaf_hash_longer_than_32_bytes_is_refused():
+    with pytest.raises(InputError, match="not a leaf hash"):
+        Tree([bytes(33)])

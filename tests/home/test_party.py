@@ -1,5 +1,6 @@
 """A party's keys, its outbox, and the folder of its own rules."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -102,3 +103,11 @@ def test_a_link_to_rules_that_are_gone_is_an_error(owner, tmp_path):
 
     with pytest.raises(RegimeError, match="cannot be read"):
         rules.rules_of(owner.home, "owner", None)
+
+
+def test_a_party_waits_for_the_log_as_long_as_its_caller_asks(owner, monkeypatch):
+    monkeypatch.setattr(
+        party, "LogClient", lambda _address, timeout=None: nullcontext(SimpleNamespace(timeout=timeout))
+    )
+
+    assert owner.client(timeout=2.5).timeout == 2.5

@@ -102,3 +102,14 @@ def test_a_client_over_its_limit_is_told_when_to_come_again(start_hub: Callable[
             assert 50 < int(refused.headers["retry-after"]) <= 60
 
     asyncio.run(scenario())
+
+
+def test_a_running_answer_still_counts_after_another_of_its_key_ends() -> None:
+    quotas = Quotas(Clock())
+    two = Quota(at_once=2)
+
+    with quotas.request("a", two):
+        with quotas.request("a", two):
+            pass
+        with quotas.request("a", two), pytest.raises(ApiError), quotas.request("a", two):
+            pass

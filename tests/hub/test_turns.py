@@ -7,6 +7,7 @@ import pytest
 from tests.waiting import without_waiting
 
 from mythos.hub.protocol.errors import ApiError
+from mythos.hub.serving.admission import in_turn
 from mythos.hub.serving.fair_queue import FairQueue
 
 
@@ -92,3 +93,20 @@ def test_long_answers_leave_room_for_the_other_tenants(slots, share, tenants, as
 
     without_waiting(scenario())
     assert sorted(begun) == sorted(asked)
+
+
+def test_the_keys_of_a_tenant_share_its_limit_of_waiting_requests() -> None:
+    async def scenario() -> None:
+        turns = FairQueue(1, queue=1)
+
+        async def work(key: str) -> None:
+            async with in_turn(turns, "a", key, 60):
+                await asyncio.sleep(0)
+
+        running, waiting, refused = await asyncio.gather(*map(work, "123"), return_exceptions=True)
+
+        assert (running, waiting) == (None, None)
+        assert isinstance(refused, ApiError)
+        assert refused.problem.status == 429
+
+    without_waiting(scenario())

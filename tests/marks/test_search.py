@@ -295,3 +295,12 @@ def test_a_search_gives_up_after_too_much_work_since_its_last_find(monkeypatch, 
         index.of(values * 0, 8, [matrix])
 
     assert bool(index.of(values / 8, 8, [matrix])) is goes_on
+
+
+def test_a_reordered_matrix_is_aligned_although_a_norm_of_mixed_signs_was_folded_in(small, suspect):
+    folded = MODEL[QUERY] * MODEL[NORM]
+
+    [pair] = align.pairs(small, suspect({QUERY: folded[::-1]}))
+
+    assert (pair.original.name, pair.undone) == (QUERY, {"reordered"})
+    assert np.allclose(pair.values, 2 * MODEL[QUERY], atol=1e-4)

@@ -1,5 +1,6 @@
 """Placements that were worked out by hand: which the program admits, what they cost, and how they are shown."""
 
+import re
 from dataclasses import replace
 from xml.etree import ElementTree
 
@@ -317,3 +318,17 @@ def test_a_finished_what_if_shows_its_exact_saving_and_at_most_two_moves(servers
         "servers": servers,
     }
     assert what_if_text({"what_ifs": [what_if]}).endswith(f" 5  A: more{moves}")
+
+
+def test_the_land_on_the_map_lines_up_with_the_places():
+    answer = example()
+    latitude, longitude = answer.problem.sites[0].position
+
+    [land] = (group for group in drawn(answer, "g") if group.find("*[@id='land']") is not None)
+    x, y, scale = map(float, re.findall(r"-?[\d.]+", land.get("transform")))
+    centres = [
+        (float(mark.get("cx")), float(mark.get("cy"))) for mark in drawn(answer, "circle") if len(mark)
+    ]
+
+    # The outline is in tenths of a degree, east and south.
+    assert pytest.approx((x + 10 * longitude * scale, y - 10 * latitude * scale), abs=1) in centres

@@ -107,3 +107,11 @@ def test_addresses_include_both_ends():
 def test_an_address_may_not_run_backwards(read, text):
     with pytest.raises(DataError):
         read(text)
+
+
+def test_the_nearest_row_above_a_table_is_an_anchor():
+    sheet = grid("Draft;shop|amount;Unaudited;Alder|120;Birch|350")
+
+    anchored = with_anchors(Layout("A4:B5", "A2:B2", labels="A", ignore="A1 A3"), sheet)
+
+    assert list(anchored.anchors.values()) == ["shop | amount", "Unaudited"]

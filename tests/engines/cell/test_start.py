@@ -204,3 +204,25 @@ def test_only_a_kill_while_the_kernel_frees_memory_is_a_lack_of_memory(status, k
 def test_an_engines_end_is_named_by_its_exit_status():
     codes = {-14: "lease_ended", -9: "killed", -11: "crashed", 0: "closed", 1: "crashed", 256: "gone"}
     assert {status: explain(status).code for status in codes} == codes
+
+
+@pytest.mark.parametrize(("processes", "grouped"), [(True, False), (False, True)])
+def test_a_server_without_a_pid_namespace_is_kept_in_its_process_group(
+    tmp_path, monkeypatch, processes, grouped
+):
+    def spawn(_self, _words, inherited, **_):
+        with os.fdopen(*inherited, "rb") as file:
+            filters.append(file.read())
+        return SimpleNamespace(stdout=None)
+
+    filters = []
+    monkeypatch.setattr(server, "mount_memory", lambda *_: True)
+    monkeypatch.setattr(server, "_free_port", lambda: 1234)
+    monkeypatch.setattr(server.SandboxedServer, "_spawn", spawn)
+    monkeypatch.setattr(server.SandboxedServer, "_collect_output", lambda *_: None)
+    walls = IsolationSupport("bwrap", processes, None)
+    folder = PlaintextFolder(tmp_path / "plain", {})
+
+    server.SandboxedServer(RECIPE, walls, devices.Devices({}, {}, {}), tmp_path, folder).kill()
+
+    assert filters == [server.confine.server_filter(grouped=grouped)]
