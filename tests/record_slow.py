@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).parents[1]
 SLOW = ROOT / "tests" / "slow.txt"
 
-BUDGET = 380
+BUDGET = 335
 """Seconds for the chosen tests, as they are measured: both workers together, and slowed by the tracer."""
 CHEAP = 0.1
 """Seconds below which a test is always chosen. Such tests check edges, which lines do not tell apart."""
@@ -27,6 +27,8 @@ CHEAP_CASE = 0.02
 CHEAP_IF_IMPORTANT = 0.4
 """The same for a test of an attack, the trusted core or a verdict."""
 ALWAYS_QUICK = (
+    "tests/client/test_attested.py",
+    "tests/marks/test_commands.py::test_an_original_that_is_taken_for_another",
     "tests/protocol/test_vectors.py",
     "tests/regimes/test_cases.py::test_our_own_cases",
     "tests/regimes/test_verdict.py",
@@ -35,7 +37,7 @@ ALWAYS_QUICK = (
     "tests/test_style.py",
     "tests/test_texts.py",
 )
-"""These check data and texts, so the lines that they run do not show their worth."""
+"""These check data, texts or one important branch, so the lines that they run do not show their worth."""
 REPEAT = 0.6
 """The part of its worth that a line keeps each time that a chosen test runs it."""
 
