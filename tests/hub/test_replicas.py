@@ -34,6 +34,8 @@ from mythos.services.directives import Board, directives_app
 from mythos.units import Instant
 
 EGRESS = 6_000_000
+LONGEST_PAUSE = 5
+"""Seconds after which a hub asks a log again that has not answered."""
 
 
 def soon(reached):
@@ -47,7 +49,7 @@ class Network:
     """Carries one replica's connections, and can be cut."""
 
     def __init__(self):
-        self.cut, self.routes, self.pairs, self.restored_at = False, {}, {}, None
+        self.cut, self.routes, self.pairs = False, {}, {}
         self.thread = threading.Thread(target=self._carry)
 
     def to(self, address):
@@ -78,8 +80,6 @@ class Network:
         pairs |= {near: far, far: near}
         if self.cut or far.connect_ex(place if kind == "unix" else (kind, int(place))):
             self._end(near, pairs)
-        elif kind == "unix":
-            self.restored_at = self.restored_at or time.monotonic()
 
     @staticmethod
     def _end(end, pairs):
@@ -295,10 +295,11 @@ def a_revoked_key_reaches_one_that_was_cut_off(hub):
     soon(lambda: hub.traffic.chat(hub.replicas[2], made["key"]).status_code == 401)
 
 
-def seconds_until_gone(members, since):
+def seconds_until_gone(members):
+    start = time.monotonic()
     while any(map(alive, members)):
         time.sleep(0.01)
-    return time.monotonic() - since()
+    return time.monotonic() - start
 
 
 @pytest.mark.long
@@ -327,13 +328,14 @@ def test_the_egress_limit_and_a_revocation_hold_with_one_cut_off(hub):
 
     cells = [[*filter(alive, family(replica.process.pid)[1:])] for replica in hub.replicas]
     hub.estate.say(Revocation(hub.grant, "seized", Instant.now()), "owner")
-    logged = time.monotonic()
-    near = seconds_until_gone(cells[0] + cells[1], lambda: logged)
+    near = seconds_until_gone(cells[0] + cells[1])
     assert all(map(alive, cells[2])), "it has not heard, and its lease runs"
-    hub.network.restored_at, hub.network.cut = None, False
-    far = seconds_until_gone(cells[2], lambda: hub.network.restored_at)
+    hub.network.cut = False
+    far = seconds_until_gone(cells[2])
     print(
         f"{len(traffic.received)} replies, {sum(traffic.received)} bytes; gone after {near:.2f} and {far:.2f} s"
     )
-    assert max(near, far) < max(1, os.getloadavg()[0])
+    allowed = max(1, os.getloadavg()[0])
+    assert near < allowed
+    assert far < LONGEST_PAUSE + allowed
     soon(lambda: sum(reason.startswith("revoked") for reason in hub.estate.reasons(hub.grant)) == 3)
