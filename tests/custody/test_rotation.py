@@ -50,6 +50,6 @@ def test_one_engine_outlives_the_keys_of_its_hub_and_of_the_log(sent):  # noqa: 
             is None
         )
         wait_until(lambda: not estate.engines())
-        assert httpx.get(f"{estate.address('8642')}/readyz", timeout=EVER).status_code == 503
+        wait_until(lambda: httpx.get(f"{estate.address('8642')}/readyz", timeout=EVER).status_code == 503)
         estate.again("developer-log")
         wait_until(lambda: estate.type("officer", f"grant show {grant} {LOG}")["state"] == "revoked")
