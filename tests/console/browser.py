@@ -8,6 +8,7 @@ import select
 import shutil
 import signal
 import time
+from contextlib import suppress
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -28,6 +29,17 @@ FLAGS = [
 
 PATIENCE = 600.0
 """Seconds before a page that does not come is said to hang, with what it shows."""
+
+NAVIGATED = (
+    "Inspected target navigated or closed",
+    "Execution context was destroyed",
+    "Cannot find default execution context",
+)
+"""How chromium answers a command that arrives while one page replaces another."""
+
+
+class NavigatedError(Exception):
+    """The page was replaced before it answered."""
 
 
 def _high(descriptor: int) -> int:
@@ -91,11 +103,15 @@ class Browser:
             message["sessionId"] = self._session
         os.write(self._out, json.dumps(message).encode() + b"\0")
         deadline = time.monotonic() + PATIENCE
-        while True:
+        told = self._next(deadline)
+        while told.get("id") != self._number:
             told = self._next(deadline)
-            if told.get("id") == self._number:
-                assert "error" not in told, told["error"]
-                return told["result"]
+
+        error = told.get("error")
+        if error and error["message"].startswith(NAVIGATED):
+            raise NavigatedError(error["message"])
+        assert not error, error
+        return told["result"]
 
     def _next(self, deadline: float) -> dict[str, Any]:
         while b"\0" not in self._buffer:
@@ -127,17 +143,20 @@ class Browser:
         return told["result"].get("value")
 
     def until(self, script: str, seconds: float = PATIENCE) -> Any:
-        """Wait until an expression is true."""
+        """Wait until an expression is true of a page that has loaded, which may be a later page than this one."""
         deadline = time.monotonic() + seconds
-        while not (value := self.evaluate(script)):
+        while True:
+            with suppress(NavigatedError):
+                if value := self.evaluate(f"if (document.readyState === 'complete') {{ {script} }}"):
+                    return value
+
             assert time.monotonic() < deadline, f"{script}: {self.evaluate('document.body.innerText')}"
             time.sleep(0.03)
-        return value
 
     def visit(self, url: str) -> None:
         """Open a page and wait until its scripts ran."""
         self.call("Page.navigate", url=url)
-        self.until(f"location.href === {json.dumps(url)} && document.readyState === 'complete'")
+        self.until(f"location.href === {json.dumps(url)}")
 
     def type(self, text: str) -> None:
         """What a person types."""

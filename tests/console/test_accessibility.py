@@ -69,7 +69,7 @@ def hub(
 
 def enter(page: Browser, url: str, key: str) -> None:
     page.call("Page.navigate", url=f"{url}/console/sign-in?next=/console/operation#{key}")
-    page.until("location.pathname === '/console/operation' && document.readyState === 'complete'")
+    page.until("location.pathname === '/console/operation'")
 
 
 def look(url: str, key: str, folder: Path, ways: list[tuple[int, str, str]]) -> list[str]:
@@ -147,7 +147,7 @@ def test_an_order_is_drafted_and_signed_by_keyboard_alone(hub: Any, tmp_path: Pa
             page.visit(f"{url}/console/directives/draft")
 
             def to(what: str) -> None:
-                page.until(f"document.readyState === 'complete' && !!document.querySelector(`{what}`)")
+                page.until(f"!!document.querySelector(`{what}`)")
                 while not page.evaluate(f"document.activeElement.matches(`{what}`)"):
                     page.press("Tab", 9)
 

@@ -104,7 +104,7 @@ def put(page: Browser, question: str) -> str:
 def enter(page: Browser, url: str, key: str) -> None:
     """Sign in by the terminal's link, to the page for asking."""
     page.call("Page.navigate", url=f"{url}/console/sign-in?next=/console/ask#{key}")
-    page.until("location.pathname === '/console/ask' && document.readyState === 'complete'")
+    page.until("location.pathname === '/console/ask'")
 
 
 def focused(page: Browser) -> str:

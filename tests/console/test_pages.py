@@ -111,11 +111,11 @@ def test_a_date_can_be_typed_and_a_changed_control_keeps_the_focus(see: See, tmp
                 page.press(digit, ord(digit), digit)
             assert page.evaluate("sent") == 0
             page.press("Enter", 13, "\r")
-            page.until("location.search.includes('on=2025-06-21') && document.readyState === 'complete'")
+            page.until("location.search.includes('on=2025-06-21')")
             page.evaluate("document.querySelector('select[name=site]').focus()")
             page.evaluate("window.before = true")
             page.press("ArrowDown", 40)
-            page.until("!window.before && document.readyState === 'complete'")
+            page.until("!window.before")
             assert page.evaluate("document.activeElement.name") == "site"
 
     see(seen)

@@ -328,7 +328,7 @@ def test_one_command_and_a_browser_are_enough(estate, tmp_path):
     with Browser(tmp_path) as browser:
 
         def sees(text, picture):
-            browser.until(f"document.readyState == 'complete' && document.body.innerText.includes({text!r})")
+            browser.until(f"document.body.innerText.includes({text!r})")
             assert not judge(browser, script)
             browser.picture(tmp_path / f"{picture}.png")
 

@@ -114,7 +114,7 @@ def only_the_proxy_reaches_the_console(deployment):
 
 def approve_and_revoke(deployment, browser):
     def sees(text):
-        browser.until(f"document.readyState == 'complete' && document.body.innerText.includes({text!r})")
+        browser.until(f"document.body.innerText.includes({text!r})")
 
     def click(selector):
         browser.until(f"!!document.querySelector({selector!r})")
