@@ -1,5 +1,6 @@
 """Where the approver's console leads, and what it refuses, once a request has become a grant."""
 
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -11,7 +12,8 @@ from mythos.approvals.app import Console
 from mythos.custody import request_digest
 from mythos.custody.approval import read_request
 from mythos.errors import InputError
-from mythos.operations import thresholds
+from mythos.evidence.predicates import Revocation
+from mythos.operations import inbox, thresholds
 
 
 @pytest.fixture(scope="module")
@@ -23,7 +25,9 @@ def issued():
         estate.approve("approver-b", file)
 
         request = request_digest(read_request(file.read_bytes()))
-        yield SimpleNamespace(grant=estate.issue(file), request=request, party=estate.party("approver-b"))
+        yield SimpleNamespace(
+            estate=estate, grant=estate.issue(file), request=request, party=estate.party("approver-b")
+        )
 
 
 @pytest.fixture
@@ -76,4 +80,48 @@ def test_a_grant_stays_revocable_if_its_thresholds_cannot_be_read(issued, browse
 
     monkeypatch.setattr(thresholds, "crossed", crossed)
 
+    assert f"/link/revoke/{issued.grant.hex}" in browser.get(f"grant/{issued.grant.hex}").text
+
+
+def test_behind_a_sign_in_no_page_opens_without_an_official(issued):
+    console = Console(issued.party, secret="link", is_behind_sign_in=True)
+    client = TestClient(console.app(), follow_redirects=False)
+
+    assert [client.get(path).status_code for path in ("/", "/link/")] == [403, 403]
+
+
+def test_only_the_whole_secret_under_the_exact_host_opens_a_page(browser):
+    for address in (
+        "127.0.0.1/lin/",
+        "127.0.0.1/links/",
+        "localhost.example/link/",
+        "127.0.0.1.example/link/",
+    ):
+        assert browser.get(f"http://{address}", headers={"remote-user": "Sato"}).status_code == 403
+
+
+def test_a_page_from_before_a_revocation_approves_nothing_but_can_decline(issued, browser):
+    estate = issued.estate
+    request = read_request(estate.request().read_bytes())
+    digest = request_digest(request).hex
+    seen = re.search(r'name="seen" value="(\w+)"', browser.get(f"request/{digest}").text)[1]
+
+    # This withdraws another request, so the grant stays in force for the other tests.
+    estate.log(Revocation(ZERO, "misuse", estate.now), "owner")
+    for form in ({"seen": seen}, {}):
+        assert "page_outdated" in browser.post(f"approve/{digest}", data=form).text
+    browser.post(f"decline/{digest}", data={"reason": "too long"})
+
+    answers = inbox.read(issued.party, issued.party.follower().update()).answers_to_request(request)
+    assert (answers.signed, answers.declined["Ministry"].reason) == ([], "too long")
+
+
+def test_without_the_log_the_grant_can_still_be_found_and_revoked(issued, browser, monkeypatch):
+    issued.party.follower().update()
+    monkeypatch.setattr(issued.estate.network, "away", True)
+
+    overview = browser.get("").text
+
+    assert "The log does not answer" in overview
+    assert f"/link/grant/{issued.grant.hex}" in overview
     assert f"/link/revoke/{issued.grant.hex}" in browser.get(f"grant/{issued.grant.hex}").text

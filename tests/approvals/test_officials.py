@@ -2,6 +2,7 @@
 
 import json
 import stat
+from contextlib import suppress
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -10,7 +11,7 @@ from starlette.requests import Request
 from tests.estate import WEIGHTS
 
 from mythos.approvals.officials import RECORD, listen_for_proxy, official_of, on_record
-from mythos.errors import InputError
+from mythos.errors import InputError, MachineError
 
 
 @pytest.fixture
@@ -57,3 +58,28 @@ def test_an_action_that_fails_is_recorded_with_its_code_and_not_as_done(tmp_path
     begun, ended = map(json.loads, (tmp_path / RECORD).read_text().splitlines())
     assert (begun["outcome"], ended["outcome"]) == ("begun", "failed: not_waiting")
     assert (ended["official"], ended["action"], ended["about"]) == ("Sato", "approve", str(WEIGHTS))
+
+
+@pytest.mark.parametrize("names", [[], ["Sato", "Ito"], [" "], ["Sato\u202e"]])
+def test_an_official_has_exactly_one_printable_name(names):
+    headers = [(b"remote-user", name.encode()) for name in names]
+
+    assert official_of(Request({"type": "http", "headers": headers})) is None
+
+
+def test_the_sockets_folder_must_be_this_users_own(path, monkeypatch):
+    monkeypatch.setattr("os.geteuid", lambda: path.parent.stat().st_uid + 1)
+
+    with pytest.raises(InputError, match="could pose"):
+        listen_for_proxy(path)
+
+
+def test_only_a_revocation_goes_ahead_if_it_cannot_be_recorded(tmp_path):
+    party = SimpleNamespace(name="approver", home=SimpleNamespace(party=lambda _: tmp_path / "missing"))
+    done = []
+
+    for action in ("approve", "decline", "revoke", "sign"):
+        with suppress(MachineError), on_record(party, "Sato", action, [WEIGHTS]):
+            done.append(action)
+
+    assert done == ["revoke"]

@@ -3,8 +3,9 @@
 from dataclasses import replace
 
 import pytest
+from tests.custody.parties import PLATFORM
 from tests.custody.world import KEYS, ROOT
-from tests.estate import ZERO
+from tests.estate import ZERO, key
 
 from mythos.approvals.changes import changes
 from mythos.evidence.estate import with_newest_rules, without_key
@@ -12,6 +13,11 @@ from mythos.evidence.estate import with_newest_rules, without_key
 HOST = KEYS["host"].id
 MOVED = replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], organisation="Other KK")})
 VETO = with_newest_rules(ROOT, ["B"])
+NEW_LOG_KEY = str(key("log.example", family="new").verify_key)
+
+
+def with_approvers(**fields):
+    return replace(ROOT, roles=ROOT.roles | {"approver": replace(ROOT.roles["approver"], **fields)})
 
 
 @pytest.mark.parametrize(
@@ -22,6 +28,19 @@ VETO = with_newest_rules(ROOT, ["B"])
         (ROOT, replace(ROOT, notice_seconds=60), {"notice"}),
         (ROOT, replace(ROOT, roles=ROOT.roles | {"deputy": ROOT.roles["owner"]}), {"role"}),
         (replace(ROOT, roles=ROOT.roles | {"deputy": ROOT.roles["owner"]}), ROOT, {"role"}),
+        (ROOT, with_approvers(threshold=3), {"role"}),
+        (ROOT, with_approvers(acts=(*ROOT.roles["approver"].acts, "grant")), {"role"}),
+        (ROOT, replace(ROOT, log=replace(ROOT.log, key=NEW_LOG_KEY)), {"log"}),
+        (
+            ROOT,
+            replace(ROOT, witness_organisations=dict.fromkeys(ROOT.witness_organisations, "B")),
+            {"witnesses"},
+        ),
+        (
+            replace(ROOT, platforms={"tokyo": PLATFORM}),
+            replace(ROOT, platforms={"tokyo": replace(PLATFORM, least={"snp": 1})}),
+            {"platforms"},
+        ),
         (ROOT, MOVED, {"hands", "role"}),
         (ROOT, replace(ROOT, keys=ROOT.keys | {HOST: replace(ROOT.keys[HOST], country="SG")}), {"key"}),
         (ROOT, replace(ROOT, verifier=ZERO), {"verifier"}),

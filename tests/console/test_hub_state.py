@@ -276,3 +276,28 @@ def test_a_page_needs_no_optional_part_of_the_hub(site, absent, path):
 
 def test_an_organisation_without_a_name_is_shown_by_its_id(site):
     assert site.orders.snapshot("m", NOW).company("unlisted") == "unlisted"
+
+
+def test_a_key_is_listed_as_refused_whichever_of_its_principals_is(site):
+    chains = {
+        "first": (("person", "foreign"), ("tenant", "citizen")),
+        "last": (("person", "citizen"), ("tenant", "foreign")),
+        "neither": (("person", "citizen"),),
+    }
+    site.enforcement.people = replace(people(), chains=chains)
+
+    assert [answer["id"] for answer in site.orders.snapshot("m", NOW).refused(chains)] == ["first", "last"]
+
+
+def test_a_tenant_does_not_see_the_people_of_one_with_a_similar_name(site):
+    chains = {"staff": (("person", "staff"), ("tenant", "company-2"))}
+    site.enforcement.people = replace(people(), chains=chains)
+
+    assert site.visit("tenant", "GET /console/directives/person?id=staff").status_code == 303
+
+
+def test_a_person_whose_facts_have_expired_is_shown_as_refused(site):
+    site.enforcement.people = people(citizen={"verified_until": str(NOW.plus(60))})
+
+    assert not list(site.orders.snapshot("m", NOW).refused(["citizen"]))
+    assert list(site.orders.snapshot("m", NOW.plus(61)).refused(["citizen"]))

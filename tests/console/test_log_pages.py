@@ -161,3 +161,45 @@ def test_the_heads_are_the_logs_status_or_nothing_while_it_is_away(cache, monkey
     monkeypatch.setattr(dossier_cache, "LogClient", lambda *_, **__: contextlib.nullcontext(log))
 
     assert [cache.record.heads(), cache.record.heads()] == [{"witnessed": 3}, None]
+
+
+@pytest.mark.parametrize(
+    ("verdict", "tone"),
+    [
+        ("hidden-message", "barred"),
+        ("missing-transcript", "barred"),
+        ("incomplete", "open"),
+        ("too-few", "open"),
+        ("hub-unreachable", "open"),
+        ("licensed-model", "open"),
+    ],
+)
+def test_the_latest_audit_decides_and_is_not_clear_without_rechecked_tokens(verdict, tone):
+    earlier = act(1, Audit("host", "exact", (), 9, 9, "changed-model", None, WHEN))
+    latest = act(2, Audit("host", "exact", (), 9, 9, verdict, None, WHEN))
+
+    assert tones([earlier, latest])[0] == tone
+
+
+def test_a_withdrawal_does_not_clear_another_finding_of_the_same_moment():
+    raised = alarm(2, "hidden-message")
+    audit = act(1, Audit("host", "exact", (), 9, 9, "changed-model", None, WHEN))
+
+    assert tones([audit], [raised, withdrawal(3, raised)])[0] == "barred"
+
+
+def test_weights_that_were_opened_again_after_a_wipe_are_not_shown_as_wiped():
+    story = Story()
+    grant = story.live()
+    story.wiped(grant)
+    story.opened(grant)
+    story.revocation(grant)
+    passport = build(make_policy(), take(story), WEIGHTS, LATER).passport
+
+    head, _, steps = life_page(passport, REFUSED, Visitor("en")).decode().partition('class="life"')
+    assert says(head, "life", "not-wiped")
+    assert steps.partition("</ol>")[0].count('<li class="barred">') == 1
+
+    for state, is_revoked in ((OPEN, False), (replace(OPEN, lease={"grant": grant}), True)):
+        head = life_page(passport, state, Visitor("en")).decode().partition('class="life"')[0]
+        assert says(head, "life", "revoked") == is_revoked

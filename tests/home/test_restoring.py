@@ -3,6 +3,8 @@
 import json
 import os
 import shutil
+import sqlite3
+from contextlib import closing
 
 import pytest
 
@@ -157,3 +159,76 @@ def test_a_replica_that_is_the_logs_own_folder_is_read_too(home, tmp_path):
     restore(tmp_path / "backups", Home(tmp_path / "again"))
 
     assert replica_to_recover(Home(tmp_path / "again")) == replica
+
+
+def test_the_newest_backup_is_restored_and_inherits_no_damage_from_an_earlier_one(home, tmp_path):
+    (home.path / "notes").write_text("good")
+    (home.path / "notes").chmod(0o700)
+    first, _ = back_up(home, tmp_path / "backups")
+    (first.folder / "notes").write_text("evil")
+    back_up(home, tmp_path / "backups")
+
+    with pytest.raises(FormatError, match="notes is damaged"):
+        restore(first.folder, Home(tmp_path / "again"))
+    restore(tmp_path / "backups", Home(tmp_path / "again"))
+
+    assert (tmp_path / "again/notes").read_text() == "good"
+    assert (tmp_path / "again/notes").stat().st_mode & 0o777 == 0o700
+
+
+@pytest.mark.parametrize("name", ["host.key", "hub.db"])
+def test_a_disk_that_is_not_mounted_costs_no_backup(home, tmp_path, name):
+    (disk := home.path / "disk").mkdir()
+    (disk / name).write_text("text")
+    first, _ = back_up(home, tmp_path / "backups")
+
+    (disk / name).unlink()
+    with pytest.raises(HomeError, match="is empty"):
+        back_up(home, tmp_path / "backups", keep=1)
+
+    disk.rmdir()
+    disk.symlink_to(tmp_path / "unmounted")
+    with pytest.raises(HomeError, match="leads nowhere"):
+        back_up(home, tmp_path / "backups", keep=1)
+    assert (first.folder / "disk" / name).exists()
+
+
+def test_no_backup_goes_into_a_backup_or_through_a_link_into_the_home(home, tmp_path):
+    (home.path / "disk").symlink_to(with_checkpoint(tmp_path / "disk"))
+    (tmp_path / "alias").symlink_to(home.path)
+    first, _ = back_up(home, tmp_path / "backups")
+
+    for folder in (first.folder, tmp_path / "disk/backups", tmp_path / "alias/backups"):
+        with pytest.raises(InputError, match=r"itself a backup|lost with it"):
+            back_up(home, folder, keep=1)
+
+
+def test_the_log_is_copied_after_everything_that_refers_to_it(home, tmp_path):
+    (home.log / "entries").write_text("text")
+
+    assert list(back_up(home, tmp_path / "backups")[0].files)[-1] == "log/entries"
+
+
+@pytest.mark.parametrize("name", ["log/log.db", "host/hub.db", "host/hubs/b/hub.db"])
+def test_a_log_or_a_hub_alone_is_not_restored_from_an_empty_replica(home, tmp_path, name):
+    (home.path / name).parent.mkdir(parents=True)
+    with closing(sqlite3.connect(home.path / name)) as database:
+        database.execute("CREATE TABLE head(size)")
+    (tmp_path / "replica/lost+found").mkdir(parents=True)
+    back_up(home, tmp_path / "backups")
+
+    with pytest.raises(InputError, match="no replica found"):
+        restore(tmp_path / "backups", Home(tmp_path / "again"), replica=tmp_path / "replica")
+
+
+def test_a_copy_stays_one_after_its_original_rotated_a_key_and_takes_the_given_replica(home, tmp_path):
+    (home.path / "mythos.toml").write_text(f'replica = "{with_checkpoint(tmp_path / "set")}"')
+    home.key("owner").with_suffix(".pub").write_text("old")
+    back_up(home, tmp_path / "backups")
+    home.key("owner").with_suffix(".pub").write_text("new")
+
+    restored = restore(
+        tmp_path / "backups", Home(tmp_path / "again"), replica=with_checkpoint(tmp_path / "given")
+    )
+
+    assert (restored.original, restored.replica) == (home.path, tmp_path / "given")

@@ -10,6 +10,7 @@ from tests.estate import Notes, grant_request
 
 from mythos.custody import read_request, request_digest
 from mythos.errors import GrantError, InputError
+from mythos.evidence.predicates import Determination, Leg
 from mythos.home import names
 from mythos.operations import grants, inbox, law_packs, request_defaults
 from mythos.operations.pod.model import valid_grants
@@ -226,3 +227,24 @@ def test_new_law_is_checked_against_a_grants_facts_and_route_until_it_ends(estat
     assert [(leg.from_, leg.to, leg.act) for leg in case.legs] == [("US", "JP", "weights")]
     assert (case.facts["recipient_hq"], case.until) == ("JP", estate.held.until.datetime.date())
     assert list(law_packs._live_grants(owner.home, record, estate.held.until.plus(1))) == []
+
+
+def test_only_a_request_on_the_same_terms_is_a_renewal(estate):
+    old = estate.held.request
+    named = {"weights": "model", "name": "model", "hub": "host", "determination": str(old.determination)}
+    terms = grants.successor_terms(old, named | {"replaces": str(estate.held.leaf)})
+
+    _, law = estate.manager.view.update().act(old.determination, Determination)
+    other_route = estate.log(replace(law, legs=(Leg("US", "SG", "transfer"),)), "owner")
+    record = estate.manager.view.update()
+
+    assert grants.renewed_on(terms, record) == estate.held.leaf
+    for change in (
+        {"days": 31},
+        {"egress": 1},
+        {"organisations": 3},
+        {"purpose": "adapt"},
+        {"hub": "owner"},
+        {"determination": other_route.index},
+    ):
+        assert grants.renewed_on(replace(terms, **change), record) is None, change

@@ -1,5 +1,6 @@
 """Which folders a hub answers from, and that what may be used there is decided anew, and never by a gap."""
 
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -8,6 +9,7 @@ from click.testing import CliRunner
 from mythos.cli import cli
 from mythos.errors import DataError, InputError
 from mythos.home.layout import Home
+from mythos.operations import data_rights
 from mythos.operations.serve.data import data_folders
 
 RECORD = "open.md: {source: intranet, licence: Apache-2.0, origin: JP, residency: ['*'], subject: none, opt_out: {robots: none, tdmrep: none, c2pa: none}}\n"
@@ -72,3 +74,13 @@ def test_records_that_come_later_without_a_region_allow_nothing(folder: Path, ho
     [data] = data_folders([f"company={folder}"], None, home, "host")
     (folder / "records.yaml").write_text(RECORD, encoding="utf-8")
     assert data.rights() == {}
+
+
+def test_a_document_may_be_quoted_only_with_a_record_and_adopted_rules(folder: Path, home: Home) -> None:
+    (folder / "records.yaml").write_text(RECORD, encoding="utf-8")
+    day = date(2026, 12, 21)
+    assert not data_rights.document_rights(folder, "JP", home, day)("open.md", "quote")
+
+    data_rights.adopt(home, "owner", None, by="Aoi Sato", on=day)
+    may = data_rights.document_rights(folder, "JP", home, day)
+    assert (may("open.md", "quote"), may("other.md", "quote")) == (True, False)

@@ -155,3 +155,18 @@ def test_only_an_unnamed_hub_is_free_of_directives_that_a_named_hub_acknowledged
     asked = [(None, 0), ("b", 0), (None, 5), (None, 6), ("c", 5)]
     bound = [acknowledgements.must_enforce(home, "host", hub, size) for hub, size in asked]
     assert bound == [False, False, False, True, True]
+
+    hub_folder(home, "host", "idle")
+    acknowledgements.refuse_if_bound(home, "host", None, 5)
+    with pytest.raises(InputError, match="does not serve without it"):
+        acknowledgements.refuse_if_bound(home, "host", "idle", 5)
+
+
+def test_a_restored_copy_sends_no_keys_to_its_originals_peers(home):
+    (home.path / "mythos.toml").write_text('peers = ["a.example:1", "b.example:1"]')
+    (home.path / "copy-of").write_text("/original")
+
+    with pytest.raises(InputError, match="is a copy"):
+        replicas.share_keys(home, "host", None)
+    with pytest.raises(InputError, match="is a copy"):
+        replicas.hubs_behind(home, "host", HomeSettings(**FRONT))

@@ -39,3 +39,9 @@ def test_a_file_takes_the_place_of_the_issuer(issuer, tmp_path):
 
     assert tokens._status_list(file, (ORIGIN,), f"{ORIGIN}/list") == "saved"
     issuer.assert_not_called()
+
+
+@pytest.mark.parametrize("origin", [f"{ORIGIN}.test", ORIGIN[:-1], f"{ORIGIN}:8443"])
+def test_an_origin_that_only_resembles_the_issuers_is_not_asked(issuer, origin):
+    assert tokens._status_list(None, (ORIGIN,), f"{origin}/list") is None
+    issuer.assert_not_called()

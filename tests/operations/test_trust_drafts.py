@@ -363,3 +363,23 @@ def test_a_mistyped_name_is_answered_with_the_listed_keys():
     with pytest.raises(InputError) as raised:
         trust_changes.remove(SECOND, "hos")
     assert key("host").id in raised.value.found
+
+
+def test_a_signer_is_shown_a_new_threshold_right_country_or_key_for_shares():
+    for change in ({"threshold": 3}, {"acts": ("approval", "grant")}):
+        roles = THREE.roles | {"approver": replace(THREE.roles["approver"], **change)}
+        assert trust.differences(THREE, replace(THREE, roles=roles)), change
+
+    own, other = ids("approver-b", "approver-c")
+    for change in ({"country": "SG"}, {"hpke": THREE.keys[other].hpke}):
+        keys = THREE.keys | {own: replace(THREE.keys[own], **change)}
+        assert trust.differences(THREE, replace(THREE, keys=keys)), change
+
+
+def test_no_signature_is_added_to_a_file_with_another_root_than_the_one_shown(owner, tmp_path):
+    write_private(owner.home.key("owner", "root"), KEYS["root"].to_text().encode())
+    trust_changes.Draft(FIRST).write(tmp_path / "draft.json")
+    (tmp_path / "1.dsse").write_bytes(signed(replace(FIRST, notice_seconds=601)))
+
+    with pytest.raises(InputError, match="a different trust root"):
+        trust.sign(owner, tmp_path / "draft.json", out=tmp_path / "1.dsse")
