@@ -167,6 +167,25 @@ def test_a_home_that_knows_only_a_coming_grant_of_a_name_also_revokes_the_presen
     assert present in result.ended
 
 
+def test_a_name_is_not_resolved_again_once_its_present_grant_has_ended(estate):
+    ahead = {"owner": 120, "approver-a": 120}
+    estate.skew = ahead
+    coming = estate.grant()
+    laptop = shutil.copytree(estate.party("approver-b").home.path, estate.folder / "laptop")
+
+    estate.skew = {}
+    present = estate.grant()
+    next_release = estate.seal("model", GOOD + bytes(32), release=2)
+    estate.skew = ahead
+    unrelated = estate.grant(**next_release)
+    estate.skew = {}
+    estate.wait(0)
+
+    result = revocation.revoke(Party(Home(laptop), "approver-b", "log"), "model", "ended")
+    assert set(result.ended) == {coming, present}
+    assert [grant.leaf for grant in result.remaining] == [unrelated]
+
+
 def test_the_longer_list_of_another_log_is_ignored_and_replaced(made):
     earlier = made.estate(auditor=True)
     earlier.grant()

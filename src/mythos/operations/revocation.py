@@ -267,7 +267,8 @@ def _is_outdated(party: Party, target: str, stored: _Stored, result: RevocationR
 
     status = after.status(stored.leaf)
     if status is not None and stored.leaf in result.ended:
-        had_begun = isinstance(check(stored.leaf, _without(stored, after), Instant.now()), Granted)
+        before = _without(stored, after)
+        had_begun = any(isinstance(check(leaf, before, Instant.now()), Granted) for leaf in result.ended)
         if had_begun and status.replacement is None:
             return False
 
