@@ -37,6 +37,8 @@ def found(watchlist: Watchlist, name: str) -> list[str]:
         ("Mutasim al-Qadhafi", "معتصم القذافي"),
         ("Ibtisam Khalil", "ابتسام خليل"),
         ("Muntasir Hasan", "منتصر حسن"),
+        ("Ibtisam Khalil", "ابتـسام خليل"),
+        ("Mutasim Billah", "معتصم بالله"),
     ],
 )
 def test_two_arabic_consonants_are_not_read_as_one_sound(romanised, arabic):

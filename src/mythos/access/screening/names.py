@@ -299,11 +299,13 @@ def _transliterated(text: str, letters: Mapping[str, str]) -> str:
 
 def _arabic_with_consonants_apart(text: str) -> str:
     """Romanise with a short vowel wherever `fold` would read two letters as one sound, as it does "ts"."""
-    letters = [_ARABIC.get(letter, letter) for letter in text.casefold()]
+    sounds = (_ARABIC.get(letter, letter) for letter in text.casefold())
+    letters = [sound for sound in sounds if sound]
 
     spelled = letters[:1]
     for previous, letter in pairwise(letters):
-        if _merge_when_folded(previous, letter):
+        is_article_before_l = previous == letter == "l"  # as in Allah, with no vowel between them
+        if _merge_when_folded(previous, letter) and not is_article_before_l:
             spelled.append("a")
         spelled.append(letter)
     return "".join(spelled)
