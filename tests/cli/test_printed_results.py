@@ -219,6 +219,16 @@ def test_who_will_not_sign_is_taken_from_an_earlier_draft_but_not_from_the_root_
     assert json.loads(Path("next").read_text())["without"] == ["Ministry"]
 
 
+def test_a_saved_copy_of_the_root_in_force_leaves_nobody_out(mythos, memory_log, stand_in):
+    current = replace(FORMAT_2, without=("Ministry",))
+    stand_in("operations.trust_changes.in_force", (current, []))
+    Path("next").write_text(json.dumps(current.to_dict()))
+
+    mythos("trust add host --role sandbox --draft next --out next")
+
+    assert not json.loads(Path("next").read_text()).get("without")
+
+
 def test_a_root_without_a_notice_period_cannot_leave_an_organisation_out(mythos, memory_log, stand_in):
     stand_in("operations.trust_changes.in_force", (ROOT, []))
 

@@ -53,7 +53,10 @@ class Draft:
 def begin(party: Party, earlier: Path | None = None) -> TrustRoot:
     """Return what a change starts from: the trust root in force or an earlier draft, as the next version."""
     current, _ = in_force(party)
-    root = read_draft(earlier) if earlier else replace(current, without=())
+    root = read_draft(earlier) if earlier else current
+    if root.version <= current.version:
+        root = replace(root, without=())  # who was absent from an earlier change may sign this one
+
     return replace(root, version=current.version + 1, issued_at=Instant.now(), notice=None)
 
 
