@@ -166,6 +166,7 @@ def test_a_person_asks_and_opens_every_source_by_keyboard(see: See, tmp_path: Pa
             assert focused(page) == "source-title"
 
             name = page.evaluate("[...document.querySelectorAll('.read code')].at(-1).textContent")
+            page.until(f"fetch('/v1/receipts/{name}').then((reply) => reply.status === 200)")
             page.evaluate("document.querySelectorAll('.saving button').forEach((button) => button.click())")
             files = [tmp_path / f"{name}.json", tmp_path / f"{name}.answer.json"]
             wait_until(lambda: all(file.exists() for file in files))
