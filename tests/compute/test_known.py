@@ -133,3 +133,29 @@ def test_a_figure_is_written_for_people_and_read_back():
     metered = ComputeFigure(10**26 + 1, "metered", complete=True)
     assert ComputeFigure.from_dict(metered.to_dict()) == metered
     assert ComputeFigure.from_dict({"operations": "x"}) is None
+
+
+def test_an_unreadable_statement_about_an_ancestor_leaves_the_total_open():
+    graph = Graph.of(adapted().spent("base", 1000).envelopes)
+    compute = KnownCompute.of(graph, weights("tuned"), unreadable=[weights("base")])
+    assert (compute.figure.complete, compute.counted().is_open) == (False, True)
+
+
+def test_a_stated_total_includes_what_was_stated_later_about_its_base():
+    assert (
+        known(adapted(), "tuned", ("tuned", {"ops": "1500"}), ("base", {"ops": "1000"})).figure.flop == 1500
+    )
+
+
+def test_a_total_about_one_parent_does_not_cover_the_other():
+    family = Family().spent("m", 1).made("m", "merge", "a", "b")
+    assert known(family, "m", ("a", {"ops": "1000"})).counted().is_open
+
+
+def test_a_stated_figure_does_not_erase_logged_recomputation():
+    assert known(Family().spent("m", 100, executed=150), "m", ("m", {"ops": "101"})).counted().most == 150
+
+
+def test_what_was_stated_holds_for_a_copy_of_a_copy():
+    family = Family().made("gguf", "quantise", "m").made("tokyo", "mark", original="gguf")
+    assert known(family, "m", ("tokyo", {"ops": "1000"})).figure.flop == 1000

@@ -362,3 +362,37 @@ def test_the_ranks_of_a_run_add_up_in_both_totals(tmp_path: Path) -> None:
             ledger.append(work(10**rank))
 
     assert [counts.forward for counts in total(paths)] == [11, 11]
+
+
+def test_a_resume_cuts_off_a_torn_line_and_a_signature_covers_only_what_came_before(tmp_path: Path) -> None:
+    path = tmp_path / "run"
+    key = SigningKey.generate("owner")
+    with Ledger.create(path, run="r", key=key) as ledger:
+        ledger.append(work(1))
+        head = ledger.snapshot()
+    path.write_bytes(path.read_bytes() + b'{"at"')
+
+    with pytest.raises(ComputeError, match="does not hold"):
+        Ledger.resume(path, run="r", head=replace(head, digest=Digest.of(b"another ledger")), step=1)
+    with Ledger.resume(path, run="r", head=head, key=key) as ledger:
+        signed = ledger.snapshot()
+        ledger.append(work(10))
+
+    history = read(path, [key.verify_key])
+    assert (ledger.dropped, history.dropped) == (5, 0)
+    assert (history.effective.forward, history.signed) == (11, signed.lines)
+
+
+def test_work_that_was_rewritten_before_a_signature_is_neither_totalled_nor_resumed(tmp_path: Path) -> None:
+    paths = [tmp_path / "sound", tmp_path / "forged"]
+    key = SigningKey.generate("owner")
+    for path in paths:
+        with Ledger.create(path, run=path.name, key=key) as ledger:
+            ledger.append(work(1000))
+            ledger.snapshot()
+    forge(paths[1], 1, {"phase": "eval"})
+
+    with pytest.raises(BadSignatureError):
+        total(paths, iter([key.verify_key]))
+    with pytest.raises(BadSignatureError):
+        Ledger.resume(paths[1], run="forged", step=1, key=key)

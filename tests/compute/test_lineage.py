@@ -242,3 +242,26 @@ def test_a_circle_elsewhere_in_the_log_stops_nobody() -> None:
     family.made("base", "adapt", "m")
     with pytest.raises(ComputeError, match="has a cycle"):
         total(Graph.of(family.envelopes), weights("m"))
+
+
+def test_a_later_derivation_adds_parents_and_a_mark_erases_no_logged_training() -> None:
+    family = Family().spent("big", 1000).spent("small", 10).spent("m", 1)
+    family.made("m", "mark", original="small").made("m", "adapt", "big").made("m", "quantise", "small")
+    assert found(family, "m").flop == 1011
+    assert Graph.of(family.envelopes).original(weights("m")) == weights("m")
+
+
+def test_another_partys_larger_figures_do_not_part_the_stages_of_one_model() -> None:
+    family = Family().spent("base", 1000, by="owner").spent("m", 10, by="owner").made("m", "adapt", "base")
+    family.spent("base", 2000, method="declared").spent("m", 20)
+    assert found(family, "m", "EU-GPAI").least == 2020
+
+
+def test_a_teacher_of_the_same_party_is_no_earlier_stage() -> None:
+    family = Family().spent("t", 1000, by="owner").spent("m", 10, by="owner").made("m", "distil", teacher="t")
+    assert found(family, "m", "EU-GPAI-SR").flop == 10
+
+
+def test_one_incomplete_count_among_complete_ones_makes_the_total_incomplete() -> None:
+    family = Family().spent("a", 1).spent("b", 1, complete=False).spent("c", 1)
+    assert not found(family.made("c", "adapt", "b").made("b", "adapt", "a"), "c").complete

@@ -203,3 +203,15 @@ def test_admitted_text_is_read_for_training_by_the_digest_of_its_run(tmp_path):
 def test_a_run_of_another_dataset_purpose_or_text_is_not_trained_on(tmp_path, change, says):
     with pytest.raises(DataError, match=says):
         text_of(tmp_path, run_in(tmp_path, **change), digest("set"))
+
+
+def test_a_text_that_changes_between_the_check_and_the_copy_is_not_stored(store, pack):
+    texts = iter(["checked", "swapped"])
+
+    class Changing:
+        def __iter__(self):
+            yield Document("a", "open", next(texts))
+
+    with pytest.raises(DataError, match="changed while"):
+        admit("manuals", Changing(), {"open": OPEN}, ["train"], store, "JP", pack, ON)
+    assert not is_stored(store, "swapped")

@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from mythos.data import ledger
-from mythos.data.admit import Dataset, admit
+from mythos.data.admit import Dataset, Document, admit
 from mythos.data.export import croissant, dataset_of, export, provenance
 from mythos.data.lineage import takedown
 from mythos.data.rights import Record
@@ -22,7 +22,7 @@ from mythos.evidence.predicates import DataExport
 from mythos.units import Instant
 
 from .conftest import ON, OPEN, documents
-from .test_run import finish
+from .test_run import finish, small_run
 
 
 @pytest.fixture
@@ -164,3 +164,28 @@ def test_an_export_with_the_older_field_names_can_be_taken_down(store, dataset, 
     [(_, new)] = takedown(store, "US", {"en/00"}, []).replaced
     body = json.loads((folder.with_name(new.hex) / "provenance.json").read_text())
     assert (body["source"]["issuer"], body["provenance"]["date"]) == ([{"name": "Example KK"}], "2026-11-01")
+
+
+def test_a_removed_row_of_personal_data_keeps_a_run_from_third_parties(store, pack):
+    personal = replace(OPEN, subject="personal", consent=("train", "export"))
+    texts = [documents()[0], Document("short", "personal", "Too short.")]
+    run, dataset = small_run(store, pack, texts, {"open": OPEN, "personal": personal})
+
+    for third_party in (True, None, False):
+        exported = export(store, run, dataset, "US", pack, ON, third_party=third_party, issuer="x")
+        assert bool(exported.folder) is (third_party is False)
+
+
+def test_only_the_listed_files_leave_and_only_unchanged(store, pack):
+    run, dataset = small_run(store, pack, documents()[:1], {"open": OPEN})
+    (run.folder / "notes.txt").write_text("private")
+    folder = export(store, run, dataset, "US", pack, ON, third_party=True, issuer="x").folder
+    assert not (folder / "notes.txt").exists()
+    assert [(entry["kind"], entry["from"]) for entry in ledger.entries(store.ledger("US"))] == [
+        ("arrived", "JP")
+    ]
+
+    (run.folder / "documents.jsonl").write_text("private")
+    with pytest.raises(DataError, match="jsonl changed"):
+        export(store, run, dataset, "US", pack, ON, third_party=True, issuer="x")
+    assert list(folder.parent.iterdir()) == [folder]

@@ -2,13 +2,14 @@
 
 import hashlib
 import json
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from mythos.data import ledger
-from mythos.data.admit import Dataset, admit
+from mythos.data.admit import Dataset, Document, admit
 from mythos.data.export import export
 from mythos.data.lineage import TakedownResult, models_trained_on, runs, takedown, where
 from mythos.data.run import in_pool, table
@@ -20,8 +21,8 @@ from mythos.evidence.predicates.weights import Parent
 from mythos.evidence.statement import Envelope, Subject
 from mythos.units import Digest, Instant
 
-from .conftest import ON, OPEN, documents
-from .test_run import finish
+from .conftest import ON, OPEN, documents, prose
+from .test_run import finish, small_run
 
 KEY = SigningKey.generate("owner")
 NOW = Instant.parse("2026-11-26T12:00:00Z")
@@ -272,3 +273,42 @@ def test_a_name_that_names_nothing_is_refused_and_nothing_is_deleted(store, data
     assert Dataset.load(store, "JP", dataset.digest).documents == dataset.documents
     assert all(store.get("JP", digest) for *_, digest in dataset.documents)
     assert json.loads((run.folder / "run.json").read_text())["documents"]["in"] == len(documents())
+
+
+def test_a_takedown_reaches_every_dataset_run_and_draft_and_names_twins_and_earlier_readers(store, pack):
+    texts = [Document("a", "open", prose(1), "page"), Document("b", "open", prose(2), "page")]
+    run, _ = small_run(store, pack, texts, {"open": OPEN})
+    small_run(store, pack, [Document("spaced", "open", prose(1) + "  ")], {"open": OPEN})
+    shutil.copytree(run.folder, run.folder.with_name(".draft-killed"))
+    log = [trained("reader", str(run.digest))]
+
+    result = takedown(store, "JP", {"a"}, log)
+    files = [path for path in store.root.rglob("*") if path.is_file()]
+    assert (result.ids, result.twins) == (("a", "spaced"), (("a", "b"),))
+    assert not any(prose(1).encode() in path.read_bytes() for path in files)
+    assert takedown(store, "JP", {"a"}, log).models == result.models == (model("reader"),)
+
+
+def test_a_takedown_does_not_start_beside_a_reader_or_a_hard_link(store, pack, tmp_path):
+    run, dataset = small_run(store, pack, documents()[:1], {"open": OPEN})
+    with store.held("JP"), pytest.raises(DataError, match="in use"):
+        takedown(store, "JP", {"open"}, [])
+
+    for path in (run.folder / "documents.jsonl", store.path("JP", dataset.documents[0][2])):
+        (tmp_path / "link").hardlink_to(path)
+        with pytest.raises(DataError, match="another hard link"):
+            takedown(store, "JP", {"open"}, [])
+        (tmp_path / "link").unlink()
+    assert not ledger.taken(store.ledger("JP"))
+
+
+def test_one_dataset_among_several_affects_a_model_and_all_that_were_made_from_it():
+    clean, taken = str(model("clean")), str(model("taken"))
+    log = [
+        derived("c", "b"),
+        trained("b", clean, base=model("a")),
+        trained("a", clean, taken),
+        trained("x", clean),
+    ]
+    configurations, models = models_trained_on({taken}, log)
+    assert (configurations, set(models)) == ((model("config a"),), set(map(model, "abc")))

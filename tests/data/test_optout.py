@@ -414,3 +414,9 @@ def test_media_of_a_known_type_and_size_are_read_offline(monkeypatch, data, rese
     monkeypatch.setattr(sys.modules[c2pa.__module__], "LARGEST", 12)
 
     assert c2pa(data) == reservation
+
+
+def test_every_kind_of_reservation_outlasts_a_new_capture_and_no_clearance_does():
+    reserved = OptOut("reserved", "reserved", "reserved")
+    assert read(LOOKED).into(replace(OPEN, opt_out=reserved), ON).opt_out == reserved
+    assert read(Capture(URL)).into(OPEN, ON).opt_out == OptOut()

@@ -56,3 +56,8 @@ def test_an_adoption_ends_only_when_law_that_the_pack_takes_changes(tmp_path, mo
         with (law.HERE / "instruments" / f"{name}.yaml").open("a") as file:
             file.write("# changed\n")
         assert (str(read_pack(HERE / "jp").digest) == released) is holds
+
+
+def test_an_adoption_of_other_rules_is_refused():
+    with pytest.raises(DataError, match="adopt again"):
+        shipped().adopted(Adoption("sha256:" + "0" * 64, "Aoi Sato", date(2026, 11, 25)))

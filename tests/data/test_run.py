@@ -309,3 +309,28 @@ def test_bad_documents_are_refused(path):
 def test_bad_records_are_refused(path):
     with pytest.raises(DataError):
         read_records(path)
+
+
+def small_run(store, pack, documents, records):
+    dataset = admit("d", documents, records, ["train"], store, "JP", pack, ON).dataset
+    return finish(store, dataset, pack, None, in_pool(1)), dataset
+
+
+def test_a_run_is_loaded_only_under_its_own_digest_and_with_every_file_unchanged(store, pack, tmp_path):
+    run, _ = small_run(store, pack, documents()[:1], {"open": OPEN})
+    with pytest.raises(DataError, match="another run"):
+        shards.Run.load(run.folder, Digest.of(b"other"))
+
+    folder = run.folder.rename(tmp_path / "renamed")
+    with pytest.raises(DataError, match="another run"):
+        shards.Run.load(folder)
+
+    verdicts = folder / "verdicts.parquet"
+    verdicts.symlink_to(verdicts.rename(tmp_path / "elsewhere"))
+    with pytest.raises(DataError, match="outside the run"):
+        shards.Run.load(folder, run.digest)
+
+    verdicts.unlink()
+    verdicts.write_bytes(b"other")
+    with pytest.raises(DataError, match="parquet changed"):
+        shards.Run.load(folder, run.digest)

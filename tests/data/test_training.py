@@ -132,3 +132,11 @@ def test_one_stray_document_among_admitted_ones_refuses_the_run(store: Store, pa
 
     training = decide_training(store, "JP", run.digest, "JP", pack, ON)
     assert training.refused == "the run is empty, or contains documents that are not in its dataset"
+
+
+def test_one_record_that_opts_out_among_open_ones_refuses_the_training(store: Store, pack: Pack) -> None:
+    records = {"open": OPEN, "reserved": replace(OPEN, opt_out=replace(OPEN.opt_out, robots="reserved"))}
+    texts = [Document("a", "open", prose(0)), Document("b", "reserved", prose(1))]
+    dataset = admit("set", texts, records, ["quote"], store, "JP", pack, ON).dataset
+    run = crafted(store, dataset.digest, id="b", record="reserved")
+    assert decide_training(store, "JP", run.digest, "JP", pack, ON).refused.startswith("reserved: not")

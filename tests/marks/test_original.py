@@ -113,6 +113,8 @@ def test_a_written_copy_has_its_stated_digest_and_a_fingerprint_of_its_own(model
     digest = write_copy(original, CODE, "a", tmp_path / "copy", lambda *step: progress.append(step))
 
     assert digest == identify(tmp_path / "copy").root != identify(model).root
+    for name in ("model.safetensors", "draft/model.safetensors"):
+        assert (tmp_path / "copy" / name).read_bytes() != (model / name).read_bytes()
     assert progress[-1] == (identify(model).size,) * 2
     assert Original.open(tmp_path / "copy").fingerprint() != original.fingerprint()
 
@@ -158,3 +160,8 @@ def test_fp8_is_marked_only_where_the_other_types_are_less_than_half(tmp_path, t
 
     assert [matrix.name for matrix in original.marked] == marked
     assert original.coverage().unmarkable == unmarkable
+
+
+def test_the_fingerprint_covers_more_than_the_first_matrix(tmp_path):
+    before = Original.open(save(tmp_path / "m", {"a": WEIGHTS, "b": WEIGHTS})).fingerprint()
+    assert Original.open(save(tmp_path / "m", {"a": WEIGHTS, "b": -WEIGHTS})).fingerprint() != before

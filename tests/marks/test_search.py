@@ -304,3 +304,39 @@ def test_a_reordered_matrix_is_aligned_although_a_norm_of_mixed_signs_was_folded
 
     assert (pair.original.name, pair.undone) == (QUERY, {"reordered"})
     assert np.allclose(pair.values, 2 * MODEL[QUERY], atol=1e-4)
+
+
+def test_the_carriers_the_moves_and_the_sample_depend_on_the_secret_and_the_original():
+    codes = [CODE, replace(CODE, secret=bytes(31) + b"x"), replace(CODE, tensors=Digest.of(b"other"))]
+    parts = [(QUERY, range(256))]
+
+    assert len({code.pattern(parts).words.tobytes() for code in codes}) == 3
+    assert len({code.moves(CODE.pattern(parts), "a").tobytes() for code in codes}) == 3
+    assert len({code.sampler().bytes(16) for code in codes}) == 3
+    assert repr(codes[0]) == repr(codes[1])
+
+
+def test_forty_early_looks_and_the_last_share_one_chance_of_a_false_accusation(layered):
+    tally = detect._Tally(CODE, "a")
+    tally.add(next(align.pairs(layered, open_suspect(layered.path.with_name("a")))))
+    [whole] = tally._sums.scores("a")
+
+    early, last = (whole.chance / tally.finding(early=early).scores[0].chance for early in (True, False))
+    assert 40 * early + last == pytest.approx(1)
+
+
+@pytest.mark.usefixtures("early")
+def test_a_faint_trace_of_a_second_hub_keeps_a_search_going(layered, monkeypatch):
+    monkeypatch.setattr(detect, "_SUSPICIOUS", 2)  # every score is then a trace
+    finding = find_marks(open_suspect(layered.path.with_name("a")), layered, CODE, "ab")
+    assert (finding.hubs, finding.sampled) == (["a"], False)
+
+
+@pytest.mark.usefixtures("early")
+def test_a_hub_that_stood_out_only_in_the_sample_keeps_a_search_going(layered, monkeypatch):
+    pair = next(align.pairs(layered, open_suspect(layered.path.with_name("b"))))
+    monkeypatch.setattr(detect, "sample_pairs", lambda *_: [pair])
+    monkeypatch.setattr(detect, "_CONCLUSIVE_Z", 35)
+
+    finding = find_marks(open_suspect(layered.path.with_name("a")), layered, CODE, "ab")
+    assert (finding.hubs, finding.sampled) == (["a"], False)

@@ -154,3 +154,23 @@ FAR_APART = {"site": {"lat": 0, "lon": 0}, "region": {"lat": 0, "lon": 90}}
 def test_a_mistake_in_a_plan_is_refused_with_its_place(read, changes, mistake):
     with pytest.raises(InputError, match=mistake):
         read(**changes)
+
+
+@pytest.mark.parametrize(
+    ("changes", "mistake"),
+    [
+        ({"site": {"not_linked": "No"}}, "a reason"),
+        ({"site": {"recipent_listed": "yes"}}, "expected recipient_listed"),
+        ({"region": {"in_country_onyl": "yes"}}, "expected in_country_only"),
+        ({"facts": {"dest": "US"}}, "derives for each route"),
+        ({"facts": {"recipent_listed": True}}, "unknown fact"),
+        ({"max_carbon_tonnes_per_day": 0}, "limits carbon|no column carbon"),
+        ({"sites": [SITE, SITE | {"country": "CN"}]}, "same name"),
+        ({"demand": [REGION | {"hour": h, "recipient_listed": h == 23} for h in range(24)]}, "as in row 2"),
+        ({"latency": [{"site": "Osaka", "Korea": 0}]}, "more than 0 ms"),
+        ({"latency": [ROUTE | {"latency_ms": 66}]} | FAR_APART, "light needs"),
+    ],
+)
+def test_a_mistake_that_would_lift_a_restriction_is_refused(read, changes, mistake):
+    with pytest.raises(InputError, match=mistake):
+        read(**changes)

@@ -108,3 +108,25 @@ def test_contradictions_and_sizes_that_cannot_be_cut_into_bands_are_refused():
         law_of(problem([site("JP")], [region("KR")], facts={"ops": "1", "flop": "2"}), ANSWERS)
     with pytest.raises(InputError, match="one number"):
         law_of(problem([site("JP")], [region("KR")]), clause("scope", "site_tpp", "in", ["1", "2"]))
+
+
+@pytest.mark.parametrize(
+    ("change", "fact", "value"),
+    [
+        ({"operator_hq": "CN"}, "recipient_hq", "CN"),
+        ({"country": "SG"}, "dest", "SG"),
+        ({"server": replace(RACK, origin="TW")}, "origin", "TW"),
+        ({"facts": {"meti_inform": True}}, "meti_inform", True),
+    ],
+)
+def test_sites_that_differ_in_one_fact_are_each_judged_on_their_own(change, fact, value):
+    case = problem([site("JP"), replace(site("JP", name="other"), **change)], [region("KR")])
+    law = law_of(case, clause("scope", fact, "eq", value))
+    assert [bool(law.bands(case, candidate)[0].obstacles) for candidate in case.sites] == [False, True]
+
+
+def test_a_rule_on_chips_closes_the_route_to_the_customers_who_set_it_off():
+    case = problem([site("JP")], [region("KR"), region("SG", customer_hq="CN")])
+    _, ordinary, restricted = stops(case, clause("scope", "serves_d5", "eq", True))
+    assert not ordinary
+    assert ("chips", "barred") in restricted

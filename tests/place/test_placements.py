@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import numpy as np
 import pytest
-from tests.place.test_solver import FACTS, ON, problem, region, site
+from tests.place.test_solver import FACTS, ON, RACK, problem, region, site
 
 from mythos.errors import InputError
 from mythos.evidence.predicates.regimes import Coverage
@@ -90,6 +90,8 @@ def test_the_program_keeps_to_the_limits_of_the_plan(limits, is_admitted):
         (CLOSED, {}, (1, 0), (0, 0), False),
         (SMALL_SITE, {}, (1, 1), (1000, 0), True),
         (SMALL_SITE, {}, (2, 1), (1000, 0), False),
+        (SMALL_SITE, {}, (2, 1), (0, 0), False),
+        (SMALL_ROUTE, {"server": replace(RACK, tpp=2 * RACK.tpp)}, (1, 1), (1000, 0), False),
         (SMALL_SITE, {"not_linked": "counsel"}, (2, 2), (2000, 0), True),
         (SMALL_ROUTE, {}, (2, 0), (2000, 0), True),
         (SMALL_ROUTE, {}, (3, 0), (1, 0), False),
@@ -332,3 +334,23 @@ def test_the_land_on_the_map_lines_up_with_the_places():
 
     # The outline is in tenths of a degree, east and south.
     assert pytest.approx((x + 10 * longitude * scale, y - 10 * latitude * scale), abs=1) in centres
+
+
+@pytest.mark.parametrize(
+    ("flows", "linked_servers", "is_noted"),
+    [((4, 3, 3), 1, False), ((4, 3, 3), 2, True), ((3, 1, 6), 0, True)],
+)
+def test_restricted_regions_count_singly_as_main_users_and_together_over_linked_chips(
+    flows, linked_servers, is_noted
+):
+    sites = [site("JP", facts={"serves_d5": False}), site("JP", name="Osaka")]
+    regions = [region("KR"), region("SG", customer_hq="CN"), region("MO", facts={"serves_d5": True})]
+    case = problem(sites, regions, facts=FACTS | {"serves_d5": True})
+    answer = placed(case, [OPEN, OPEN], (2, linked_servers), [[[flow] for flow in flows], [[0]] * 3])
+    assert bool(list(notes_on_restricted(answer))) is is_noted
+
+
+def test_a_site_is_limited_by_the_legal_size_of_a_linked_site_in_use():
+    case = problem([site("JP"), site("JP", name="Osaka")], [region("JP")])
+    assert placed(case, [OPEN, SMALL_SITE], (1, 1), [[[1]], [[1]]]).limits(0) == ["law"]
+    assert placed(case, [OPEN, SMALL_SITE], (2, 0), [[[1]], [[0]]]).limits(0) == []

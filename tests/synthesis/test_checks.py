@@ -283,3 +283,22 @@ def test_a_key_that_is_joined_to_another_column_is_told_where_it_points(check):
 
 def test_a_total_may_be_excluded_as_a_precaution(check):
     assert check("SELECT id FROM shops WHERE area <> 'Total'") == NOTHING
+
+
+@pytest.mark.parametrize(
+    ("sql", "kind", "words"),
+    [
+        ("SELECT sum(amount) FROM lines WHERE quantity < 3", "faults", "several units"),
+        ("SELECT sum(sales) FROM shops WHERE sales > 0", "guessed", "sum of the others"),
+        ("SELECT sales FROM shops UNION ALL SELECT tax FROM lines", "guessed", "differ in scale"),
+        (
+            "SELECT receipt FROM export WHERE month BETWEEN '2024-01-01' AND '2024-02-28'",
+            "faults",
+            "whole months",
+        ),
+        ("SELECT id FROM lines WHERE sold <= '2024-01-31'", "doubts", "last day is left out"),
+        ("SELECT area FROM shops s JOIN lines l ON l.order_id = s.id", "doubts", "follows no key"),
+    ],
+)
+def test_a_query_that_would_give_a_wrong_figure_does_not_pass_unremarked(check, sql, kind, words):
+    assert words in " ".join(getattr(check(sql), kind))

@@ -223,6 +223,8 @@ def test_what_has_several_spellings_gets_one(written: str, canonical: str) -> No
         ("WITH RECURSIVE a AS (SELECT 1) SELECT 1", "recursion"),
         ("WITH Orders AS (SELECT 1) SELECT 1", "hides a table"),
         ("SELECT 1 FROM main.orders", "only tables"),
+        ("SELECT 1 FROM orders WHERE EXISTS (SELECT 1 FROM secret)", "table is not there"),
+        ("SELECT 1 FROM generate_series(1, 9, 1)", "a part is not allowed"),
     ],
 )
 def test_a_refusal_names_its_cause(sql: str, cause: str) -> None:

@@ -2,6 +2,7 @@
 
 import json
 import random
+from dataclasses import replace
 from datetime import date
 from pathlib import Path
 
@@ -200,3 +201,60 @@ def test_neither_totals_nor_a_grid_show_the_hidden_rows_of_a_layout(shop):
 def test_a_catalogue_without_people_says_so():
     with pytest.raises(InputError, match=r"lists no people.*Add `people"):
         view_of(Path(), "tables: []", None)
+
+
+def test_people_who_differ_in_one_right_get_their_own_cells_from_one_cache(tmp_path):
+    catalog = """
+people:
+- {id: east, tenant: a, roles: [hr], limits: {region: [E]}}
+- {id: foreign, tenant: b, roles: [hr], limits: {region: [E]}}
+- {id: nowhere, tenant: a, roles: [hr], limits: {region: []}}
+- {id: clerk, tenant: a, limits: {region: [E]}}
+tables:
+- name: staff
+  file: staff.csv
+  header_row: 2
+  tenant_column: tenant
+  limit_columns: {region: region}
+  columns: [{name: tenant, type: code}, {name: region, type: code}, {name: pay, type: code, roles: [hr]}]
+"""
+    staff = "W earns most\ntenant,region,pay\na,E,low\na,W,top\nb,E,mid\na,,odd\n"
+    expected = {
+        "east": [("a", "E", "low")],
+        "foreign": [("b", "E", "mid")],
+        "nowhere": [],
+        "clerk": [("a", "E")],
+    }
+    for person, rows in expected.items():
+        taken = capture(view_of(tmp_path, catalog, person, staff=staff), tmp_path / "cache")
+        with duckdb.connect(str(taken.file), read_only=True) as database:
+            assert database.execute("SELECT * EXCLUDE (_rid) FROM staff").fetchall() == rows
+        assert taken.captions == {"staff": ""}
+
+
+def test_a_row_is_hidden_once_a_distant_ancestor_of_either_of_its_keys_is(tmp_path):
+    catalog = """
+people: [{id: east, limits: {region: [E]}}]
+tables:
+- name: units
+  file: units.csv
+  limit_columns: {region: region}
+  foreign_keys: [{column: parent, references: units.id}]
+  columns: [{name: id, type: code}, {name: parent, type: code}, {name: region, type: code}]
+- name: moves
+  file: moves.csv
+  foreign_keys: [{column: source, references: units.id}, {column: target, references: units.id}]
+  columns: [{name: source, type: code}, {name: target, type: code}]
+"""
+    for region, targets in (("E", ["c", "d"]), ("", ["d"])):
+        units = f"id,parent,region\na,,{region}\nb,a,E\nc,b,E\nd,,E\n"
+        view = view_of(tmp_path, catalog, "east", units=units, moves="source,target\nd,c\nd,d\n")
+        taken = capture(replace(view, tables=view.tables[1:]), tmp_path / "cache")
+        assert cells_of(taken, "moves", "target") == targets
+
+
+def test_an_error_quotes_no_cell_of_a_hidden_row(shop):
+    view = view_of(shop, SHOP, "east", lines="order_id,amount\n1,100\n2,7CANARY\n")
+    [unread] = capture(replace(view, tables=view.tables[1:]), shop / "cache").unread
+    assert unread.column == "amount"
+    assert "CANARY" not in repr(unread)

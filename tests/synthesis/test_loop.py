@@ -248,3 +248,25 @@ def test_the_result_chooses_among_quotes(ask: Ask) -> None:
     )
     assert text(first).endswith("Kansai\nSales in Kansai fell because the harbour was closed.")
     assert "No passage" in last["doubts"][0]
+
+
+@pytest.mark.parametrize(
+    ("sql", "feedback"),
+    [
+        ("SELECT SUM(amount), 4321 FROM orders", "neither in the data"),
+        ("SELECT SUM(amount) * 1.37 FROM orders", "neither in the data"),
+        ("SELECT SUM(amount) + SUM(quantity) FROM orders", "cannot be added"),
+        (
+            "SELECT SUM(credit_limit) FROM customers c JOIN orders o ON o.customer_id = c.customer_id",
+            "would be counted",
+        ),
+        ("SELECT CAST(name AS INT) FROM customers", "Conversion Error"),
+        ("SELECT region FROM customers WHERE name = 'Tanakka'", "matches no cell"),
+    ],
+)
+def test_a_model_is_told_its_mistake_but_no_cell(ask: Ask, sql: str, feedback: str) -> None:
+    model = Played({"sql": sql}, {"cannot": "no"})
+    ask("What is it?", model)
+    first, second = map(str, model.heard)
+    assert second.count(feedback) > first.count(feedback)
+    assert "Tanaka" not in second

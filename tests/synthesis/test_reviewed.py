@@ -13,8 +13,10 @@ from tests.synthesis import shop
 
 from mythos.errors import DataError
 from mythos.synthesis.ask import Asker
+from mythos.synthesis.readers.reviewed import ConfirmedQuestionStore
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.terms import Column, Step, Table
 
 ASKED = "How much did customers in Kanto order in 2024?"
 SQL = (
@@ -78,3 +80,26 @@ def test_a_catalogue_lists_questions_too_and_a_metric_may_divide(ask: Callable[.
     assert shown(ask("How is business?", more=listed)) == ["7"]
     found = ask("What are net sales?")
     assert (shown(found), found["read_as"]) == (["16,250 JPY"], "the metric net sales, reviewed by cfo")
+
+
+def test_only_the_confirmed_reading_is_reused_and_only_where_every_value_can_follow(tmp_path: Path) -> None:
+    tables = [Table("t", "t.csv", "csv", (Column("region"), Column("year", "integer")))]
+    sql = "SELECT COUNT(*) FROM t WHERE region = 'Kanto' AND year = 2024"
+
+    def store(year: int = 2025) -> ConfirmedQuestionStore:
+        regions = frozenset({"Kanto", "Kansai"})
+        return ConfirmedQuestionStore(
+            tmp_path / "kept.jsonl", (), tables, lambda *_: regions, date(year, 6, 1)
+        )
+
+    for question, reading in (("Sales in Kanto last year", sql), ("Growth in 2024", f"{sql} OR year = 2023")):
+        store().remember(question, [[Step("answer", "SELECT 1")], [Step("answer", reading)]])
+        assert store().find(question) is None
+        with pytest.raises(DataError, match="no such reading"):
+            store().confirm(question, 0, "boss")
+        store().confirm(question, 2, "boss")
+
+    assert store().find("Sales in Kansai last year").steps[0].sql == sql.replace("Kanto", "Kansai")
+    assert store(2026).find("Sales in Kanto last year").steps[0].sql == sql.replace("2024", "2025")
+    for question in ("Sales in Paris last year", "Sales in Kanto last year without tax", "Growth in 2025"):
+        assert store().find(question) is None

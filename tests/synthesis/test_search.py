@@ -14,6 +14,7 @@ from mythos.synthesis.rules.quotes import PassageKeys
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.view import view_for
 from mythos.synthesis.terms import Passage, View
+from mythos.synthesis.text.passages import Passages
 from mythos.synthesis.text.search import Index, build_index, words
 from mythos.units import Digest
 
@@ -125,3 +126,8 @@ def test_recall_at_five(name: str, dictionary: bool, least: float) -> None:
         gold in [hit.passage.file for hit in index.search(question, limit=5)] for question, gold in asked
     )
     assert hits / len(asked) >= least
+
+
+@pytest.mark.parametrize(("right", "hits"), [("retrieve", 1), ("quote", 0)])
+def test_a_search_needs_the_right_to_retrieve(view: View, tmp_path: Path, right: str, hits: int) -> None:
+    assert len(Passages(view, tmp_path / "i", lambda _, use: use == right).find("canteen")) == hits

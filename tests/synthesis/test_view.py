@@ -58,6 +58,7 @@ def test_a_column_needs_all_of_its_roles_and_takes_its_keys_with_it():
         ({"roles": frozenset({"sales", "finance"})}, False, {"pay.md"}),
         ({"limits": {"shop": "B"}}, False, {"pay.md"}),
         ({"tenant": "t2"}, False, set()),
+        ({"limits": {"floor": "1", "shop": "B"}}, False, {"pay.md"}),
     ],
 )
 def test_a_documents_tables_are_as_open_as_the_document(rule, is_open, closed):
