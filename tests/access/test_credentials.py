@@ -105,6 +105,13 @@ def test_the_status_must_not_be_in_a_disclosure():
     assert outcome(hidden, _sd=[digest(NATIONS), digest(hidden)]) == "reserved_name"
 
 
+@pytest.mark.parametrize("name", ["exp", "nbf"])
+def test_a_time_of_validity_must_not_be_in_a_disclosure(name):
+    hidden = disclosure("salt", name, SECONDS)
+
+    assert outcome(hidden, _sd=[digest(NATIONS), digest(hidden)], **{name: ...}) == "reserved_name"
+
+
 ROOT_KEY = ECKey.generate_key("P-256")
 
 

@@ -348,3 +348,16 @@ def test_a_plan_answers_a_person_of_whom_nothing_is_known():
     law = Directives.of([directive(who=FOREIGN)])
     one = Plan(law, Entities.of([]), Model.named("m"), "access", at(D13), at(D13))
     assert one.decide(Person("x", someone().facts), at(D13)) == one.unverified
+
+
+def test_a_decider_answers_anew_for_another_act_or_an_earlier_start():
+    decider = Decider(Directives.of([directive(effective=D12, ends=D14)]), Entities.of([]), Lineage())
+
+    for act, lo, is_allowed in (("access", D14, True), ("transfer", D13, True), ("access", D13, False)):
+        assert decider.decide(someone(), "m", act, at(lo), at(D15)).allowed == is_allowed
+
+
+def test_an_early_relief_lifts_only_the_later_refusal_that_it_names():
+    relief = directive("r", "allow", effective=D11, lifts=["a"])
+
+    assert answer(someone(), directive("a"), directive("b"), relief).directive == "b"

@@ -109,6 +109,7 @@ def test_an_authority_with_a_role_of_its_own_is_spoken_for_by_nobody_else():
     for by, outcome in [
         (("owner",), "refused"),
         (("approver-a",), "refused"),
+        (("approver-a", "owner"), "refused"),
         (("approver-a", "approver-b"), "applied"),
     ]:
         assert empty.apply(acts.link(empty, A, 1, by=by), trust).outcome == outcome

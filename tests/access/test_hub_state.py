@@ -88,3 +88,14 @@ def test_a_message_counts_only_from_its_signer_for_its_hub_and_its_route_or_nonc
     for read in (ask, hear):
         with pytest.raises(EvidenceError, match="not signed"):
             read(hub, path, signer)
+
+
+def test_the_newest_trust_root_names_the_owner_and_each_link_is_judged_by_that_of_its_time():
+    successor = KEYS["approver-a"]
+    roles = {name: replace(acts.ROOT.roles[name], keys=(successor.id,)) for name in ("owner", "authority")}
+    rotation = signed(acts.trust_root(version=2, roles=roles), by=tuple(KEYS))
+    by_former_key = acts.link(STATE.held, directive("c"), 3).to_dict()
+
+    state, _, _ = EMPTY.take(News(4, [FIRST, by_former_key], [ROOT, (2, rotation)]))
+
+    assert (state.owners(), list(state.held.law.by_id)) == ([successor.verify_key], ["a"])

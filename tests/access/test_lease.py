@@ -85,6 +85,10 @@ def test_a_nonce_is_fresh_and_long():
 
 
 def test_a_reply_to_another_hub_or_another_start_is_stale():
+    waiting, challenge = fresh()[0].ask(HELD, nonce(1), 1.0)
+    to_another_nonce = reply_to(replace(challenge, nonce=nonce(0)))
+    assert waiting.receive(to_another_nonce, OWNER.verify_key, HELD, 1.1) == (waiting, "stale")
+
     for other in (HubLease("osaka", "boot-1"), HubLease("tokyo", "boot-2")):
         _, challenge = other.ask(HELD, nonce(0), 1.0)
         reply = reply_to(challenge)

@@ -169,6 +169,7 @@ def test_a_hub_that_wiped_its_weights_has_stopped_and_only_its_own_word_counts()
 def test_a_hub_with_two_grants_serves_until_the_later_ends():
     short, long = acts.grant(until="2026-06-12T01:00:00Z"), acts.grant(until="2026-12-31T00:00:00Z")
     assert hubs(acts.leaf(A), short, long) == {"tokyo": "red"}
+    assert hubs(acts.leaf(A), long, short, acts.wiped(short)) == {"tokyo": "red"}
     assert hubs(acts.leaf(A), short) == {"tokyo": "stopped"}
 
 

@@ -124,3 +124,9 @@ def test_a_merge_of_a_model_with_its_own_descendant_is_no_cycle():
     lineage = Lineage.of([("mythos-5", A)], [(Q, [A]), (M, [Q, A])])
 
     assert lineage.model(M).reached_by(names("mythos-5"))
+
+
+def test_a_later_statement_adds_names_and_parents_and_takes_none_away():
+    model = Lineage.of([("old", M), ("new", M)], [(M, [A]), (M, [B])]).model(M)
+
+    assert model.ancestry == {"old", "new", M, A, B}

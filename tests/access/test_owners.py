@@ -100,3 +100,10 @@ def test_titles_above_the_header_are_skipped_and_lines_keep_their_numbers() -> N
 def test_a_misspelt_column_of_control_is_refused() -> None:
     with pytest.raises(AccessError, match="unknown column 'controled_from'"):
         read_owners(f"controled_from,{HEAD}".encode(), today=TODAY)
+
+
+def test_rows_count_in_the_order_of_their_days_and_the_control_of_one_day_adds_up() -> None:
+    rows = "CN,acme,New,SG,2026-12-10,,\nRU,acme,New,SG,2026-12-10,,\n,acme,Old,JP,,,\n"
+    owners = read_owners(f"controlled_from,{HEAD}{rows}".encode(), today=TODAY)
+
+    assert owners.of_tenant("acme", TODAY) == Owner("new", "SG", frozenset({"CN", "RU"}))

@@ -227,3 +227,14 @@ def test_a_replay_leaves_out_the_very_next_directive():
     ledger = acts.log(*before[:2], acts.leaf(directive("everybody")))
 
     assert replay(ledger, records)["same"] == 1
+
+
+def test_a_replay_uses_the_lineage_employers_and_interval_of_the_decision():
+    before, [record], _ = evening(1)
+    ledger = acts.log(
+        acts.leaf(directive(who={"headquartered_in": ["JP"]}, effective=str(record.hi))), before[0]
+    )
+    unnamed = replace(record, size=2, head=ledger.held.head, log_size=2)
+    named = replace(unnamed, log_size=3, decision=Decision("refused", "d", (), "cite of d"))
+
+    assert replay(ledger, [unnamed, named])["same"] == 2

@@ -156,3 +156,10 @@ def test_a_notice_says_on_which_side_of_the_threshold_a_site_is() -> None:
     assert "near the threshold of 12,000,000" in texts(3000, 1 / 3)["listed_near"]
     assert "over the threshold of 12,000,000" in texts(3000, 1 / 2)["listed_over"]
     assert f": {12_000_000 - site(750).own_tpp:,} below" in texts(750, 1)["near_line"]
+
+
+@pytest.mark.parametrize("doubt", ["no_owner", "owner_gap", "two_parents", "no_evidence"])
+def test_a_doubt_about_one_tenant_refuses_all_tenants_of_its_parent(doubt: str) -> None:
+    _, refused = told({"cn-a": 1, "jp": 3, "moved": 3}, Flag("moved", doubt), count=1, refuse_from="0.49")
+
+    assert refused == {"jp", "moved"}

@@ -1,8 +1,10 @@
 """A base model and its adapter each have a lease, and the engine keeps to the one that ends first."""
 
+import contextlib
 import os
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from tests.custody import forger
@@ -14,7 +16,7 @@ from mythos.custody.messages import EngineShare, Renewal, sign_message
 from mythos.custody.seal import seal
 from mythos.engines import custodian
 from mythos.engines.custodian import ServingCustodian
-from mythos.errors import DigestError, LeaseError, WeightsError
+from mythos.errors import DigestError, LeaseError, NotTrustedError, WeightsError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.note import encode64
 from mythos.units import Digest
@@ -22,9 +24,14 @@ from mythos.weights import identify
 from mythos.weights.adapter import Lineage
 
 SIGNERS = [KEYS["approver-a"], KEYS["approver-b"]]
+OTHERS = {"colleague": KEYS["owner"], "host": KEYS["host"]}
+MEMBERS = [(SIGNERS[0], "A"), (SIGNERS[1], "B"), (OTHERS["colleague"], "A"), (OTHERS["host"], "C")]
 ROOT = {
-    "roles": {"approver": {"acts": ["approval"], "keys": [key.id for key in SIGNERS]}},
-    "keys": {key.id: {"vkey": str(key.verify_key), "organisation": key.name} for key in SIGNERS},
+    "roles": {
+        "approver": {"acts": ["approval"], "keys": [key.id for key in (*SIGNERS, OTHERS["colleague"])]},
+        "host": {"acts": ["lease"], "keys": [OTHERS["host"].id]},
+    },
+    "keys": {key.id: {"vkey": str(key.verify_key), "organisation": name} for key, name in MEMBERS},
 }
 BASE = gguf([], data=1)
 ADAPTER = gguf([], data=2)
@@ -53,7 +60,8 @@ def hub(seals, monkeypatch):
     def release(name, key, seconds):
         folder, made = seals[name]
         monkeypatch.setattr(forger, "DECADE", seconds)
-        options = {"data_keys": made.deks, "signers": SIGNERS, "trust_root": Digest.of(canonical(ROOT))}
+        signers = hub.signers.get(name, SIGNERS)
+        options = {"data_keys": made.deks, "signers": signers, "trust_root": Digest.of(canonical(ROOT))}
         answers = forger.forge_answers(name.encode(), key, made.manifest, WHEN, **options)
         return forger.release_frame(folder, name.encode(), answers)
 
@@ -65,7 +73,7 @@ def hub(seals, monkeypatch):
     monkeypatch.setattr(
         forger, "EngineShare", lambda *terms: replace(EngineShare(*terms), not_after=WHEN.plus(900))
     )
-    hub = SimpleNamespace(boot=0.0, armed=[], release=release, opening=opening)
+    hub = SimpleNamespace(boot=0.0, armed=[], signers={}, release=release, opening=opening)
     monkeypatch.setattr(custodian, "boot_seconds", lambda: hub.boot)
     monkeypatch.setattr(custodian, "EngineRelease", lambda: EngineRelease(lambda: hub.boot))
     hub.engine = ServingCustodian(arm=hub.armed.append)
@@ -124,3 +132,31 @@ def test_only_an_adapter_of_this_base_is_applied(hub, monkeypatch, act, name, er
     monkeypatch.setattr(custodian, "open_into_memfd", lambda *_, **__: -1)  # a refusal would leave it open
     with pytest.raises(error, match="adapter"):
         getattr(hub.engine, act)(hub.opening(10, 10, name))
+
+
+@pytest.mark.parametrize("act", ["open", "open_files"])
+@pytest.mark.parametrize("part", ["base", "adapter"])
+@pytest.mark.parametrize("second_signer", ["colleague", "host"])
+def test_each_part_needs_approvers_of_two_organisations(hub, monkeypatch, act, part, second_signer):
+    monkeypatch.setattr(custodian, "open_into_memfd", lambda *_, **__: -1)  # a refusal would leave it open
+    hub.signers = {part: [SIGNERS[0], OTHERS[second_signer]]}
+
+    with pytest.raises(NotTrustedError, match=f"the {part} was not released"):
+        getattr(hub.engine, act)(hub.opening(10, 10))
+
+
+def test_a_shorter_grant_for_the_adapter_shortens_the_engines_time_and_leaves_the_bases_release(hub):
+    hub.engine.open_files(hub.opening(20, 20))
+    key = hub.engine.new_release_key({"part": 1})["publicKey"]
+    hub.engine.switch_grant(hub.release("adapter", key, 5) | {"part": 1})
+
+    assert (hub.engine.remaining(), hub.engine.held()) == (5, {"request": str(Digest.of(b"base"))})
+
+
+@pytest.mark.parametrize("error", [None, OSError()])
+def test_the_data_keys_are_wiped_whether_or_not_the_files_open(hub, monkeypatch, error):
+    monkeypatch.setattr(custodian, "readers_of", read := Mock(return_value={}, side_effect=error))
+    with contextlib.suppress(OSError):
+        hub.engine.open_files(hub.release("base", hub.engine.hello()["publicKey"], 10))
+
+    assert set(map(bytes, read.call_args.args[2].values())) == {bytes(32)}

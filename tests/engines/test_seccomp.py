@@ -7,6 +7,7 @@ import socket
 import struct
 import sys
 from functools import partial
+from unittest.mock import Mock
 
 import pytest
 
@@ -135,6 +136,7 @@ def test_a_started_library_has_no_sockets_and_opens_files_only_if_it_must(confin
     passes = confined(confine.confine_after_library, reading=reading)
 
     assert (passes("openat"), passes("connect")) == (reading, False)
+    assert not any(map(passes, ("socket", "socketpair", "bind", "listen", "accept", "accept4")))
 
 
 @pytest.mark.parametrize(("truncation", "signals"), [(True, False), (False, True)])
@@ -157,4 +159,15 @@ def test_a_server_stays_in_its_namespaces_and_if_grouped_in_its_session(grouped,
     assert judged("socket", socket.AF_INET) == judged("clone") == ALLOWED
     assert judged("socket", 40) == FAILED | errno.EAFNOSUPPORT  # AF_VSOCK
     assert judged("clone", 0x1000_0000) == judged("setns") == FAILED | errno.EPERM
+    assert set(map(judged, ("ptrace", "process_vm_readv", "unshare", "mount"))) == {FAILED | errno.EPERM}
     assert judged("io_uring_setup") == FAILED | errno.ENOSYS
+
+
+def test_an_engine_has_no_network_and_no_way_to_hand_its_memory_on(confined, monkeypatch):
+    monkeypatch.setattr(confine, "resource", Mock())
+    monkeypatch.setattr(confine, "hide_memory", Mock())
+    passes = confined(confine.confine_before_library)
+
+    ways_out = "sendmsg sendmmsg ptrace process_vm_writev shmget mq_open execveat linkat setxattr add_key"
+    assert list(filter(passes, ways_out.split())) == []
+    assert (passes("socket", socket.AF_UNIX), passes("socket", socket.AF_INET)) == (True, False)

@@ -2,7 +2,10 @@
 
 import signal
 import struct
+import sys
+import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -33,3 +36,13 @@ def test_the_alarm_comes_at_the_leases_end_and_the_kill_just_after(monkeypatch, 
     assert struct.unpack("=4q", settings[signal.SIGALRM]) == (0, 0, *alarm)
     assert struct.unpack("=4q", settings[signal.SIGKILL]) == (0, 0, *kill)
     assert timer.remaining() == pytest.approx(seconds, abs=1e-6)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+def test_a_leases_timers_count_the_time_in_which_the_machine_is_suspended(monkeypatch):
+    monkeypatch.setattr(timer, "linux", kernel := Mock())
+    monkeypatch.setattr(timer, "_timer_id", timer._timer_id.__wrapped__)  # its cache would outlast the test
+    timer.arm(1)
+
+    clocks = [call.args[1] for call in kernel.call.mock_calls if call.args[0] == "timer_create"]
+    assert clocks == [time.CLOCK_BOOTTIME] * 2

@@ -185,3 +185,10 @@ def test_a_hub_that_stops_lets_answers_finish_and_nobody_in() -> None:
         assert refused.value.problem is WHY
 
     without_waiting(scenario())
+
+
+def test_a_blocked_tenant_is_refused_whatever_the_decider_says() -> None:
+    with pytest.raises(Refused) as refused:
+        admission(gate={"tenant": WHY}.get).enter(asking())
+
+    assert refused.value.problem is WHY

@@ -74,5 +74,18 @@ def test_a_session_ends_and_serves_no_other_site(hub):
     assert found(authenticator, "use", cookie, "sec-fetch-site: cross-site", method="POST") is NO_KEY
     assert found(authenticator, "use", cookie, "host: hub", "origin: https://other", method="POST") is NO_KEY
     assert found(authenticator, "use", cookie, method="POST") is NO_KEY
+    assert found(authenticator, "use", cookie, "sec-fetch-site: same-site", method="DELETE") is NO_KEY
+    assert found(authenticator, "use", cookie, "host: hub", "origin: https://hub:8", method="POST") is NO_KEY
     clock[0] = LASTS
     assert found(authenticator, "use", cookie) is NO_KEY
+
+
+def test_a_revoked_key_ends_at_once_and_its_session_with_it(hub, tmp_path):
+    authenticator, keys = hub
+    headers = [f"x-api-key: {keys['user']}", f"cookie: {COOKIE}={authenticator.sessions.begin(keys['user'])}"]
+    assert [found(authenticator, "use", header) for header in headers] == ["user", "user"]
+
+    with open_store(tmp_path, exclusive=False) as store:
+        store.revoke_key(store.caller(keys["user"]).key, Instant.now())
+
+    assert [found(authenticator, "use", header) for header in headers] == [NO_KEY, NO_KEY]

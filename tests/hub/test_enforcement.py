@@ -12,6 +12,7 @@ from tests.waiting import until, without_waiting
 
 from mythos.access.follow import DirectiveSet
 from mythos.access.hub_state import Followed
+from mythos.access.people import Entities, Entity
 from mythos.access.record import read_records
 from mythos.errors import AccessError, NetworkError
 from mythos.evidence.predicates import DecisionRoot
@@ -486,5 +487,53 @@ def test_a_hub_has_a_lease_within_two_seconds_after_a_long_outage(tmp_path: Path
 
             await asyncio.wait_for(hub.enforcement.leased.wait(), 2)
             assert hub.refusal("citizen") == ""
+
+    without_waiting(scenario())
+
+
+def test_a_stream_is_cut_once_anybody_behind_its_key_is_refused_or_deprovisioned(tmp_path: Path) -> None:
+    async def scenario() -> None:
+        given = world()
+        await given.say(order(models=[str(WEIGHTS)]))
+        async with site(given, tmp_path) as hub:
+            await hub.enforcement.leased.wait()
+            assert hub.refusal("robot") == "refused_by_directive", "its accountable person is foreign"
+
+            changes = {
+                "robot": {"accountable": "citizen"},
+                "staff": {"id": "acme/ann", "citizenships": ["US"]},
+            }
+            hub.enforcement.meet(people(**changes))
+            streams = [hub.stream("robot"), hub.stream("acme/ann")]
+            await until(lambda: list(hub.ended.values()) == ["running"] * 2)
+
+            later = people(robot=changes["robot"], company={"citizenships": ["JP"]})
+            hub.enforcement.meet(later.provisioned(frozenset({"acme"}), []))
+            assert all(live.cut for live in hub.admission.live.values())
+
+            await asyncio.gather(*streams)
+            assert hub.ended == {"robot": "refused_by_directive", "acme/ann": "user_deprovisioned"}
+            assert hub.refusal("acme/ann") == "user_deprovisioned"
+
+    without_waiting(scenario())
+
+
+def test_an_order_counts_whom_it_cuts_and_follows_an_employer_that_moves(tmp_path: Path) -> None:
+    async def scenario() -> None:
+        given = world()
+        async with site(given, tmp_path) as hub:
+            await hub.enforcement.leased.wait()
+            stream = hub.stream("staff")
+            await until(lambda: hub.ended)
+
+            await given.say(order(who={"headquartered_in": ["JP"]}))
+            [acknowledgement] = await until(given.acknowledged)
+            assert (acknowledgement.streams_cut, acknowledgement.persons_refused) == (1, 1)
+            await stream
+
+            hub.enforcement.meet(
+                replace(people(), entities=Entities.of([Entity("acme", "Acme", "US", "none")]))
+            )
+            assert hub.refusal("staff") == ""
 
     without_waiting(scenario())

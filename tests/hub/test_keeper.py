@@ -279,3 +279,25 @@ def test_a_renewed_grant_is_tried_again_soon_unless_that_may_spend_an_opening(mo
         assert not attempts.is_due(grant)
         clock.now += 1
         assert attempts.is_due(grant)
+
+
+def test_a_revocation_ends_a_replaced_engine_that_still_has_requests():
+    async def watch(serving):
+        return await verdicts[script.engines.index(serving.engine.ended)].get()
+
+    async def scenario():
+        keeper = Keeper(script, renew=False, running=lambda: ["earlier"])
+        running = asyncio.create_task(keeper.run(await keeper.open()))
+        verdicts[0].put_nowait(await script.open())
+        verdicts[0].put_nowait(Ended("revoked", ""))
+        await asyncio.sleep(2)
+
+        running.cancel()
+        await asyncio.gather(running, return_exceptions=True)
+
+    verdicts = [asyncio.Queue(), asyncio.Queue()]
+    script = Script()
+    script.watch = watch
+    without_waiting(scenario())
+
+    assert script.told == ["revoked", "stopped"]

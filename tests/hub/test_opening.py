@@ -151,7 +151,9 @@ def log(tmp_path_factory):
         )
 
     base = site("base", egress_bytes_per_day=5000, withheld=("reasoning",), parent_tokens_per_day=900)
-    tuned = site("tuned", retention_days=3, withheld=("logprobs",), not_after=NOW.plus(7200))
+    tuned = site(
+        "tuned", parent_tokens_per_day=901, retention_days=3, withheld=("logprobs",), not_after=NOW.plus(7200)
+    )
     return SimpleNamespace(
         base=base,
         tuned=tuned,
@@ -382,7 +384,14 @@ def test_only_other_dates_make_a_renewal():
         old, not_before=NOW, not_after=NOW.plus(9), nonce="cd", replaces=ZERO, determination=WEIGHTS
     )
     assert renewal.has_same_terms(old, replace(later, hub=replace(old.hub, key="a newer key")))
-    for change in ({"max_opens": 4}, {"retention_days": 8}, {"hub": replace(old.hub, country="JP")}):
+    for term in ("egress_bytes_per_day", "parent_tokens_per_day", "replicas"):
+        assert not renewal.has_same_terms(old, replace(later, **{term: 17}))
+    for change in (
+        {"max_opens": 4},
+        {"withheld": ("reasoning",)},
+        {"retention_days": 8},
+        {"hub": replace(old.hub, country="JP")},
+    ):
         assert not renewal.has_same_terms(old, replace(later, **change))
 
 
@@ -621,3 +630,14 @@ def test_a_hub_takes_the_newest_renewal_unasked_once_its_shares_arrive(hub, log,
 
     grant(replaces=newest, retention_days=1)
     assert renewal.renewal_of(newest, world.record()) is None
+
+
+@pytest.mark.parametrize("part", ["base", "tuned"])
+def test_the_revocation_of_either_grant_ends_an_engine_with_an_adapter(hub, log, monkeypatch, part):
+    release = hub.release(replace(log.base, adapter=log.tuned))
+    serving = without_waiting(release.open())
+
+    revocations = {getattr(log, part).grant: (None, SimpleNamespace(reason="why"))}
+    monkeypatch.setattr(type(log.follower.latest()), "revocation", lambda _, grant: revocations.get(grant))
+
+    assert without_waiting(asyncio.wait_for(release.watch(serving), 5)) == Ended("revoked", "why")

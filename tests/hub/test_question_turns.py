@@ -180,3 +180,12 @@ def test_data_whose_catalogue_fails_its_check_is_not_served(
         without_waiting(pool.Desk([pool.Data("sales", tmp_path)], tmp_path).__aenter__())
 
     assert [process.returncode for process in processes] == [0]
+
+
+def test_each_person_has_a_cache_of_their_own_for_each_data_set(tmp_path):
+    data_sets = [pool.Data(name, tmp_path) for name in ("sales", "staff")]
+    desk = pool.Desk(data_sets, tmp_path)
+
+    assert (
+        len({desk.folder(data, person) for data in data_sets for person in ("a/ann", "a/bob", "b/ann")}) == 6
+    )

@@ -113,3 +113,16 @@ def test_a_running_answer_still_counts_after_another_of_its_key_ends() -> None:
             pass
         with quotas.request("a", two), pytest.raises(ApiError), quotas.request("a", two):
             pass
+
+
+def test_running_answers_together_count_with_their_expected_tokens() -> None:
+    quotas = Quotas(Clock())
+    quota = Quota(tokens=600)
+
+    with (
+        quotas.request("a", quota, lambda: 300),
+        quotas.request("a", quota, lambda: 300),
+        pytest.raises(ApiError, match="rate_limit_exceeded"),
+        quotas.request("a", quota),
+    ):
+        pass

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import httpx
 import pytest
-from tests.estate import HPKE, KEYS, POLICY, WEIGHTS, WHEN
+from tests.estate import HPKE, KEYS, POLICY, WEIGHTS, WHEN, ZERO
 from tests.hub.proving_log import ProvingLog
 from tests.waiting import QuickLoop
 
@@ -21,9 +21,10 @@ from mythos.hub.http import audit
 from mythos.hub.http.app import create_app
 from mythos.hub.monitoring.metrics import Metrics
 from mythos.hub.protocol.errors import Problem
-from mythos.hub.serving.admission import Admission, allow
+from mythos.hub.serving.admission import Admission, Decision, allow
+from mythos.hub.serving.disclosure import DisclosureGuard
 from mythos.hub.serving.residency import Residency
-from mythos.hub.storage.quotas import Quota
+from mythos.hub.storage.quotas import Quota, Quotas
 from mythos.hub.storage.receipts import Receipts, Vault
 from mythos.hub.storage.retention import Retention
 from mythos.hub.storage.store import Store
@@ -278,3 +279,82 @@ def test_withheld_reasoning_keeps_the_token_ids_for_the_auditor_alone(hub):
     hub.receipt()
     assert engine_facts(hub, 1)["tokenIds"] is None
     assert json.loads(hub.run(hub.receipts.transcript(1, 0))[3]["closed"])["tokenIds"] == [[7, 8]]
+
+
+def test_the_hubs_country_must_be_among_those_of_the_key_and_of_each_header(hub):
+    def status(of_key, *demands):
+        key = hub.store.add_key("acme", "use", WHEN, countries=of_key)
+        headers = [("x-mythos-country", demand) for demand in demands]
+        return hub.ask("POST /v1/chat/completions", CHAT, key, headers=headers).status_code
+
+    hub.parts = replace(hub.parts, residency=Residency(lambda: "JP"))
+    assert [status("US"), status("US", "JP"), status("JP", "US"), status(None, "JP", "US", "JP")] == [403] * 4
+    assert status("KR,JP", "JP,US") == 200
+
+    hub.parts = replace(hub.parts, residency=Residency(lambda: "JP", relays=True))
+    assert (status("JP"), len(hub.bodies)) == (403, 1)
+
+
+@pytest.mark.parametrize("path", ["chat/completions", "messages/count_tokens"])
+def test_answering_and_counting_obey_the_keys_limit_and_a_refusal_of_the_weights(hub, path):
+    def refuse_the_weights(asking):
+        is_named = (asking.weights, asking.principals[-1]) == (WEIGHTS, "acme")
+        return Decision("refuse", "refused") if is_named else allow(asking)
+
+    hub.parts = replace(hub.parts, quotas=Quotas(lambda: 0.0))
+    hub.parts.admission.redecide(refuse_the_weights, WHEN, WHEN)
+    limited = hub.store.add_key("other", "use", WHEN, quota=Quota(tokens=30))
+
+    responses = [
+        hub.ask(f"POST /v1/{path}", CHAT | {"model": "m"}, key) for key in (hub.key, limited, limited)
+    ]
+    assert [response.status_code for response in responses] == [451, 200, 429]
+
+
+def test_a_failed_answer_is_billed_only_for_the_output_that_was_delivered(hub):
+    hub.frames = [*BEGUN, {"kind": "failed", "code": "engine_failure", "message": ""}]
+
+    for stream, billed in ((False, 0), (True, 2)):
+        hub.chat(stream=stream)
+        assert hub.parts.metrics.usage.total.completion == billed
+
+
+def test_a_transcript_is_kept_for_its_minimum_and_no_longer_than_the_grant_allows(hub):
+    hub.parts = replace(hub.parts, residency=Residency(retention=Retention(7, 2, {"acme": (1, 5)})))
+    hub.keeper.state = replace(hub.keeper.state, retention_days=3)
+    hub.chat()
+
+    hub.now = WHEN.plus(2 * DAY - 1)
+    assert hub.store.erase(before=hub.now) == 0
+
+    hub.now = WHEN.plus(3 * DAY)
+    assert hub.store.erase(before=WHEN) == 1
+
+
+def test_nothing_of_a_conversation_is_stored_for_a_tenant_without_retention(hub):
+    hub.parts = replace(hub.parts, residency=Residency(retention=Retention(tenants={"acme": (0, 0)})))
+    name = hub.chat().headers["x-mythos-receipt"]
+
+    transcript = Vault(bytes(32)).unlock(name, hub.store.receipt(name).transcript)
+    assert [transcript.get(part) for part in ("request", "stored", "answer", "response")] == [None] * 4
+
+
+def test_other_weights_under_the_same_name_get_a_batch_of_their_own(hub):
+    hub.chat()
+    hub.keeper.state = replace(hub.keeper.state, weights=ZERO)
+    hub.receipt()
+
+    assert len(hub.store.leaves(1)) == 1
+
+
+@pytest.mark.parametrize(
+    ("terms", "status"), [({"withheld": frozenset({"reasoning"})}, 200), ({"parent_tokens": 1}, 429)]
+)
+def test_each_term_on_disclosure_guards_the_answer_without_the_other(hub, terms, status):
+    hub.ended = None
+    hub.frames = [BEGUN[0], BEGUN[1] | {"reasoning": "Let me think"}, DONE]
+    hub.keeper.state = replace(hub.keeper.state, lease={"grant": str(ZERO)}, **terms)
+    hub.parts = replace(hub.parts, disclosure=DisclosureGuard((), dict, hub.receipts.post, str, lambda: WHEN))
+
+    response = hub.chat()
+    assert (response.status_code, "Let me think" in response.text) == (status, False)

@@ -3,11 +3,11 @@
 from types import SimpleNamespace
 
 import pytest
-from tests.estate import WEIGHTS
+from tests.estate import WEIGHTS, ZERO
 from tests.waiting import without_waiting
 
 from mythos.errors import HubError
-from mythos.hub.backends.seeds import SeedKeys, recording
+from mythos.hub.backends.seeds import SeedKeys, recording, seed_of
 from mythos.hub.storage.receipts import CLOSED
 
 
@@ -60,3 +60,11 @@ def test_a_damaged_file_of_seed_keys_is_named(tmp_path, text):
 
     with pytest.raises(HubError, match="seeds is damaged"):
         SeedKeys(path)
+
+
+def test_a_seed_depends_on_key_weights_receipt_request_and_choice():
+    inputs = {"key": b"k", "weights": WEIGHTS, "receipt": "r", "request": b"{}", "choice": 0}
+    others = {"key": b"l", "weights": ZERO, "receipt": "s", "request": b"[]", "choice": 1}
+
+    for name, value in others.items():
+        assert seed_of(**inputs | {name: value}) != seed_of(**inputs), name

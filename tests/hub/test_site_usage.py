@@ -1,6 +1,7 @@
 """What a site reads from a hub's database at the edges of a period, and what the second copy keeps."""
 
 import contextlib
+from unittest.mock import Mock
 
 import pytest
 from tests.estate import WEIGHTS, ZERO, signed
@@ -116,3 +117,11 @@ def test_the_copy_follows_each_count_of_the_last_hour_and_each_erasure(store, tm
 
         replica.forget_usage(5)
         assert [row[0] for row in copy.usage(0)] == [4]
+
+
+def test_a_failed_check_lifts_no_refusal_and_a_successful_one_does():
+    monitor = SiteMonitor(Mock(side_effect=[({}, {"studio"}), OSError(), ({}, set())]), "§ 1", enforces=True)
+
+    for is_refused in (True, True, False):
+        without_waiting(monitor.once())
+        assert (monitor.refusal("studio") is not None) == is_refused

@@ -1,6 +1,7 @@
 import asyncio
 import json
 import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -191,3 +192,14 @@ def test_a_full_disk_is_named_with_its_folder(tmp_path: Path) -> None:
     with pytest.raises(HubError, match=f"the disk of {tmp_path} is full") as caught:
         asyncio.run(scenario())
     assert caught.value.code == "disk_full"
+
+
+def test_a_merge_of_keys_brings_a_revocation_and_never_undoes_one(tmp_path: Path) -> None:
+    with closing(Store(tmp_path / "a.db")) as first, closing(Store(tmp_path / "b.db")) as second:
+        key = first.add_key("acme", "use", NOW)
+        stale_table = first.key_table()
+        first.revoke_key(key.split("-")[1], NOW)
+
+        for table, is_valid in ((stale_table, True), (first.key_table(), False), (stale_table, False)):
+            second.merge_keys(table)
+            assert (second.caller(key) is not None) == is_valid

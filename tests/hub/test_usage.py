@@ -6,11 +6,13 @@ import dataclasses
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from mythos.errors import HubError
 from mythos.evidence.predicates import Usage
 from mythos.hub.http.egress import TENANT, EgressMiddleware
 from mythos.hub.serving.outlet import RESERVE
@@ -241,3 +243,15 @@ def test_a_reserved_response_is_counted_once_and_sent_even_if_others_use_up_the_
     )
 
     assert (sent, usage.total.bytes) == (messages, 1000)
+
+
+def test_every_amount_of_an_hour_adds_up_over_writes_and_a_full_disk(tmp_path, monkeypatch):
+    with contextlib.closing(Store(tmp_path / "hub.db")) as store:
+        usage = record(store, Clock())
+        for use in (store.use, Mock(side_effect=HubError("the disk is full")), store.use):
+            monkeypatch.setattr(store, "use", use)
+            usage.add("acme", sent=100, prompt=10, completion=7, compute=0.5, cached=4)
+            with contextlib.suppress(HubError):
+                asyncio.run(usage.write())
+
+        assert [row[3:] for row in store.usage(0)] == [("acme", 300, 30, 21, 1.5, 12)]

@@ -64,6 +64,7 @@ class Server:
         ("vllm", {"api": "embed"}, "api"),
         ("vllm", {"top_logprobs": 21}, "top_logprobs"),
         ("vllm", {"logprobs": -1}, "logprobs"),
+        ("vllm", {"messages": [{"content": [{"type": "image_url", "image_url": {"url": "a#data:image/png;base64,"}}]}]}, "messages"),
         ("vllm", {"max_tokens": 1.5}, "max_tokens"),
         ("vllm", {"messages": [{"content": [{"type": "image_url", "image_url": {"url": "a.png"}}]}]}, "messages"),
         ("transformers", {"json_object": True}, "json_object"),
@@ -302,3 +303,20 @@ def test_an_impossible_token_gets_a_score_that_json_can_carry():
     [frame] = StreamDecoder(tools=False).feed(event(text="ab", logprobs=logprobs))
 
     assert [score["logprob"] for score in frame["logprobs"]] == [-0.5, -9999]
+
+
+def test_a_refused_request_does_not_inherit_the_cache_of_the_tenant_before_it(monkeypatch):
+    server = Server(monkeypatch, "llamacpp")
+    for tenant, max_tokens in (("a", 1), ("b", 9), ("b", 1)):
+        server.answer(messages=[USER], tenant=tenant, max_tokens=max_tokens)
+
+    assert not any(request["cache_prompt"] for request in server.requests)
+
+
+def test_no_control_word_is_whole_once_the_server_decodes_a_calls_arguments(monkeypatch):
+    server = Server(monkeypatch)
+    tool_call = {"type": "function", "function": {"name": "f", "arguments": r'"\u003Cs\u003e"'}}
+    server.answer(messages=[USER, {"role": "assistant", "tool_calls": [tool_call] * 2}, USER])
+
+    sent = server.requests[0]["messages"][1]["tool_calls"]
+    assert [json.loads(entry["function"]["arguments"]) for entry in sent] == ["<\u2060s>"] * 2

@@ -226,3 +226,12 @@ def test_a_server_without_a_pid_namespace_is_kept_in_its_process_group(
     server.SandboxedServer(RECIPE, walls, devices.Devices({}, {}, {}), tmp_path, folder).kill()
 
     assert filters == [server.confine.server_filter(grouped=grouped)]
+
+
+def test_the_digest_covers_the_last_byte_of_a_large_file_in_the_last_pinned_path(files):
+    digests = set()
+    for last_byte in (b"a", b"b"):
+        (files / "server.so").write_bytes(bytes(1 << 19) + last_byte)
+        digests.add(examine([f"{files}/lib", f"{files}/server.so"]).digest)
+
+    assert len(digests) == 2
