@@ -176,7 +176,7 @@ def test_the_first_lie_stops_the_relay_and_is_written_down(tenant):
     assert PROVEN.id in tenant.store.alarm.read_text()
 
 
-def connect(tenant, answer):
+def connect(tenant, answer, **demands):
     """Return a function that sends a request through the proxy, and gives its status, headers and body."""
     models = {"data": [{"id": "m", "mythos": {"weights": str(WEIGHTS), "country": "JP"}}]}
 
@@ -187,7 +187,8 @@ def connect(tenant, answer):
 
     tenant.hub.answer = hub
     tenant.start(callers="")
-    app = proxy.Proxy(tenant.hub, Preflight(tenant.hub, DEMANDS, Mock()), tenant.checker, Mock())
+    preflight = Preflight(tenant.hub, replace(DEMANDS, **demands), Mock())
+    app = proxy.Proxy(tenant.hub, preflight, tenant.checker, Mock())
 
     async def ask(method="POST", path="/v1/chat/completions", headers=()):
         received = asyncio.Queue()
@@ -307,6 +308,7 @@ def test_giving_up_a_receipt_warns_and_lets_a_waiting_prompt_go_after_the_penalt
         (Mock(side_effect=OSError("no route")), "cannot be reached (no route)"),
         (Mock(side_effect=TimeoutError), "cannot be reached (TimeoutError)"),
         (lambda _: reply(404), "HTTP 404"),
+        (lambda _: reply(410, b"Gone"), "HTTP 410"),
     ],
 )
 def test_a_prompt_that_is_held_too_long_is_told_the_receipt_and_the_cause(tenant, answer, cause):
@@ -391,3 +393,41 @@ def test_a_request_of_undeclared_length_is_relayed_up_to_the_limit(tenant, monke
         return await connect(tenant, lambda: reply(400, b"{}"))()
 
     assert run(day())[0] == status
+
+
+def test_the_receipt_of_an_answer_that_is_still_running_cannot_be_promised_again(tenant):
+    def slow_answer():
+        response = reply(x_mythos_receipt=LOST.id)
+        response.read = lambda: asyncio.sleep(1, b"")
+        return response
+
+    async def day():
+        ask = connect(tenant, slow_answer)
+        await asyncio.gather(ask(), ask())
+        return now()
+
+    assert run(day()) == START, "the lie also ends the running answer"
+    assert "earlier answer's receipt" in tenant.store.alarm.read_text()
+
+
+@pytest.mark.parametrize(
+    ("path", "demands", "status"),
+    [("/v1/embeddings", {}, 501), ("/v1/messages/count_tokens", {"countries": ("DE",)}, 403)],
+)
+def test_texts_to_embed_or_count_go_only_to_a_hub_that_meets_their_terms(tenant, path, demands, status):
+    async def day():
+        return await connect(tenant, lambda: reply(400), **demands)(path=path)
+
+    assert run(day())[0] == status
+    assert [request.method for request in tenant.hub.asked] == ["GET"]
+
+
+def test_the_receipt_of_an_earlier_answer_does_not_end_the_pause_for_a_later_one(tenant):
+    async def day():
+        tenant.start(PROVEN)
+        await asyncio.sleep(0.25)
+        tenant.follow(LOST)
+        await asyncio.sleep(41)
+        return await tenant.pause()
+
+    assert (run(day()), tenant.verdict(PROVEN)) == (503, "proven")

@@ -43,6 +43,8 @@ def outcomes(name, *listings, embeddings=False, log=None, **demands):
     ("name", "later", "outcome"),
     [
         ("m", [model("m", B)], "other_model"),
+        ("m", [model("m", A), model("m", B)], "other_model"),
+        ("m", [model("m", A), model("m", A, "DE")], "other_country"),
         ("m", [model("m", A, "DE")], "other_country"),
         ("m", [model("m", A, None)], "other_country"),
         (None, [model("n", B, "DE"), model("m", A)], Terms((A,), ("JP",))),
@@ -194,3 +196,24 @@ def test_a_request_is_sent_again_unchanged_after_the_hubs_certificate_has_change
 
     first, second = hub.asked
     assert (body, second) == (b"body", first)
+
+
+def test_every_accepted_digest_and_country_is_demanded_of_the_hub():
+    [terms] = outcomes("m", [model("m", B)], weights=(A, B), countries=("DE", "JP"))
+    assert terms.headers == {"x-mythos-weights": f"{A},{B}", "x-mythos-country": "DE,JP"}
+
+
+def test_waiting_requests_share_only_a_list_that_is_fetched_later_and_with_their_own_key():
+    fetched_for = []
+
+    async def get(_path, key):
+        fetched_for.append(key["x-api-key"])
+        await asyncio.sleep(1)
+        return reply(), json.dumps({"data": [model("m", A)]}).encode()
+
+    async def ask_together():
+        check = Preflight(Mock(get=get), Requirements(policy=POLICY), Mock()).check
+        await asyncio.gather(*(check(key, {"x-api-key": key}, "m", embeddings=False) for key in "aaab"))
+
+    run(ask_together())
+    assert sorted(fetched_for) == ["a", "a", "b"]

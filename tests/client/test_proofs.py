@@ -46,6 +46,7 @@ def test_a_running_exchange_is_recovered_up_to_a_power_cut_but_replaces_no_store
             append(b"one\n")
             append(b"two\0\0lost")
     (store.folder / "running" / C).write_bytes(b'{"kind":')
+    assert (store.folder / "running" / A).stat().st_mode & 0o077 == 0
 
     assert {exchange.id for exchange in store.left_over()} == {A, B}
     assert store.read_unjudged(A) == replace(EXCHANGE, response=b"one\ntwo")

@@ -2,18 +2,31 @@
 
 import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 from tests.client.checkers import POLICY as POLICY_TEXT
 from tests.client.checkers import Answered
-from tests.estate import WEIGHTS, WHEN, ZERO
+from tests.estate import WEIGHTS, WHEN, ZERO, signed
 
 from mythos.client import verify_answer
 from mythos.client.exchange import ENDED_EARLY, NotKnownYet, Observation, Unproven
-from mythos.client.receipts import VerifiedReceipt, dialect_of, model_asked, unfinished
+from mythos.client.receipts import (
+    VerifiedReceipt,
+    dialect_of,
+    hub_country,
+    model_asked,
+    unfinished,
+    verify_erasure,
+)
 from mythos.client.verdicts import judge
 from mythos.errors import EvidenceError, MalformedError
+from mythos.evidence.canonical_json import canonical
 from mythos.evidence.policy import Policy
+from mythos.evidence.predicates.hub import Erasure
+from mythos.evidence.statement import Subject
+from mythos.evidence.verify import verify
+from mythos.units import Digest
 
 POLICY = Policy.parse(POLICY_TEXT)
 BEGAN = WHEN.micros // 10**6
@@ -256,3 +269,51 @@ def test_the_answer_to_a_question_about_data_may_name_the_data_as_its_model():
 def test_an_id_of_no_known_api_is_not_the_receipt_of_an_answer():
     with pytest.raises(MalformedError, match="not the receipt of an answer"):
         dialect_of("order-1")
+
+
+@pytest.mark.parametrize(
+    ("signer", "leaf", "code"),
+    [("owner", {}, "bad_signature"), ("host", {"commitments": {}}, "other_answer")],
+)
+def test_an_erasure_counts_only_from_the_receipts_own_hub_and_for_its_own_leaf(signer, leaf, code):
+    receipt = json.loads(HONEST.receipt())
+    report = verify(canonical(receipt), POLICY, now=BEGAN)
+    erasure = Erasure("tenant", WHEN)
+
+    def statement(signer, changes):
+        subject = Subject(HONEST.id, Digest.of(canonical(receipt["leaf"] | changes)))
+        return signed(erasure, subject, by=[signer])
+
+    assert verify_erasure(b'{"error":{"erasure":%b}}' % statement("host", {}), report, receipt) == erasure
+    with pytest.raises(EvidenceError) as caught:
+        verify_erasure(statement(signer, leaf), report, receipt)
+    assert caught.value.code == code
+
+
+@pytest.mark.parametrize(("signers", "country"), [(["hub"], "JP"), (["hub", "other"], None)])
+def test_the_country_is_that_of_all_signers_in_the_trust_root_in_force_at_the_batch(signers, country):
+    def root(code, *, trusted=True):
+        keys = {"hub": {"country": code}, "other": {"country": "FR"}}
+        return Mock(act="trust-root", trusted=trusted, statement=Mock(predicate={"keys": keys}))
+
+    batch = Mock(act="receipt-batch", signers=signers)
+    report = Mock(entries=[root("DE"), root("JP"), root("US", trusted=False), batch, root("SG")])
+    assert hub_country(report, {"openings": {}}) == country
+
+
+def test_a_receipt_that_keeps_the_salt_of_a_fact_but_hides_its_content_decides_nothing():
+    receipt = json.loads(HONEST.receipt())
+    receipt["openings"]["hub"]["data"] = None
+
+    with pytest.raises(NotKnownYet, match="hub fact"):
+        judge(Observation(request=HONEST.request, response=RESPONSE), canonical(receipt), POLICY)
+
+
+def test_a_stream_has_finished_only_with_every_choice_and_without_an_error():
+    finished = chunk(content="Yes").replace(b'"delta"', b'"finish_reason": "stop", "delta"')
+    failed = chunk(content="Yes") + b'data: {"error": {"message": "full"}}\n\n'
+    streamed = replace(HONEST, request=STREAMED, response=finished)
+
+    assert verdict(streamed).ending == "stop"
+    assert verdict(replace(streamed, response=failed)).ending == "error"
+    assert "does not end" in verdict(replace(streamed, request=b'{"stream":true,"n":2}')).reason

@@ -396,3 +396,16 @@ def test_an_ancestor_of_the_same_name_does_not_make_the_name_ambiguous(story, ta
     files = ["--from", str(tmp_path / "dossier.json"), "--policy", str(tmp_path / "policy")]
     shown = CliRunner().invoke(cli, ["dossier", "show", *files, "--model", story.name, "--json"])
     assert f'"{WEIGHTS}"' in shown.stdout, shown.output
+
+
+def test_an_excerpt_counts_the_traffic_that_it_leaves_out_and_names_who_vouched_for_it(story, taken):
+    story.trust()
+    story.identity()
+    for number in range(3):
+        story.receipts(number)
+
+    passport = build(make_policy(), taken(story), WEIGHTS, LATER).passport
+
+    assert (passport.size, passport.count("receipt-batch")) == (5, 3)
+    assert [act.index for act in passport.acts] == [0, 1, 4]
+    assert passport.judges == ("Example Models Inc.", "Regional Hub KK")

@@ -204,3 +204,14 @@ def test_an_approval_holds_for_the_trust_root_that_its_approver_was_shown(log, s
     log.acts[-2] = replace(approval, predicate=approval.predicate | shown)
 
     assert sentences(log, "host")[0].key == key
+
+
+def test_a_repair_clears_a_platform_only_if_it_came_before_the_grant(log):
+    define(log, tokyo=WEAK)
+    define(log, tokyo=SOUND)
+    grant_on(log, "tokyo")
+    assert protection(log) == ATTESTED
+
+    define(log, tokyo=WEAK)
+    define(log, tokyo=SOUND)
+    assert protection(log) == WEAKENED

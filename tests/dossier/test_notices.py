@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from tests.dossier.conftest import WEIGHTS, digest
-from tests.dossier.planted import audit
+from tests.dossier.planted import PROBLEMS, audit
 from tests.dossier.unsigned import Verified
 
 from mythos.dossier.concerns import concerns
@@ -168,3 +168,68 @@ def test_a_new_key_of_the_hubs_name_confirms_a_wipe_only_for_the_same_organisati
     log.acts.append(replace(wipe, signers=(new_key,), organisations=organisations))
 
     assert cited(log.passport(2 * DAY)) == expected
+
+
+@pytest.mark.parametrize(
+    ("change", "is_alarm"), [({}, False), ({"hub": "other-host"}, True), ({"until": 1}, True)]
+)
+def test_answers_are_late_unless_some_grant_of_their_own_hub_still_runs(log, change, is_alarm):
+    log.grant()
+    log.grant(**{"until": 9 * DAY} | change)
+    log.grant()
+    log.clock = log.clock.plus(2 * DAY)
+    log.receipts()
+    index = log.amend(until=str(log.clock.plus(9 * DAY)))
+
+    assert cited(log.passport()) == [("after-the-end", "bad", (index,))] * is_alarm
+
+
+def test_a_grant_of_derived_weights_does_not_excuse_late_answers_of_the_original(log):
+    log.grant()
+    log.derivation(digest("child"), WEIGHTS)
+    log.grant(until=9 * DAY)
+    log.amend(request=log.acts[-1].predicate["request"] | {"weights": str(digest("child"))})
+    log.clock = log.clock.plus(2 * DAY)
+    log.receipts()
+
+    assert cited(log.passport()) == [("after-the-end", "bad", (8,))]
+
+
+@pytest.mark.parametrize("kind", ["audit", "unopened", "determination", "served"])
+def test_one_bad_statement_is_enough_to_lead_the_summary(log, kind):
+    plant, words = PROBLEMS[kind]
+    plant(log, log.grant())
+    assert words in summary(log.dossier()).headline.sentence.text("en")
+
+
+@pytest.mark.parametrize("kind", ["audit/v9", "unopened", "revocation/v9", "?"])
+def test_every_untrusted_entry_that_could_be_an_alarm_is_pointed_out(log, kind):
+    log.distrust = "malformed"
+    log.add(kind, "auditor", {})
+    assert cited(log.passport()) == [("unreadable-alarm", "open", (1,))]
+
+
+def test_a_later_sound_report_hides_neither_excess_output_nor_another_sites_doubts(log):
+    for sent, site, doubtful in ((101, "tokyo", 1), (100, "osaka", 0)):
+        log.usage()
+        log.amend(bytesOut=sent, bytesAllowedPerDay=100)
+        log.served()
+        log.amend(site=site, doubtful=doubtful)
+
+    assert cited(log.passport()) == [("too-much-output", "bad", (1,)), ("site-unclear", "open", (2,))]
+
+
+def test_each_hubs_revocation_is_an_alarm_and_the_permission_ends_with_the_last_lease(log):
+    for hub, seconds in (("host", 3600), ("other-host", 1800)):
+        grant = log.grant(hub=hub, until=seconds)
+        log.release(grant, seconds=600)
+        log.revocation(grant)
+
+    assert cited(log.passport()) == [("revoked", "bad", (5,)), ("revoked", "bad", (10,))]
+    assert summary(log.dossier()).permission.values["time"] == "2026-11-23 10:01:00 UTC"
+
+
+def test_a_newer_unused_grant_does_not_hide_a_missing_wipe(log):
+    log.release(log.grant())
+    log.grant(until=9 * DAY)
+    assert cited(log.passport(2 * DAY)) == [("not-wiped", "open", (4,))]

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from rich.console import Console
 from tests.dossier.conftest import WEIGHTS, digest
-from tests.dossier.planted import audit
+from tests.dossier.planted import EXAMINED, audit
 from tests.dossier.unsigned import Verified
 
 from mythos.dossier.terminal import document, picture
@@ -172,3 +172,32 @@ def test_only_the_audits_that_are_left_out_are_counted(log):
         audit(log, hub=str(number))
 
     assert verdict(log.passport(), "audit").answer.values["n"] == "2"
+
+
+def test_each_route_has_a_legal_verdict_that_is_good_only_if_it_is_clear(log):
+    findings = {"JP": {}, "KP": {"barred": True}, "SG": {"needs": ["end_use"]}, "VN": {"coverage": []}}
+    for country, finding in findings.items():
+        log.determination(legs=[{"from": "US", "to": country, "act": "transfer"}], coverage=EXAMINED)
+        log.amend(**finding)
+
+    tones = [answer.tone for answer in verdicts(log.passport()) if answer.question == "law"]
+    assert tones == ["good", "bad", "open", "open"]
+
+
+@pytest.mark.parametrize(("binds", "key"), [(True, "reach-unconfirmed"), (False, "reach-over")])
+def test_a_hubs_own_wipe_is_believed_only_after_a_revocation_of_an_early_release(log, binds, key):
+    grant = log.grant()
+    log.release(grant)
+    log.revocation(grant)
+    log.amend(bindsHub=binds)
+    log.wiped(grant)
+
+    reach = verdict(log.passport(), "reach")
+    assert (reach.tone, keys(reach.answer)) == ("open", ["reach-exposed", key])
+
+
+def test_the_approvers_of_an_earlier_grant_have_to_be_heard_too(log):
+    log.grant()
+    log.grant(hub="other-host")
+    log.amend(approvals=log.acts[-1].predicate["approvals"][:1])
+    assert log.passport(judges=BOTH[:1]).unheard == BOTH[1:]

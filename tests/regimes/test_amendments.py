@@ -124,3 +124,17 @@ def test_another_outcome_is_reported_even_if_it_neither_bars_nor_obliges():
     [change] = amendments([Leg("US", "JP", "weights", {"ops": "1e24"})], FIRST, LAST, old, new)
 
     assert (change.was, change.becomes) == ("below_threshold", "applies")
+
+
+def test_a_new_rule_is_reported_once_from_its_first_day_on_whichever_leg_it_reaches():
+    new = rule(clause("scope", "dest", "eq", "SG"), status=[state("2027-01-05"), state("2027-01-09")])
+    legs = [Leg("US", country, "weights") for country in ("JP", "SG", "KR")]
+
+    [change] = amendments(legs, FIRST, LAST, pack_of(), pack_of(new))
+    assert (change.on.day, change.becomes) == (5, "applies")
+
+
+def test_another_deadline_for_the_same_duty_is_reported():
+    duties = [{"en": "report", "due": {"en": due}} for due in ("in a month", "at once")]
+    old, new = (pack_of(rule(LARGE, obligations=[duty])) for duty in duties)
+    assert amendments([Leg("US", "JP", "weights", {"ops": "1e26"})], FIRST, LAST, old, new)

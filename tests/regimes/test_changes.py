@@ -62,3 +62,11 @@ def test_the_trace_of_a_lapsed_rule_says_when_it_last_held():
 
     status = finding.trace[0]
     assert (status.value, status.cite, status.held) == ("until 2027-01-09", "s.last", False)
+
+
+def test_an_outcome_that_changes_and_changes_back_on_a_later_leg_is_listed_twice():
+    ban = rule(clause("scope", "transfer", "eq", "api"), status=[state("2027-01-02", until="2027-01-05")])
+    listed = changed_outcomes(FACTS, (), date(2027, 1, 1), date(2027, 1, 9), pack_of(ban))
+
+    on_answers = [(change.on.day, change.was) for change in listed if change.leg.act == "api"]
+    assert on_answers == [(2, "not_in_force"), (5, "applies")]

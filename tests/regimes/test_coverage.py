@@ -168,3 +168,24 @@ def test_true_in_capitals_is_read():
 def test_the_presets_are_clear_on_every_later_day(root, on):
     for path in (root / "src" / "mythos").glob("**/presets/*.yaml"):
         assert read_question(path).determine(on, shipped()).verdict().kind == "clear", path.name
+
+
+@pytest.mark.parametrize(("reviewed_to", "day"), [(None, "2026-02-01"), (DAY, str(DAY))])
+def test_an_area_is_as_old_as_its_oldest_rule_in_force_unless_counsel_reviewed_it(reviewed_to, day):
+    law = shipped()["US-EAR-746"]
+    rules = {name: replace(law, verified_to=date(2026, month, 1)) for month, name in enumerate("ABC", 1)}
+    rules["A"] = replace(rules["A"], status=())
+    facts = Facts({"origin": "US", "dest": "JP", "transfer": "hardware"})
+
+    area, *_ = covered(facts, DAY, {}, {"US": {"embargoes": Examined(("C", "B", "A"))}}, rules, reviewed_to)
+    assert area.examined_to == day
+
+
+@pytest.mark.parametrize(("count", "needs_override"), [(1, True), (2, False)])
+def test_the_export_law_of_the_eu_stands_in_only_if_all_its_rules_apply(count, needs_override):
+    rules = dict.fromkeys("AB", shipped()["EU-DUAL-USE"])
+    examined = {"EU": {"export_models": Examined(("A", "B"))}}
+    facts = Facts({"origin": "FR", "dest": "JP", "transfer": "weights"})
+
+    areas = covered(facts, DAY, {}, examined, rules, applying=["A", "B"][:count])
+    assert any(area.needs_override for area in areas) == needs_override

@@ -285,6 +285,7 @@ def test_a_wrong_customer_is_named(customers, says):
 def test_a_party_s_own_answer_replaces_both_forms_of_the_common_one():
     common = {"recipient_controlled_d5": False, "end_use": "civil"}
     assert with_defaults({"controlled_from": "CN"}, common) == {"controlled_from": "CN", "end_use": "civil"}
+    assert with_defaults({"recipient_hq": "CN"}, {"recipient_hq_d5": False}) == {"recipient_hq": "CN"}
 
 
 def test_a_template_asks_about_customers_and_for_the_rules_of_next_year(tmp_path):

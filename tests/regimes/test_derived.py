@@ -183,3 +183,17 @@ def test_every_derived_fact_reads_facts_of_the_vocabulary() -> None:
 def test_smaller_parts_do_not_hide_the_stated_flop(name, parts):
     facts = Facts.parse({"flop": "3e26", **dict.fromkeys(parts, "1e24")}, shipped().vocabulary)
     assert DERIVED[name].function(facts, {"over": 0}).low == 3 * 10**26
+
+
+@pytest.mark.parametrize("name", DERIVED)
+def test_a_derived_fact_depends_only_on_the_facts_by_which_findings_are_cached(name):
+    derived = DERIVED[name]
+    parameters = dict.fromkeys(derived.parameters, Fraction(1, 2)) | {"countries": (), "home": ()}
+    examples = {"boolean": False, "number": Fraction(3), "share": Fraction(1)}
+    values = {fact: examples.get(kind.type, "api") for fact, kind in shipped().vocabulary.items()}
+    values["int_ops_only"] = True
+
+    for missing in (None, *derived.reads):
+        stated = {fact: value for fact, value in values.items() if fact != missing}
+        cached_by = {fact: stated[fact] for fact in derived.reads if fact in stated}
+        assert derived.function(Facts(stated), parameters) == derived.function(Facts(cached_by), parameters)

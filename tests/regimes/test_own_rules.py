@@ -126,3 +126,22 @@ LONG = comparison("request.days", "gt", "14")
 )
 def test_the_ways_out_are_the_terms_that_would_lift_a_rule(clauses, terms, ways):
     assert ways_out(judged(own(*clauses), {"attested": False, "days": "15"} | terms)) == ways
+
+
+@pytest.mark.parametrize(
+    "fact", ["ops", "flop", "floating_operations", "operations_with_base", "cumulative_flop"]
+)
+def test_every_total_of_compute_is_judged_as_its_rule_counts_it(fact):
+    def count(counts):
+        return exactly(101 if counts and counts.unit == "flop" else 0)
+
+    rules = own(clause("threshold", fact, "gt", "100"), counts={"unit": "flop"})
+    stated = {"ops": "1", "flop": "1"}
+
+    [as_own_rule] = rules.judge([Leg("US", "JP", "weights", stated)], {}, count, ON)
+    _, as_law = determine(stated, ON, with_compute(rules.pack, count)).findings
+    assert (as_own_rule.outcome, as_law.outcome) == ("applies", "applies")
+
+
+def test_a_prohibition_that_needs_a_lawyer_stops_a_request():
+    assert stops(judged(own(clause("review", "dest", "eq", "JP"))))

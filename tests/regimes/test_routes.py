@@ -25,6 +25,7 @@ UNTIED = {"recipient_hq": "JP", "controlled_from": "JP"}
         ("US:JP:weights,JP:SG:api", True, ""),
         ("JP:SG:api", True, "US:JP:weights"),
         ("JP:SG:api", False, "JP:JP:weights"),
+        ("JP:SG:api,KR:SG:api", True, "US:JP:weights,US:KR:weights"),
         ("CN:SG:api", False, ":CN:weights"),
         ("US:SG:api", True, "US:US:weights"),
         ("JP:JP:weights", True, "US:JP:weights"),
@@ -44,6 +45,8 @@ def test_weights_arrive_in_every_country_where_a_route_allows_a_hub(route, us_de
         (UNTIED, [], {}),
         (UNTIED, [UNTIED, {"recipient_hq": "JP"}], {}),
         ({}, [UNTIED], {}),
+        (UNTIED, [UNTIED, UNTIED | {"controlled_from": "CN"}], {}),
+        (UNTIED | {"recipient_hq_d5": True}, [UNTIED], {"serves_d5": True}),
         ({"recipient_controlled_d5": True}, [UNTIED], {"serves_d5": True}),
         ({"recipient_hq": "CN", "serves_d5": False}, [], {}),
     ],
@@ -181,3 +184,62 @@ def test_the_reasons_name_each_rule_once_under_its_own_heading():
     reasons = verdict.reasons("en", pack_of(*rules, *duties))
     named = [[each.id for each in (*rules, *duties) if each.id in reason] for reason in reasons]
     assert named == [["EMBARGO"], ["BARRED"], ["REFERRED"], ["REFERRED"], ["OPEN"]]
+
+
+def test_each_customer_has_a_leg_to_its_own_country_with_none_of_the_operators_answers():
+    operator = UNTIED | {"end_use": "civil", "recipient_listed": False, "listed_owner_share": "0"}
+    uses = [("JP", "civil"), ("JP", "military"), ("SG", "wmd")]
+    facts = operator | {"customers": [{"country": country, "end_use": use} for country, use in uses]}
+
+    _, *answers = route_legs(read_route("US:JP:weights,JP:JP:api,JP:SG:api"), facts, shipped())
+
+    assert [(leg.to, leg.facts["end_use"]) for leg in answers] == uses
+    assert [leg.facts.keys() & {*operator, "owner_refused"} for leg in answers] == [{"end_use"}] * 3
+
+
+@pytest.mark.parametrize(("more", "serves_d5"), [("", False), (",JP:SG:api", None)])
+def test_nothing_follows_for_a_site_from_an_incomplete_list_of_customers(more, serves_d5):
+    facts = UNTIED | {"customers": [UNTIED | {"country": "JP"}]}
+    legs = route_legs(read_route(f"US:JP:weights,JP:JP:api{more}"), facts, shipped())
+    assert {leg.facts.get("serves_d5") for leg in legs} == {serves_d5}
+
+
+@pytest.mark.parametrize("route", ["SG:SG:none", "US:JP:weights,US:SG:weights,JP:SG:api"])
+def test_every_hub_without_a_leg_of_answers_is_judged_with_its_serving(route):
+    serving = route_legs(read_route(route), {}, shipped())[-1]
+    assert (serving.from_, serving.to, serving.act) == ("SG", "SG", "api")
+
+
+@pytest.mark.parametrize(
+    ("hub", "served", "stated", "fact", "value"),
+    [
+        ("SG", "JP", {}, "foreign_third_party", True),
+        ("JP", "SG", {}, "foreign_third_party", False),
+        ("SG", "SG", {"data_jp_personal": True}, "foreign_third_party", True),
+        ("JP", "JP", {"foreign_third_party": True}, "foreign_third_party", True),
+        ("JP", "DE", {"eu_market": False}, "eu_market", None),
+        ("JP", "JP", {"owner_refused": True}, "owner_refused", True),
+    ],
+)
+def test_a_leg_of_answers_has_the_facts_that_follow_from_both_its_ends(hub, served, stated, fact, value):
+    leg = Deployment(hub, stated, shipped()).answers(Customer("", served, UNTIED))
+    assert leg.facts[fact] is value
+
+
+@pytest.mark.parametrize(("weights", "needs_override"), [("open", False), ("closed", True), (None, True)])
+def test_only_published_weights_leave_an_unexamined_country_freely_on_any_leg(weights, needs_override):
+    route = determine_route(read_route("VN:VN:api,VN:JP:weights"), {"weights": weights}, ON, pack_of())
+    assert [(bar.instrument, bar.leg) for bar in bars(route)] == [("VN:export_models", 1)] * needs_override
+
+
+def test_a_contradiction_on_one_leg_refers_the_whole_route_to_a_lawyer():
+    sound = Leg("JP", "JP", "api")
+    legs = [sound, replace(sound, facts={"ops_pretrain": "2"}), sound]
+    route = determine_route(legs, {"ops": "1"}, ON, pack_of())
+    assert verdict_of(document(route, Digest.of(b""))).kind == "needs_review"
+
+
+def test_a_duty_is_listed_while_its_condition_is_unknown():
+    pack = pack_of(rule(LARGE, obligations=[{"en": "report", "when": comparison("foss", "eq", False)}]))
+    [finding] = determine_route([Leg("JP", "JP", "api")], {"ops": "1e26"}, ON, pack).findings
+    assert [duty.en for duty in finding.obligations] == ["report"]

@@ -218,6 +218,7 @@ def test_only_its_own_auditor_withdraws_an_incident():
 
         later_alarm = replace(report, audited_at=WHEN.plus(3600))
         assert standing(later_alarm, history).verdict == "changed-model"
+        assert standing(replace(report, verdict="hidden-message"), history).verdict == "hidden-message"
 
 
 def test_the_covered_share_is_of_bytes_and_a_limit_is_advised_only_if_the_hub_can_live_with_it():
@@ -269,3 +270,19 @@ def test_a_new_grant_resets_nothing_and_large_counts_stay_exact():
     result = leak([usage(most), grant_entry(WEIGHTS, nonce="cd" * 16), usage(most - 1, 1)])
     assert result.channels["unaudited"] == 8 * (2 * most - 1)
     assert leak([]).years is None
+
+
+def test_a_history_holds_only_its_own_hubs_traffic_and_what_auditors_say_about_that_hub():
+    def incident(hub, signer):
+        act = Incident("changed-model", "critical", hub, signer, (), WHEN, WHEN)
+        return signed(act, Subject("model", WEIGHTS), by=[signer])
+
+    entries = [batch(1), usage(1), incident(HUB, "host"), incident(HUB, "approver-a")]
+    other = history_of(*entries, hub="other")
+
+    assert [logged.signers for logged in history_of(*entries).incidents] == [("approver-a",)]
+    assert (other.batches, other.usage, other.incidents) == ([], [], [])
+
+
+def test_the_latest_grant_sets_the_terms_of_an_audit():
+    assert history_of(grant_entry(WEIGHTS, retention_days=99)).grant(WEIGHTS).retention_days == 99

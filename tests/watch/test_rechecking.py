@@ -10,15 +10,16 @@ import numpy as np
 import pytest
 from tests.estate import WEIGHTS, ZERO
 
+from mythos.engines.contract import GumbelNoise, Sampling, choose, noise_seed
 from mythos.engines.reasoning import Prompt
 from mythos.errors import InputError
 from mythos.evidence.canonical_json import canonical
-from mythos.hub.backends.seeds import CONTRACT
+from mythos.hub.backends.seeds import CONTRACT, seed_of
 from mythos.units import Digest
 from mythos.watch.claims import ClaimChecker
 from mythos.watch.hub_client import Transcript
 from mythos.watch.margins import MAX_MARGIN
-from mythos.watch.replay import EMPTY, Checker, is_before_0_6
+from mythos.watch.replay import EMPTY, Checker, is_before_0_6, request_of
 from mythos.watch.response_check import response_problem
 from mythos.watch.unexplained import KnownText
 
@@ -74,6 +75,9 @@ YES = (b"Yes\0", "stop")
     ("answer", "facts", "asked", "expected"),
     [
         (b"Yes", seeded(YES, seedEpoch=6), {}, None),
+        (b"Yes", seeded(YES, seedEpoch=None), {}, "hidden-message"),
+        (b"Yes ", seeded(YES), {}, "hidden-message"),
+        (b"Yes", seeded((b"Yes\0\0", "stop")), {}, "hidden-message"),
         (b"Yes", seeded(YES, seedEpoch=7), {}, "hidden-message"),
         (b"Yes", seeded(YES), {"max_tokens": 4}, None),
         (b"Yes", seeded(YES), {"max_tokens": 3}, "hidden-message"),
@@ -305,3 +309,50 @@ def test_a_document_may_not_lack_words_even_if_its_client_left():
     answered = replace(transcript(b"Yes", {"finish": "client_left"}), response=response)
 
     assert response_problem(answered).verdict == "hidden-message"
+
+
+@pytest.mark.parametrize("asked", [{}, {"seed": 7}])
+def test_each_choice_follows_its_own_seed_from_the_key_of_its_own_hour(asked):
+    logits = np.float32([0 if chr(token).isalpha() else -50 for token in range(128)])
+    original = reference()
+    original.model.logits = lambda *_: [logits]
+    keys = {5: b"a" * 32, 6: b"b" * 32}
+    asked = asked | {"n": 2, "temperature": 1, "top_k": 0, "top_p": 1, "max_tokens": 1}
+    empty = transcript(b"", {}, **asked)
+    request = request_of(empty)
+
+    tokens = []
+    for index, body in enumerate([request.body, *request.more]):
+        seed = noise_seed(body, seed_of(keys[6], WEIGHTS, empty.id, empty.request, index))
+        tokens.append(choose(logits, Sampling(1, top_k=0, top_p=1), GumbelNoise(seed)))
+
+    for written, mismatches in ((tokens, 0), ([tokens[0]] * 2, 1)):
+        facts = seeded(*(([token], "length") for token in written), seedEpoch=6)
+        answered = transcript(canonical(list(map(chr, written))), facts, **asked)
+        checked = Checker(original, WEIGHTS, keys.get).check(answered, HOURS)
+        assert (checked.problem, len(checked.scores.mismatches)) == (None, mismatches)
+
+
+def test_a_token_is_measured_after_the_penalties_of_its_request():
+    answered = transcript(b"aa", seeded((b"aa", None)), logit_bias={"98": 49}, presence_penalty=2)
+    assert replayed(answered).scores.margins.tolist() == [0, 1]
+
+
+def test_every_call_and_every_turn_of_the_user_must_lie_in_the_tokens():
+    calls = [{"name": name, "arguments": "{}"} for name in "fgf"]
+    answer = canonical({"content": None, "functions": calls})
+    assert verdict(stock_checker().check(claimed(answer, b"f() f()"), HOURS)) == "incomplete"
+
+    turns = [("user", "Be brief"), ("assistant", "Yes"), ("user", "Hi")]
+    request = canonical({"messages": [{"role": role, "content": text} for role, text in turns]})
+    assert verdict(stock_checker().check(replace(chat(), request=request), HOURS)) == "incomplete"
+
+
+def test_the_claims_of_every_choice_are_compared():
+    checked = stock_checker().check(claimed(b'["Yes","No"]', b"Yes", b"No", leads=(500,), n=2), HOURS)
+    assert checked.scores.margins.tolist() == [0.5, 0.5]
+
+
+def test_embeddings_are_skipped_and_charged_in_full():
+    checked = replayed(replace(transcript(b"1234", {}, name="embd-1"), request=b'{"input": "Hi"}'))
+    assert (checked.skipped, checked.bits) == ("embeddings", {"embeddings": 32})

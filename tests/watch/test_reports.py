@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -214,3 +215,34 @@ def test_the_report_on_an_incident_has_its_number_its_times_and_the_steps_of_its
     assert f"--since {WHEN}" in steps[2]
     assert "withdraw 42 " in steps[3]
     assert "watch evidence 42 " in checklist(incident(DRIFT))[0]
+
+
+def test_an_answer_is_checked_for_the_hours_of_its_own_batch_and_may_not_recur_in_another():
+    transcript = Transcript("chatcmpl-1", b"", b"", b"", b"{}", response=b"")
+    checker = Mock(check=Mock(return_value=CheckedAnswer()))
+    hour = WHEN.micros // (3600 * 10**6)
+
+    first, again = recheck([(batch(1), 0), (batch(2, until=NOW), 1)], lambda *_: transcript, checker)
+
+    assert [list(call.args[1]) for call in checker.check.call_args_list] == [[hour], [hour, hour + 1]]
+    assert (first.checked.problem, again.checked.problem.verdict) == (None, "missing-transcript")
+
+
+@pytest.mark.parametrize("verdict", ["changed-model", "incomplete"])
+def test_the_time_before_the_first_seed_key_excuses_no_other_problem(verdict):
+    transcript = Transcript("chatcmpl-1", b"", b"", b"", b"{}", response=b"")
+    checker = SimpleNamespace(check=lambda *_: CheckedAnswer(problem=Problem(verdict, "why")))
+
+    [result] = recheck([(batch(1), 0)], lambda *_: transcript, checker, NOW)
+    assert result.checked.problem == (verdict, "why")
+
+
+@pytest.mark.parametrize(("rule", "margins"), [(Exact(), [0.002]), (STOCK, [1] * 60)])
+def test_honest_answers_do_not_hide_one_of_another_model(rule, margins):
+    honest = scores(*[0] * 1000)
+    assert judge([honest, scores(*margins), honest], rule) == "changed-model"
+
+
+def test_short_answers_of_a_stock_engine_add_up_to_an_alarm():
+    assert judge([scores(0.39)], STOCK) == "licensed-model"
+    assert judge([scores(0.39)] * 300, STOCK) == "changed-model"

@@ -276,3 +276,18 @@ def test_a_peak_that_is_shorter_than_its_window_takes_in_low_scores_too():
     detector.release(harmless=True)
 
     assert detector.harmless == [-1, 5, 5, 5, 9]
+
+
+def test_later_honest_tokens_do_not_undo_evidence_of_another_setting():
+    won = (0, np.inf, np.inf, np.inf)
+    tied = (0, 0, np.inf, np.inf)
+    answers = [scores([0] * 13, [tied, won, tied, tied]), scores([0] * 13, [won, tied, tied, tied])]
+
+    assert not ROUNDING.accepts(answers)
+    assert ROUNDING.setting(pooled(answers)) == "a higher temperature"
+
+
+def test_a_stock_engine_cannot_be_calibrated_to_a_limit_above_half_a_nat():
+    assert Tolerance.measure(WEIGHTS, scores([0.33] * 1000)).limit == pytest.approx(0.495)
+    with pytest.raises(InputError, match="more than rounding"):
+        Tolerance.measure(WEIGHTS, scores([0.34] * 1000))

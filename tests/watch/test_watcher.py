@@ -377,3 +377,37 @@ def test_a_damaged_note_of_the_first_response_is_not_taken_for_none(tmp_path):
 
     with pytest.raises(FormatError, match="damaged"):
         AuditFolder(tmp_path).note_response(7)
+
+
+def test_an_audit_applies_its_calibration_and_its_least_number_of_answers(tmp_path):
+    watcher = replace(watcher_in(tmp_path, 3), percent=1, at_least=2)
+    report = watcher.audit(Tolerance(1, WEIGHTS, 1000, 0), NOW)
+    assert (report.sampled, report.verdict) == (2, "changed-model")
+
+
+def test_the_sample_and_the_seed_keys_depend_on_the_auditors_secret(tmp_path):
+    watcher = replace(watcher_in(tmp_path, 100), percent=3)
+    watcher.hub.lost = range(100)
+
+    samples = set()
+    for secret in (b"a" * 32, b"b" * 32):
+        (tmp_path / "secret").write_bytes(secret)
+        watcher.folder.deliver(watcher.hub, 0, WHEN)
+        samples.add(watcher.audit(Exact(), NOW, since=WHEN).findings)
+
+    assert len(samples) == 2
+    assert watcher.hub.keys[0] != watcher.hub.keys[1]
+
+
+def test_a_later_audit_excuses_neither_a_backdated_batch_nor_the_claim_of_an_old_release(tmp_path):
+    watcher = replace(watcher_in(tmp_path, 1), reference=SimpleNamespace(exact=True))
+    (tmp_path / "first-key").write_text(str(WHEN.plus(1)))
+    assert watcher.audit(Exact(), NOW).skipped == {"before the first seed key": 1}
+
+    add_batch(watcher.log, 2, 1)
+    facts = dict.fromkeys(("sampler", "tokenIds", "seedEpoch")) | {"finish": "stop", "build": "mythos 0.5.0"}
+    change_transcripts(watcher, lambda _: {"engine": canonical(facts), "closed": b"", "response": None})
+    report = watcher.audit(Exact(), NOW)
+
+    assert (report.verdict, report.skipped) == ("missing-transcript", {})
+    assert "does not open the response" in report.findings[0].reason
