@@ -256,3 +256,19 @@ def test_large_lists_are_read_in_pieces(tmp_path, monkeypatch):
     copy(FolderSource(there), tmp_path / "copy")
     (tmp_path / "copy/a.bin.sealed").write_bytes((there / "a.bin.sealed").read_bytes()[:-1])
     assert copy(FolderSource(there), tmp_path / "copy").read <= SEGMENT
+
+
+def test_a_copy_takes_only_the_expected_seal_undamaged_and_overwrites_no_other(tmp_path: Path) -> None:
+    (tmp_path / "model").mkdir()
+    (tmp_path / "model" / "a.bin").write_bytes(b"weights")
+    source = FolderSource(sealed(tmp_path))
+
+    with refused("other_seal"):
+        copy(source, tmp_path / "copy", manifest=Digest.of(b"another seal"))
+    with pytest.raises(InputError, match="holds another seal"):
+        copy(source, sealed(tmp_path, "second", release=2))
+
+    for lacks in (frozenset(), frozenset({SEGMENTS})):
+        with pytest.raises(SealError):
+            copy(Counted(source, change=lambda _, __, data: data[::-1], lacks=lacks), tmp_path / "copy")
+        assert not (tmp_path / "copy" / MANIFEST).exists()

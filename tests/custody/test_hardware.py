@@ -8,7 +8,7 @@ import random
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -28,14 +28,16 @@ from mythos.custody.messages import (
     sign_message,
     with_evidence,
 )
+from mythos.custody.release import decide_release, decide_renewal
 from mythos.errors import GrantError, MythosError, NetworkError
 from mythos.evidence.note import decode64, encode64
-from mythos.evidence.predicates import Platform, Release
+from mythos.evidence.predicates import InspectedMachine, Inspection, Leg, Platform, Release
 from mythos.evidence.statement import Envelope
 from mythos.services.release import release_app
 from mythos.units import Digest, Instant
 
 from .makers import IMAGE, NOW, TD_IMAGE, Amd, Guest, Intel, Nvidia, der
+from .world import ZERO, World, refused
 
 GPUS = cache(lambda: (Nvidia("GH100 1"), Nvidia("GH100 2")))
 MAKERS: dict[str, Callable[[], Amd | Intel]] = {
@@ -441,9 +443,9 @@ def test_the_hub_asks_for_nonces_and_proves_itself_each_time(
     assert lease.until == room.built.now.plus(3600)
     assert asked.count("approver-b/v1/nonce") == 2
     without = replace(site, machine=None)
-    with pytest.raises(GrantError) as refused:
+    with pytest.raises(GrantError) as refusal:
         asyncio.run(front.request_release(without, granted, ready, engine_key(), room.built.now))
-    assert refused.value.code == "no_hardware"
+    assert refusal.value.code == "no_hardware"
 
 
 def engine_key() -> str:
@@ -519,3 +521,47 @@ def test_whatever_a_graphics_processor_sends_is_a_proof_or_a_named_problem() -> 
             if gpu != shown:
                 with pytest.raises(MythosError):
                     judged(gpu)
+
+
+def test_evidence_counts_for_one_engine_or_renewal_while_it_is_fresh_and_in_the_hubs_country() -> None:
+    now = Instant.of(NOW)
+    guest = Guest(made("genoa"))
+    examiner = Examiner(makers=guest.makers)
+    world = World()
+
+    def inspect_in(country):
+        inspection = Inspection("Hall 1", country, "Ministry", "2026-06-01")
+        machine = InspectedMachine(guest.processor.chip.hex(), inspection=inspection)
+        world.allow(vault=guest.processor.platform(machines=(machine,)))
+        return world.record()
+
+    def decide(decision, message, about, age=0, **known):
+        evidence = guest.prove(about, ["of another approver", examiner.nonce(now.plus(-age))])
+        data = sign_message(replace(message, evidence=str(Digest.of(evidence))), grant, KEYS["host"])
+        return decision(data, record, now=now, evidence=evidence, examiner=examiner, **known)
+
+    inspect_in("JP")
+    legs = (Leg("US", "SG", "transfer"), Leg("SG", "JP", "transfer"))
+    request = world.modern(
+        version=3, hardware=("vault",), legs=legs, determination=world.determination(legs=legs)
+    )
+    grant = world.grant(request, *(world.approve(request, name) for name in NAMES))
+    record = world.record()
+
+    release = ReleaseRequest(grant, "host", engine_key(), "01" * 16, None, now)
+    with refused("report_data"):
+        decide(
+            decide_release, release, release_about(grant, engine_key(), release.nonce), nonces=(), opens=()
+        )
+
+    renew = partial(decide, decide_renewal, RenewalRequest(grant, ZERO, 2, now), answered=[ZERO])
+    assert renew(renewal_about(grant, ZERO, 2))[1] == now.plus(3600)
+    for other in [(grant, ZERO, 1), (grant, grant, 2), (ZERO, ZERO, 2)]:
+        with refused("report_data"):
+            renew(renewal_about(*other))
+    with refused("stale_nonce"):
+        renew(renewal_about(grant, ZERO, 2), age=301)
+
+    record = inspect_in("SG")
+    with refused("other_country"):
+        renew(renewal_about(grant, ZERO, 2))

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from mythos.custody.grant import platforms_of
 from mythos.custody.hardware import SHOW, Examiner, examined, snp
 from mythos.custody.hardware import platforms as rules
-from mythos.custody.hardware.evidence import encoded, judge, read
+from mythos.custody.hardware.evidence import encoded, gpu_nonce, judge, read, report_data
 from mythos.errors import MythosError
 from mythos.evidence.approved_platforms import approved_platforms, intersection
 from mythos.evidence.estate import next_root
@@ -463,3 +463,46 @@ def test_no_spelling_hides_a_revoked_signer_of_the_collateral(tmp_path, spelling
     collateral = intel.collateral(tcb_info_issuer_chain=chain, qe_identity_issuer_chain=chain)
     sent = replace(read(Guest(intel).prove(SHOW, [examiner.nonce(AT)])), collateral=collateral).to_bytes()
     assert code(lambda: examiner.examine(sent, SHOW, {"yes": platform}, AT, countries=["JP"])) != "yes"
+
+
+def test_a_machine_is_refused_if_any_one_part_differs_from_its_platform() -> None:
+    quote, [gpu] = _reports()
+    gpu = replace(gpu, vouched=True)
+    machine = InspectedMachine(quote.chip, (gpu.serial, "a2"), ("b1",), TOKYO)
+    neighbour = InspectedMachine("11" * 64, ("a3",), (), replace(TOKYO, country="SG"))
+    platform = Platform(
+        quote.kind, (quote.registers,), quote.firmware, machines=(neighbour, machine), allowed=(UNEVALUATED,)
+    )
+
+    def matched(devices=(gpu,), country="JP", **changes):
+        return code(lambda: rules.match(replace(quote, **changes), devices, {"p": platform}, [country]))
+
+    assert matched() == "yes"
+    assert matched(country="SG") == "other_country"
+    assert matched(kind="sev-snp-turin") == "other_hardware"
+    assert matched(registers=quote.registers | {"hostData": "01"}) == "other_measurement"
+    assert matched(firmware=quote.firmware | {"bootloader": 99, "microcode": 83}) == "old_firmware"
+    assert matched(firmware={"snp": 99}) == "old_firmware"
+
+    second = replace(gpu, serial="a2", processor="another")
+    assert matched([gpu, second]) == "yes"
+    assert matched([gpu, replace(second, serial="a3")]) == "gpu_unlisted"
+    assert matched([gpu, replace(second, serial="b1")]) == "gpu_unlisted"
+    assert matched([gpu, replace(second, vouched=False)]) == "gpu_status_unknown"
+    assert matched([gpu, replace(second, protected_pcie=True)]) == "switch_missing"
+    assert matched([replace(gpu, hopper=True), replace(second, hopper=True)]) == "switch_missing"
+
+
+def test_a_gpus_report_is_fresh_confidential_and_named_by_the_processor() -> None:
+    guest = Guest(made("genoa"))
+    nonce = gpu_nonce(SHOW, ["aa"])
+
+    def shown(gpu, **changes):
+        evidence = replace(guest.evidence(report_data(SHOW, ["aa"], [gpu]), ["aa"], [gpu]), **changes)
+        return code(lambda: examined(evidence.to_bytes(), AT, guest.makers))
+
+    assert shown(GPU().shown(gpu_nonce(SHOW, ["bb"]))) == "gpu_nonce"
+    assert shown(GPU().shown(gpu_nonce({"act": "release"}, ["aa"]))) == "gpu_nonce"
+    assert shown(GPU().shown(nonce, "devtools")) == "gpu_open"
+    assert shown(GPU().shown(nonce, "off"), gpus=(GPU().shown(nonce),)) == "report_data"
+    assert shown(GPU().shown(nonce), nonces=("aa", "bb")) == "report_data"

@@ -6,7 +6,7 @@ import pytest
 
 from mythos.custody.approval import check_request
 from mythos.custody.engine_release import EngineRelease
-from mythos.custody.recipe import recipe_digest
+from mythos.custody.recipe import recipe_digest, recipe_problem
 from mythos.evidence.predicates import Recipe
 from mythos.units import Digest
 
@@ -31,17 +31,16 @@ def test_an_approver_reads_command_files_devices_and_walls():
     assert "recipe" not in shown(world.request(), world)
 
 
-@pytest.mark.parametrize(
-    "change",
-    [
-        {"walls": "none"}, {"server": "x"}, {"command": ()}, {"command": ("vllm",)}, {"slots": 0},
-        {"command": ("/opt/v/../../bin/sh",)}, {"command": ("/opt/vile/vllm",)}, {"files": ("/",)},
-        {"command": ("/opt/v/x", "\x1b[2K")}, {"command": ("/opt/v/x=1", "/bin/sh")}, {"devices": ("/dev/vda",)},
-        {"environment": {"-S x": "1"}}, {"environment": {"A": "\u202e"}}, {"image": True, "files": ()},
-        {"image": True, "walls": "no-namespaces"}, {"scratch_bytes": 0},
-    ],
-    ids=str,
-)  # fmt: skip
+UNSOUND = [
+    {"walls": "none"}, {"server": "x"}, {"command": ()}, {"command": ("vllm",)}, {"slots": 0},
+    {"command": ("/opt/v/../../bin/sh",)}, {"command": ("/opt/vile/vllm",)}, {"files": ("/",)},
+    {"command": ("/opt/v/x", "\x1b[2K")}, {"command": ("/opt/v/x=1", "/bin/sh")}, {"devices": ("/dev/vda",)},
+    {"environment": {"-S x": "1"}}, {"environment": {"A": "\u202e"}}, {"image": True, "files": ()},
+    {"image": True, "walls": "no-namespaces"}, {"scratch_bytes": 0},
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("change", UNSOUND, ids=str)
 def test_an_unsound_recipe_cannot_be_approved(change):
     world = World()
     request = world.request(recipe=replace(RECIPE, **change))
@@ -65,3 +64,17 @@ def test_shares_rebuild_the_key_only_for_the_recipe_that_was_granted(granted):
         names = [recipe_digest(recipe) if recipe else "Mythos's own engine" for recipe in (granted, other)]
         assert f"expected {names[0]}; found {names[1]}" in str(refusal.value)
     assert open_for(granted) == DEKS
+
+
+def test_one_bad_part_makes_a_recipe_unsound_even_beside_good_ones():
+    mixed = [
+        {"devices": ("nvidia.com/gpu=0", "/dev/vda")},
+        {"environment": {"A": "1", "B C": "1"}},
+        {"files": ("/opt/v", "lib")},
+        {"files": ("/opt/v", "/opt/w"), "image": True},
+        {"patience_seconds": 0},
+    ]
+
+    assert recipe_problem(RECIPE) is None
+    for change in UNSOUND + mixed:
+        assert recipe_problem(replace(RECIPE, **change)), change

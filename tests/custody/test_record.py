@@ -8,9 +8,10 @@ from hypothesis import strategies as st
 from tests.estate import ZERO
 
 from mythos.custody.approval import check_request
+from mythos.custody.follower import Follower
 from mythos.custody.grant import Granted, approvals_of, check, has_ended, platforms_of
 from mythos.custody.record import Record
-from mythos.errors import InconsistentError, NotTrustedError, QuorumError
+from mythos.errors import InconsistentError, NotTrustedError, QuorumError, QuotaError
 from mythos.evidence.merkle import leaf_hash
 from mythos.evidence.merkle import root as merkle_root
 from mythos.evidence.note import Checkpoint, Note, SigningKey, cosign
@@ -215,3 +216,19 @@ def test_a_request_with_a_misspelt_key_is_for_no_hub_of_the_record() -> None:
         check_request(replace(request, hub=replace(request.hub, key="host")), world.record()).code
         == "other_hub"
     )
+
+
+def test_the_limit_on_pending_revocations_is_per_signer_and_spares_one_that_ends_a_grant(monkeypatch) -> None:
+    monkeypatch.setattr("mythos.custody.follower._MAX_PENDING", 1)
+    world = World()
+    grant = world.granted()
+    follower = Follower(world, POLICY)
+    follower.update()
+
+    for signer in ("approver-a", "owner", "owner"):
+        follower.keep(signed(Revocation(ZERO, "first", NOW), signer))
+    with pytest.raises(QuotaError):
+        follower.keep(signed(Revocation(ZERO, "second", NOW), "owner"))
+
+    record = follower.keep(signed(Revocation(grant, "seized", NOW), "owner"))
+    assert check(grant, record, NOW).code == "revoked"

@@ -261,3 +261,21 @@ def test_approvers_who_hold_other_trust_roots_release_nothing_together() -> None
     other = answer(found, shares["approver-b"], RING.to_bytes(), KEYS["approver-b"], Digest.of(b"another"))
     with pytest.raises(QuorumSplitError):
         engine.combine([answers[0], other], request=request, manifest=SEAL.to_bytes())
+
+
+def test_the_first_lease_has_the_earliest_end_and_counts_the_time_that_answers_were_held_back() -> None:
+    world = World()
+    engine = EngineRelease(boot=iter([100.0, 130.0]).__next__)
+    request = ask(world.granted(), engine)
+    shares = split(KEK, [Organisation("A", 1, ("approver-a",)), Organisation("B", 1, ("approver-b",))], 2)
+
+    first = decide(request, world)
+    second = replace(first, decided_at=NOW.plus(5), granted=replace(first.granted, not_after=NOW.plus(900)))
+    decisions = {"approver-a": first, "approver-b": second}
+    answers = [
+        answer(decisions[name], shares[name], RING.to_bytes(), KEYS[name], ROOT_DIGEST) for name in decisions
+    ]
+
+    _, lease = engine.combine(answers, request=request, manifest=SEAL.to_bytes())
+
+    assert (lease.now(130.0), lease.until) == (NOW.plus(35), NOW.plus(900))

@@ -137,3 +137,26 @@ def test_a_device_needs_one_fitting_manifest_for_each_part_that_it_has():
     ]:
         with refused(code):
             manifests.compare(GPU, given)
+
+
+@pytest.mark.parametrize(
+    ("fields", "code"),
+    [
+        ({"policy": 0x30000 | 1 << 18}, "migration"),
+        ({"policy": 0x30000 | 1 << 30}, "policy"),
+        ({"reported": bytes([9, 0, 0, 0, 0, 0, 23, 85])}, "other_firmware"),
+        ({"chip": bytes([7]) * 64}, "other_chip"),
+        ({"cpuid": (0x19, 0x01)}, "report_version"),
+    ],
+)
+def test_a_signed_report_needs_a_closed_policy_and_must_agree_with_its_certificate(amd, fields, code):
+    with refused(code):
+        verified(amd, amd.report(bytes(64), **fields))
+
+
+def test_amds_report_needs_a_list_that_does_not_revoke_its_chain(amd):
+    roots = {Digest.of(amd.root.der): amd.kind}
+
+    for lists, code in [([], "revocations_missing"), ([amd.root.revoke(amd.above)], "revoked_certificate")]:
+        with refused(code):
+            snp.verify(amd.report(bytes(64)), amd.certificates, lists, NOW, roots)

@@ -218,3 +218,39 @@ def test_a_model_is_followed_through_renamings_and_a_recipient_through_its_organ
 )  # fmt: skip
 def test_a_recipe_names_only_files_of_the_model_and_a_draft_needs_weights(words, missing):
     assert missing_model_file(words.split(), ["a.gguf", "draft/config.json"]) == missing
+
+
+@pytest.mark.parametrize(
+    ("subject", "refusal"),
+    [
+        (Subject("model", ZERO), "older_release"),
+        (Subject("renamed", WEIGHTS), "older_release"),
+        (Subject("other", ZERO), None),
+    ],
+)
+def test_the_newest_release_is_the_highest_of_the_same_name_or_weights(world, subject, refusal):
+    world.act(Seal(ZERO, "suite", 2, (), NOW), subject=subject)
+    world.act(Seal(ZERO, "suite", 1, (), NOW.plus(1)))
+
+    assert (
+        code(approval.check_country_and_release(replace(REQUEST, older_release=" "), world.record()))
+        == refusal
+    )
+
+
+def test_a_later_bar_on_one_leg_counts_for_the_whole_route_whatever_follows_it(world):
+    legs = (*LEGS, Leg("JP", "DE", "api"))
+    request = replace(REQUEST, legs=legs, determination=world.determination(legs=legs))
+    world.determination(legs=legs[1:], barred=True)
+    world.determination(legs=legs[1:])
+
+    assert code(check_terms(request, world.record())) == "later_determination"
+
+
+def test_every_required_organisation_must_approve_and_give_its_share(world):
+    leaf = grant(world, required_organisations=("A", "D"))
+    shares = tuple(Share("key", organisation, ZERO) for organisation in "ABD")
+    granted = replace(GRANTED, shares=shares, request=replace(REQUEST, required_organisations=("A", "D")))
+
+    assert code(check_for_display(leaf, world.record(), NOW)) == "required_organisation"
+    assert not is_quorum(granted, "AB")

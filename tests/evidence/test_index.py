@@ -192,3 +192,13 @@ def test_one_proof_for_several_leaves_leads_to_the_root_and_no_other_does(seed):
         moved = {(at + 1) % size: leaf for at, leaf in leaves.items()}
         with contextlib.suppress(NotIncludedError):
             assert joint_root(moved, size, proof) != tree.root(size)
+
+
+def test_two_signers_of_one_organisation_do_not_vouch_for_an_index():
+    head = Index().head(Checkpoint("log", 0, bytes(32)))
+    first, second = (head.sign(samples.KEYS[name]) for name in ("approver-a", "approver-b"))
+    trust = Trust.parse(samples.TRUST.to_dict())
+    merged = replace(trust, organisations=dict.fromkeys(trust.keys, "Ministry"))
+
+    with pytest.raises(QuorumError):
+        judges(first.with_signatures(second.signatures), merged)

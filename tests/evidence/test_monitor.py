@@ -2,7 +2,7 @@
 
 import json
 import random
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import pytest
 
@@ -236,3 +236,29 @@ def test_the_file_says_what_it_is(tmp_path):
     assert path.stat().st_mode & 0o077 == 0
     with pytest.raises(EvidenceError):
         Monitor(log, samples.POLICY, path).read("no note")
+
+
+def test_a_cache_is_ignored_if_it_was_changed_or_the_policy_no_longer_accepts_it(tmp_path):
+    path = tmp_path / "log.json"
+    log = Served(LIFE[:2])
+    Monitor(log, samples.POLICY, path).read(log.head())
+
+    assert Monitor(log, samples.POLICY, path).remembered().acts == ACTS[:2]
+    assert Monitor(log, replace(samples.POLICY, logs=()), path).remembered() is None
+
+    path.write_bytes(path.read_bytes().replace(b'[1,"', b'[7,"'))
+    assert Monitor(log, samples.POLICY, path).remembered() is None
+
+
+def test_entries_of_a_read_that_broke_off_are_counted_only_once():
+    entries = [LIFE[0], *traffic(2), *LIFE[1:3]]
+    head = Served(entries).head()
+    log = Served(entries[:-1])
+    interrupted, fresh = (Monitor(log, samples.POLICY) for _ in range(2))
+    with pytest.raises(InconsistentError):
+        interrupted.read(head)
+
+    log.data = entries
+
+    assert interrupted.read(head).acts == fresh.read(head).acts
+    assert interrupted.listed()[1].listed == fresh.listed()[1].listed

@@ -113,3 +113,14 @@ def test_an_organisation_agrees_to_what_it_was_shown_and_to_later_changes_that_i
     ]
 
     assert last_agreed("p", roots, organisation, shown).gpus == gpus
+
+
+def test_two_definitions_share_only_their_common_kind_images_and_chips():
+    other = replace(PLATFORM, images=({"mrtd": "02"},))
+
+    assert intersection(PLATFORM, other) is None
+    assert intersection(PLATFORM, replace(PLATFORM, kind="sev-snp-genoa")) is None
+    assert intersection(replace(other, images=other.images + PLATFORM.images), PLATFORM) == PLATFORM
+    assert (
+        intersection(PLATFORM, replace(PLATFORM, machines=(replace(MACHINE, chip="cd" * 16),))).machines == ()
+    )

@@ -429,3 +429,15 @@ def test_a_role_cannot_lose_the_key_it_needs():
     made = next_root(ROOT, Holder(STRANGER.verify_key, "New"), ["sandbox"], version=2, now=LATER)
     assert "sandbox" not in without_key(made, STRANGER.id, version=2, now=LATER).roles
     assert Role(1, (KEYS["approver-a"].id, KEYS["approver-b"].id), ("revocation",)) == ROOT.roles[REVOKER]
+
+
+def test_a_change_lacks_the_consent_of_exactly_those_whom_it_concerns():
+    for change, (root, concerned) in CHANGES.items():
+        assert set(TRUST.unsigned(Trust.parse(root.to_dict()), [])) == concerned, change
+
+
+def test_a_root_cannot_shorten_its_own_notice_period():
+    entries, trust = announce()
+
+    with pytest.raises(NotTrustedError, match="notice period has not passed"):
+        admit(POLICY, replace(trust, notice=WEEK + 1), 3, noticed(entries))

@@ -598,3 +598,20 @@ def test_a_receipt_that_was_parsed_and_saved_again_verifies_and_only_for_its_req
     saved.write_bytes(text.replace("{", '{"id": "another",', 1).encode(encoding))
     assert not check_path(saved, policy_file, None, now=samples.NOW).verified
     assert verify(SMALL, samples.POLICY, now=samples.NOW, request=b"x").problems[0].code == "input"
+
+
+def test_a_directory_with_the_right_entries_and_a_wrong_or_missing_tile_is_refused(tmp_path, policy_file):
+    tree = Tree(map(leaf_hash, LIFE[:2]))
+    Projection(tmp_path).publish(tree, lambda start, end: LIFE[start:end], 0, 2, str(samples.head(LIFE[:2])))
+    tile = tmp_path / tile_path(0, 0, 2)
+
+    def problems():
+        return [problem.code for problem in check_path(tmp_path, policy_file, None, now=samples.NOW).problems]
+
+    assert problems() == []
+    for hashes in (tree.leaf(0), tree.leaf(0) * 2):
+        tile.write_bytes(hashes)
+        assert problems() == ["inconsistent"]
+
+    tile.unlink()
+    assert problems() == ["inconsistent"]

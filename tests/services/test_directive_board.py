@@ -3,16 +3,30 @@
 import asyncio
 import base64
 import json
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 from starlette.testclient import TestClient
-from tests.estate import KEYS, POLICY, WEIGHTS, WHEN, ZERO, MemoryLog, grant_request, signed
+from tests.estate import (
+    KEYS,
+    POLICY,
+    ROOT,
+    WEIGHTS,
+    WHEN,
+    ZERO,
+    MemoryLog,
+    first_entry,
+    grant_request,
+    key,
+    signed,
+)
 
 from mythos.access.sync import question, read_told
 from mythos.errors import LogError, MythosError
+from mythos.evidence.estate import Holder, with_successor
 from mythos.evidence.predicates import Directive, DirectiveAcknowledgement, Grant, Lease, ModelIdentity
-from mythos.evidence.statement import Subject
+from mythos.evidence.statement import Envelope, Subject
 from mythos.services import directives
 from mythos.units import Digest
 
@@ -240,3 +254,57 @@ def test_a_running_board_waits_for_the_next_entry_and_reads_it(owner):
 
     assert waits == [(6, "published"), (7, "published")]
     assert len(owner.board.ledger.held.links) == 3
+
+
+def test_a_directive_is_passed_on_before_it_is_witnessed(owner):
+    owner.log.witnessed = 5
+
+    owner.read(directive("d-2"))
+
+    assert owner.state("d-2") == ("red", False)
+
+
+def test_a_failed_or_slow_read_of_the_log_does_not_prolong_the_leases(owner):
+    owner.seconds = 11
+    owner.log.silent = True
+    with pytest.raises(MythosError):
+        owner.read()
+    assert owner.lease() == "log_unread"
+
+    def slow_entries(start, end):
+        owner.seconds += 11
+        return owner.log.held[start:end]
+
+    owner.log.silent = False
+    owner.log.entries = slow_entries
+    owner.read(directive("d-2"))
+    assert owner.lease(size=6) == "log_unread"
+
+
+def test_hubs_that_lack_different_things_get_different_updates(owner):
+    for after, links, entries in [(2, 2, []), (2, 0, []), (0, 2, [0, 1])]:
+        about = {"nonce": "n", "after": after, "links": links, "wait": 0}
+
+        assert news_in(asyncio.run(owner.board.follow("host", about))) == (5, entries, 2 - links)
+
+
+def test_one_hubs_acknowledgement_or_readmission_does_not_count_for_another(owner):
+    request = grant_request()
+    other = replace(request.hub, name="other", key=str(KEYS["approver-b"].verify_key))
+    owner.read(signed(Grant(replace(request, hub=other), (), (), 1, WHEN), MODEL), owner.acknowledgement(1))
+
+    status = owner.start(readmit=frozenset({"other"})).status("d-1")
+
+    assert sorted(row["state"] for row in status["hubs"]) == ["green", "red"]
+    assert not status["complete"]
+    assert owner.lease(size=4) == "rolled_back"
+
+
+def test_a_hubs_key_is_not_heard_once_the_trust_root_has_replaced_it(owner):
+    holder = Holder(key("host", family="next").verify_key, ROOT.keys[KEYS["host"].id].organisation)
+    root = with_successor(ROOT, KEYS["host"].id, holder, version=2, now=WHEN)
+
+    owner.read(Envelope.parse(first_entry(root)).add_signature(KEYS["host"]).to_bytes())
+
+    with pytest.raises(MythosError, match="not signed"):
+        owner.board.acknowledged(owner.acknowledgement(1))

@@ -96,3 +96,14 @@ def test_a_long_poll_ends_and_is_cancelled_when_the_service_shuts_down():
         return answered, given_up, len(asyncio.all_tasks())
 
     assert asyncio.run(poll()) == ("news", "nothing", 1)
+
+
+def test_only_tiles_are_served_from_the_logs_folder_and_only_they_may_be_cached(log):
+    files = dict.fromkeys(["tile/0/000", "tile/entries/x001/002.p/7", "tile/0/000.tmp", "tile/log.db"], b"x")
+    client = TestClient(service.log_app(log, SimpleNamespace(read=files.get), None, service.News()))
+
+    replies = [client.get(f"/{name}") for name in (*files, "tile/0/001")]
+
+    assert [reply.status_code for reply in replies] == [200, 200, 404, 404, 404]
+    assert "cache-control" not in replies[-1].headers
+    assert log.get("/checkpoint").headers["cache-control"] == "no-cache"

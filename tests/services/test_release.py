@@ -107,3 +107,7 @@ def test_a_message_has_a_limit(serve: Callable[[Fake], httpx.Client]) -> None:
     assert serve(fake).post("/v1/share", content=bytes(65_536)).status_code == 413
     assert fake.seen == []
     assert serve(fake).get("/v1/release").status_code == 405
+
+
+def test_a_request_with_evidence_may_be_larger_than_an_entry(serve: Callable[[Fake], httpx.Client]) -> None:
+    assert serve(Fake()).post("/v1/release", content=bytes(100_000)).status_code == 200

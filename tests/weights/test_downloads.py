@@ -295,3 +295,50 @@ def test_an_empty_repository_is_refused(hub, tmp_path):
 
     with pytest.raises(InputError, match="has no files"):
         fetch_repository("o/m", tmp_path / "cache")
+
+
+def test_a_split_model_that_lacks_a_part_is_not_fetched():
+    with pytest.raises(InputError, match="lacks parts"):
+        choose_files(Source("o/m"), {"m-00001-of-00003.gguf": 1, "m-00003-of-00003.gguf": 1})
+
+
+def test_two_organisations_models_of_one_name_are_cached_apart(hub, tmp_path):
+    for name in ("first/m", "second/m"):
+        hub.files = {"m.gguf": name.encode()}
+
+        assert fetch_repository(name, tmp_path / "cache").read_bytes() == name.encode()
+
+
+def test_a_download_begins_again_if_the_server_ignores_the_range(hub, tmp_path):
+    stream = hub.stream
+    hub.stream = lambda method, url, **_: stream(method, url, {})
+    hub.faults.append(3)
+
+    assert fetched(tmp_path) == b"0123456789"
+
+
+def test_a_later_fetch_needs_room_only_for_the_rest_and_checks_the_whole_file(hub, tmp_path, monkeypatch):
+    hub.faults += [3, StatusError(404)]
+    with pytest.raises(NetworkError):
+        fetch_repository("o/m", tmp_path / "cache")
+
+    monkeypatch.setattr(repository.shutil, "disk_usage", lambda _: SimpleNamespace(free=7))
+    hub.files = {"m.gguf": b"abc3456789"}
+
+    with pytest.raises(DigestError):
+        fetch_repository("o/m", tmp_path / "cache")
+
+
+def test_files_of_an_interrupted_fetch_are_not_mixed_into_a_later_commit(hub, tmp_path):
+    hub.files = {"a": b"old", "b": b"old"}
+    hub.faults += [None, StatusError(404)]
+    with pytest.raises(NetworkError):
+        fetch_repository("o/m", tmp_path / "cache")
+
+    hub.files = {"a": b"new", "b": b"new"}
+    listing = hub.model_info("o/m", "v2")
+    hub.model_info = lambda *_, **__: listing
+
+    assert [file.read_bytes() for file in fetch_repository("o/m", tmp_path / "cache").iterdir()] == [
+        b"new"
+    ] * 2

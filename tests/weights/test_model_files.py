@@ -205,3 +205,20 @@ def test_a_refusal_says_what_stands_in_a_models_place(tmp_path, name, found):
     with pytest.raises(WeightsError) as refusal:
         list(model_files(tmp_path / name))
     assert refusal.value.found == found
+
+
+@pytest.mark.parametrize(
+    "target", ["notes", "repository/blobs-old/0a", "other/blobs/0a", "repository/refs/main"]
+)
+def test_a_snapshots_link_must_end_in_its_own_or_the_shared_blobs(tmp_path, target):
+    folder(tmp_path, {"blobs/0a": b"1", target: b"2"})
+    snapshot = tmp_path / "repository/snapshots/abc"
+    snapshot.mkdir(parents=True)
+    (snapshot / "w").symlink_to(tmp_path / "blobs/0a")
+    assert list(dict(model_files(snapshot))) == ["w"]
+
+    (tmp_path / "blobs/0a").unlink()
+    (tmp_path / "blobs/0a").symlink_to(tmp_path / target)
+
+    with pytest.raises(WeightsError, match="a symlink"):
+        identify(snapshot)
