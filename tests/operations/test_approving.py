@@ -1,10 +1,12 @@
 """What an approver signs, and what keeps it from signing."""
 
 import pytest
+from starlette.testclient import TestClient
 from tests.custody.parties import stage
 from tests.custody.test_thresholds import LONG, SHORT_LEASE, install, spend
 from tests.custody.world import refused
 
+from mythos.approvals.app import Console
 from mythos.custody import read_request
 from mythos.errors import InputError
 from mythos.evidence.predicates import Approval
@@ -106,3 +108,32 @@ def test_a_request_waits_until_it_expires_or_is_withdrawn(estate):
 
     estate.revoke("owner", estate.file)
     assert not inbox.read(estate.ministry, estate.ministry.follower().update()).requests
+
+
+def test_a_written_request_is_kept_only_for_the_same_number_of_days(estate):
+    def request(days):
+        sealed = estate.folder / "sealed"
+        terms = grants.Terms(
+            weights="model", name="model", hub="host", sealed=sealed, determination=law, days=days
+        )
+        return grants.request(estate.party("owner"), terms, estate.file)
+
+    law = estate.determine_facts()
+    first = request(30)
+    estate.wait(1)
+    assert request(30) == first
+
+    shorter = request(1)
+    assert shorter.not_after == shorter.not_before.plus(86_400)
+
+
+def test_the_consoles_overview_shows_the_end_that_an_approver_brought_forward(estate):
+    end = estate.now.plus(7200)
+    grants.approve(estate.ministry, grants.review(estate.ministry, estate.file), until=end)
+    estate.approve("approver-a", estate.file)
+    estate.issue(estate.file)
+
+    console = Console(estate.ministry, secret="link")
+    overview = TestClient(console.app()).get("http://127.0.0.1/link/")
+
+    assert f'<time datetime="{end}">' in overview.text

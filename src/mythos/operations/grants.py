@@ -194,10 +194,14 @@ class GrantSummary:
     opens: int
     readable_until: Instant | None
 
+    @property
+    def not_after(self) -> Instant:
+        """The end of a grant in force, which an approval may have brought forward; else the requested end."""
+        return self.verdict.not_after if isinstance(self.verdict, Granted) else self.request.not_after
+
     def to_dict(self) -> dict[str, object]:
         """Return its row in `mythos grant list`."""
         refused = self.verdict if isinstance(self.verdict, Refused) else None
-        not_after = self.verdict.not_after if isinstance(self.verdict, Granted) else self.request.not_after
         readable_until = self.readable_until and str(self.readable_until)
         return {
             "grant": str(self.leaf),
@@ -207,7 +211,7 @@ class GrantSummary:
             "purpose": self.request.purpose,
             "state": refused.code if refused else "granted",
             "reason": refused and refused.reason,
-            "notAfter": str(not_after),
+            "notAfter": str(self.not_after),
             "opens": self.opens,
             "readableUntil": readable_until,
         }
@@ -226,7 +230,8 @@ def request(party: Party, terms: Terms, out: Path, *, new: bool = False) -> Gran
     _require_recipes_files(wanted, terms, record)
     if out.exists() and not new:
         old = read_request(out.read_bytes())
-        retimed = replace(wanted, not_before=old.not_before, not_after=old.not_after, nonce=old.nonce)
+        end = old.not_before.plus(terms.days * 86_400)
+        retimed = replace(wanted, not_before=old.not_before, not_after=end, nonce=old.nonce)
         if retimed == old and old.not_after.since(wanted.not_before) > _MIN_VALIDITY:
             wanted = wanted if _refuse(old, record) else old
     if refused := _refuse(wanted, record) or _check_compute(party, wanted, record):
