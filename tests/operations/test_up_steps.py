@@ -12,9 +12,10 @@ from tests.weights.test_formats import GOOD
 
 from mythos._base.files import lock
 from mythos.errors import GrantError, HomeError, InputError, LogError, MachineError, WeightsError
-from mythos.home.layout import Home
+from mythos.home.layout import Home, state_folder
 from mythos.home.processes import is_locked
-from mythos.home.settings import HomeSettings
+from mythos.home.services import ServiceStart, record_service_start
+from mythos.home.settings import HomeSettings, read_settings
 from mythos.home.supervisor import Supervisor
 from mythos.operations.up import checks, engine, hub, model, monitor, parties, run, selftest, version
 from mythos.operations.up.grant import CURRENT, WILL_RENEW, GrantManager
@@ -450,3 +451,20 @@ def test_an_interrupted_training_is_resumed_once_and_said_to_be_incomplete(journ
     [call] = process.call_args_list
     assert ("--resume" in call.args[0]) != finished
     assert ("not fully trained" in journal.progress.read()) != finished
+
+
+@pytest.mark.parametrize("has_moved", [True, False])
+def test_up_reads_and_keeps_the_replica_that_a_restore_found(journal, tmp_path, monkeypatch, has_moved):
+    home = journal.home
+    home.key("owner", "log").with_suffix(".pub").write_text("the log's key")
+    (home.path / "services/log").mkdir(parents=True)
+    replica = tmp_path / "moved" if has_moved else state_folder(home)
+    start = ServiceStart("log", "unix:log", replica=str(replica / "log"), is_restored=True)
+    record_service_start(home, "log", start)
+    monkeypatch.setattr(run, "check_prerequisites", Mock())
+    monkeypatch.setattr(run, "prepare", Mock(side_effect=LogError("stopped")))
+
+    with pytest.raises(LogError), run.running(home, {}, Notes()):
+        pass
+
+    assert run.prepare.call_args.args[1] == read_settings(home).replica == (replica if has_moved else None)

@@ -21,8 +21,9 @@ from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import Determination, Grant
 from mythos.home.clock import check_clock
 from mythos.home.hubs import forget_version, last_start, version_in_use
-from mythos.home.layout import Home
+from mythos.home.layout import Home, state_folder
 from mythos.home.party import follower
+from mythos.home.services import replica_to_recover
 from mythos.home.settings import FILE, HomeSettings, read_settings, remember
 from mythos.operations.up.checks import check_prerequisites, lock_home, stated_facts
 from mythos.operations.up.choose import choose_model
@@ -106,6 +107,8 @@ def running(
         new_grant: ask for a new grant, as after a revocation.
         readmit: let a restored hub fetch the directives that it has lost.
     """
+    moved_replica = {} if "replica" in given else _moved_replica(home)
+    given = {**moved_replica, **given}
     settings = read_settings(home, given)
     journal = Journal.of(home, progress, patience=settings.patience, options=as_options(given))
     check_prerequisites(journal, settings)
@@ -118,7 +121,9 @@ def running(
             journal.say(f"Downloads and other parties: {proxies}.")
         if gap := check_clock(home):
             journal.say(gap)
-        remember_options(journal, {})  # creates the settings file, to which a refusal may point
+        # This creates the settings file, to which a refusal may point. A moved replica is saved this early,
+        # because the log forgets the restore when it starts, and the hub may then fail to start.
+        remember_options(journal, moved_replica)
         places = stated_facts(settings).hub_countries()
         replica = prepare(journal, settings.replica, settings.region or next(reversed(places), None))
         view = follower(home, log)
@@ -157,6 +162,16 @@ def running(
         journal.supervisor.stop()
         shutil.rmtree(home.runtime, ignore_errors=True)
         os.close(home_lock)
+
+
+def _moved_replica(home: Home) -> dict[str, Any]:
+    """Return the setting for a replica that `mythos restore` found elsewhere than `up` would look."""
+    log_replica = replica_to_recover(home)
+    if log_replica is None or log_replica.name != "log":
+        return {}
+
+    usual = read_settings(home).replica or state_folder(home)
+    return {} if log_replica.parent.resolve() == usual.resolve() else {"replica": log_replica.parent}
 
 
 @contextmanager
