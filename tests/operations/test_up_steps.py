@@ -468,3 +468,17 @@ def test_up_reads_and_keeps_the_replica_that_a_restore_found(journal, tmp_path, 
         pass
 
     assert run.prepare.call_args.args[1] == read_settings(home).replica == (replica if has_moved else None)
+
+
+@pytest.mark.parametrize("is_old_removed", [False, True])
+def test_a_link_that_now_leads_to_another_model_is_followed(journal, tmp_path, is_old_removed):
+    link = tmp_path / "current.gguf"
+    for name in ("old", "new"):
+        (file := tmp_path / f"{name}.gguf").write_bytes(GOOD)
+        link.symlink_to(file)
+
+        assert model._current_files(journal, str(link))["path"] == str(file)
+
+        link.unlink()
+        if is_old_removed:
+            file.unlink()

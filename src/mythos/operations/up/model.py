@@ -92,6 +92,9 @@ def _check_sealable(journal: Journal, path: Path) -> None:
 
 def _current_files(journal: Journal, model: str) -> dict[str, Any]:
     fetched = journal.once(f"model {model}", lambda: fetch(journal, model))
+    if _leads_elsewhere(Path(model), Path(fetched["path"])):
+        fetched = fetch(journal, model)
+
     path = Path(fetched["path"])
     if not path.exists():  # the plain files may be removed once they are sealed
         return fetched
@@ -101,6 +104,11 @@ def _current_files(journal: Journal, model: str) -> dict[str, Any]:
     if fetched.get("files", files) != files:
         fetched = fetch(journal, str(path))
     return journal.keep(f"model {model}", fetched | {"files": files})
+
+
+def _leads_elsewhere(named: Path, known: Path) -> bool:
+    """Whether a link in a model's path was pointed at other files. Only a local model's name is absolute."""
+    return named.is_absolute() and named.exists() and named.resolve() != known.resolve()
 
 
 def _identify(journal: Journal, path: Path, name: str, licence: str | None) -> dict[str, Any]:
