@@ -34,6 +34,7 @@ def home(tmp_path):
     ("usable", "spoiling"),
     [
         (SEALED, {"sealed": None}), (SEALED, {"engines": 2}), (SEALED, {"adapter": Path("a")}),
+        (SEALED, {"adapter_grant": "regional"}),
         (SEALED, {"tls_key": Path("k")}), (SEALED, {"replica_number": 1}), (SEALED, {"upstream_model": "m"}),
         (SEALED | {"ray": "auto"}, {"ray": "local"}), (SEALED | {"ray": "auto"}, {"no_renew": True}),
         (SEALED | {"peers": PEERS[:1], "auditor": "a"}, {"peers": PEERS}), (SEALED | {"peers": PEERS}, {"scim": True}),

@@ -21,6 +21,7 @@ _NEEDS: Final = {
     "upstream_key_file": "upstream",
     "engines": "ray",
     "adapter": "adapter_grant",
+    "adapter_grant": "adapter",
     "tls_cert": "tls_key",
     "tls_key": "tls_cert",
     "replica_number": "peers",
