@@ -124,7 +124,8 @@ def test_a_whole_log_gives_no_lower_bound_and_invents_no_parameters(mythos):
 
 @pytest.mark.parametrize(("held", "word"), [(None, "not known"), (False, "False")])
 def test_a_lineage_tells_an_unknown_limit_from_a_decided_one(mythos, stand_in, held, word):
-    change = {"added": 2, "before": 7, "limits": [{"words": "a third", "held": held, "cite": "Art. 3"}]}
+    limit = {"words": "a third", "comparator": "gt", "held": held, "cite": "Art. 3"}
+    change = {"added": 2, "before": 7, "limits": [limit]}
     lineage = {
         "complete": True,
         "total": 9,

@@ -315,3 +315,15 @@ def test_a_trainers_log_is_declared_as_a_formula(tmp_path: Path, sent: list[tupl
     assert (statement(sent).tokens, sent[0][0] != sent[1][0]) == (2048, True)
     with pytest.raises(InputError, match="only to --import"):
         answer("declare", "--preset", "smollm2", "--step", "4", *home)
+
+
+@pytest.mark.parametrize("regime", ["EU-MODIFIER", "US-EAR-4E091"])
+@pytest.mark.parametrize(("added", "is_above"), [(10**20, False), (10**26, True)])
+def test_a_lineage_says_whether_a_limit_is_exceeded(tmp_path, regime, added, is_above):
+    family = Family().spent("base", 9 * 10**24, by="lab").spent("tuned", added, by="owner")
+    family.made("tuned", "adapt", "base")
+    models = (str(weights("tuned")), "--original", str(weights("base")), "--from", dossier(tmp_path, family))
+
+    result = CliRunner().invoke(compute.command, ["lineage", *models, "--regime", regime])
+
+    assert f": {is_above} (" in result.stdout.splitlines()[-1]

@@ -346,8 +346,12 @@ def _lines(document: dict[str, Any]) -> list[str]:
     lines += [f"  open: {question}" for question in document["review"]]
     if change := document.get("modification"):
         lines.append(f"added {change['added']} to {change['before']}")
-        lines += [
-            f"  {limit['words']}: {'not known' if limit['held'] is None else limit['held']} ({limit['cite']})"
-            for limit in change["limits"]
-        ]
+        lines += [f"  {limit['words']}: {_exceeded(limit)} ({limit['cite']})" for limit in change["limits"]]
     return lines
+
+
+def _exceeded(limit: dict[str, Any]) -> str:
+    """Answer a limit's words. They say "more than" also where the clause is an exclusion for "at most"."""
+    if limit["held"] is None:
+        return "not known"
+    return str(not limit["held"] if limit["comparator"] in {"le", "lt"} else limit["held"])
