@@ -162,3 +162,14 @@ def test_an_export_logs_its_folder_as_its_parent_unless_told_not_to(
     assert done.json["statements"] == [size, size + 1] * is_logged
     predicates = [str(Envelope.parse(entry).statement().predicate) for entry in memory_log.held[size:]]
     assert [WEIGHTS.hex in predicate for predicate in predicates] == [True, False] * is_logged
+
+
+def test_an_officer_can_return_to_an_earlier_disposition(mythos, memory_log):
+    Path("case.json").write_text(json.dumps({"salt": "A" * 43 + "=", "case": {"list": str(WEIGHTS)}}))
+    size = len(memory_log.held)
+
+    for disposition in ("true-match", "false-match", "true-match", "true-match"):
+        mythos(f"access dispose case.json --disposition {disposition}")
+
+    logged = [Envelope.parse(entry).statement().predicate["disposition"] for entry in memory_log.held[size:]]
+    assert logged == ["true-match", "false-match", "true-match"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 from pathlib import Path
 from typing import Final
@@ -18,7 +18,7 @@ from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import Appended
 from mythos.evidence.predicates import ScreeningDisposition
 from mythos.evidence.statement import Statement, Subject, commit
-from mythos.home.party import Party
+from mythos.home.party import Party, acts_of
 from mythos.units import Digest, Instant
 
 _LOG: Final = logging.getLogger(__name__)
@@ -39,7 +39,18 @@ def dispose(officer: Party, case: Path, disposition: str) -> Appended:
         )
         return act.statement(Subject("screening-case", digest))
 
-    return officer.act(f"screening:{digest}:{word}", statement)
+    # After a different decision, an earlier one is a new action and not a repetition.
+    action = f"screening:{digest}:{word}"
+    differing = sum(earlier != word for earlier in _dispositions(officer, digest))
+    return officer.act(f"{action}:{differing}" if differing else action, statement)
+
+
+def _dispositions(officer: Party, case: Digest) -> Iterator[object]:
+    """Yield the dispositions of a case that the log holds."""
+    for envelope in acts_of(officer.home, officer.log):
+        statement = envelope.statement()
+        if statement.act == ScreeningDisposition.NAME and statement.predicate.get("case") == str(case):
+            yield statement.predicate.get("disposition")
 
 
 def case_digests(path: Path) -> tuple[Digest, Digest]:
