@@ -173,3 +173,15 @@ def test_an_officer_can_return_to_an_earlier_disposition(mythos, memory_log):
 
     logged = [Envelope.parse(entry).statement().predicate["disposition"] for entry in memory_log.held[size:]]
     assert logged == ["true-match", "false-match", "true-match"]
+
+
+def test_a_licence_can_be_added_to_an_identity_and_corrected(mythos, memory_log):
+    save(Path("m.safetensors"), {"weight": np.zeros((2, 2), np.float32)})
+    size = len(memory_log.held)
+
+    for option in ("", "--licence MIT", "--licence MIT", "--licence Apache-2.0", "--licence MIT", ""):
+        result = mythos(f"model identify m.safetensors --name m {option} --json")
+        assert result.json["index"] == len(memory_log.held) - 1
+
+    logged = [Envelope.parse(entry).statement().predicate["licence"] for entry in memory_log.held[size:]]
+    assert logged == [None, "MIT", "Apache-2.0", "MIT"]
