@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 from tests.estate import KEYS, ROOT, settled, signed
 
+from mythos._base.files import write_private
 from mythos.access.countries import COUNTRIES
 from mythos.cli import access
 from mythos.cli.access.served import _notice_lines
@@ -270,3 +271,19 @@ def test_a_change_of_owner_under_a_misspelt_tenant_needs_action(
 def test_a_notice_that_needs_action_is_marked_beside_one_of_its_code_that_does_not() -> None:
     notices = [{"code": "over_line", "act": act, "text": text} for act, text in ((False, "a"), (True, "b"))]
     assert list(_notice_lines(notices)) == ["- a", "! b"]
+
+
+def test_a_flag_is_resolved_at_a_hub_that_is_not_called_host(tmp_path: Path) -> None:
+    with settled() as log:
+        assert log.home is not None
+        home = Home(tmp_path / "home")
+        write_private(home.key("tokyo"), KEYS["owner"].to_text().encode())
+        write_private(home.policy, log.home.policy.read_bytes())
+        fill(home.party("tokyo") / "hub.db", initech=70.0)
+        site = (write(tmp_path, "initech,,,,no answer,"), "--home", home.path, "--log", log.client.address)
+        assert run("show", *site, status=1)["flagged"] == ["initech"]
+
+        decision = ("--as", "tokyo", "--reason", "checked", "--disposition", "false-match")
+        log.client.wait(run("resolve", *site, "initech", *decision)["index"] + 1)
+
+        assert run("show", *site)["flagged"] == []

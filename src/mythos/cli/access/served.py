@@ -14,6 +14,7 @@ from mythos.cli._options import FILE, as_option, home_option, json_option, log_o
 from mythos.cli._output import emit
 from mythos.home.layout import Home
 from mythos.home.party import Party
+from mythos.home.peers import find_peers
 from mythos.operations import compliance
 from mythos.operations.site_report import Period, SiteFiles, SiteReview
 from mythos.units import Instant
@@ -91,7 +92,8 @@ def resolve(
     mythos access served resolve site.yaml initech --disposition false-match \
         --reason "Register extract seen on 3 December 2026: owned by its two founders, both in Osaka."
     """
-    path = SiteFiles(home, "host", site, log).open_case(tenant, reason, Instant.now(), period)
+    host = find_peers(home).party("host")
+    path = SiteFiles(home, host, site, log).open_case(tenant, reason, Instant.now(), period)
     with Party(home, party, log) as officer:
         appended = compliance.dispose(officer, path, disposition)
     result = {"tenant": tenant, "disposition": disposition, "case": str(path), "index": appended.index}
