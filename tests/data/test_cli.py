@@ -138,3 +138,17 @@ def test_synthesise_writes_a_set_that_says_what_made_it(tmp_path):
 def test_a_range_that_is_none_is_a_wrong_call(home, tokens):
     with pytest.raises(InputError):
         call(data.command, "where", "sha256:" + "0" * 64, "--region", "JP", "--tokens", tokens, home=home)
+
+
+def test_an_export_without_a_destination_is_not_shown_as_one_abroad(tmp_path):
+    home = tmp_path / "home"
+    records = tmp_path / "records.yaml"
+    records.write_text(json.dumps({"local": OPEN.document() | {"residency": ["JP"]}}))
+    call(data.command, "adopt", "--by", "Aoi Sato", "--on", "2026-11-25", home=home)
+    decide = ["decide", str(records), "--region", "JP", "--on", "2026-11-26", "--home", str(home)]
+
+    abroad = CliRunner().invoke(data.command, [*decide, "--to", "US"]).stdout.splitlines()[-1]
+    unstated = CliRunner().invoke(data.command, decide).stdout.splitlines()[-1]
+
+    assert abroad.startswith("local  export: not permitted")
+    assert unstated.startswith("local  export within JP (for another country, give --to): permitted")

@@ -20,7 +20,7 @@ from mythos.cli.data.catalogs import catalog
 from mythos.cli.data.make import recipe, synthesise
 from mythos.cli.data.optout import opt_outs
 from mythos.cli.data.out import export, takedown, where
-from mythos.data import Purpose
+from mythos.data import Decision, Purpose
 from mythos.evidence.stores import read_secret
 from mythos.evidence.stores.keystore import write_secret
 from mythos.home.layout import Home
@@ -102,8 +102,15 @@ def decide(
     """
     pack = pack_of(folder, home, party)
     decisions = data_rights.decide_records(records, purposes or PURPOSES, pack, **options)
-    lines = "\n".join(f"{name}  {item.purpose}: {item.words}" for name, item in decisions)
+    lines = "\n".join(f"{name}  {_use(item)}: {item.words}" for name, item in decisions)
     emit({"decisions": shown(decisions)}, lines)
+
+
+def _use(decision: Decision) -> str:
+    """Name what was decided. Without a destination, residency and the rules on transfers were not tested."""
+    if decision.purpose == "export" and decision.place.to == decision.place.from_:
+        return f"export within {decision.place.to} (for another country, give --to)"
+    return decision.purpose
 
 
 @command.command()
