@@ -75,3 +75,13 @@ def test_uncertainty_keeps_a_limit_open() -> None:
     )
     found = modification(Graph.of(family.envelopes), weights("made"), weights("original"))
     assert limit("EU-MODIFIER", found).held is None
+
+
+def test_a_later_figure_does_not_lower_the_most_that_a_modification_may_have_cost():
+    family = Family().spent("made", 90, executed=400).spent("made", 100).spent("original", 900)
+    family.made("made", "adapt", "original")
+
+    found = modification(Graph.of(family.envelopes), weights("made"), weights("original"))
+
+    assert found.added.most == 400
+    assert limit("EU-MODIFIER", found).held is None

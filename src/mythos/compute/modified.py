@@ -7,7 +7,7 @@ on downstream modifiers), or the higher of a floor and a share (2.5e25 or a quar
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import Any
 
@@ -87,7 +87,7 @@ def modification(graph: Graph, weights: Digest, original: Digest) -> Modificatio
             between.add(node)
             pending += children.get(node, ())
     inside = {d: tuple(edge for edge in graph.parents(d) if edge.parent in between) for d in between}
-    added = total(Graph(inside, graph.figures, graph.names), weights)
+    added = total(replace(graph, edges=inside), weights)
     return Modification(original, added, total(graph, original))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from mythos.compute import declare
@@ -59,4 +60,4 @@ def known_graph(party: Party, weights: Digest, model: str | None = None, *, logg
     if weights in graph.figures or model != "smollm2":
         return graph
     figure = Figure(declare.declared(*declare.preset(model), Instant.now()), frozenset())
-    return Graph(graph.edges, {**graph.figures, weights: figure}, graph.names)
+    return replace(graph, figures={**graph.figures, weights: figure})

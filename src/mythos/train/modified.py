@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from datetime import UTC, date, datetime
 from fractions import Fraction
 
@@ -31,7 +32,7 @@ def modification_limits(
     graph = known or Graph({}, {})
     edges = {**graph.edges, weights: (Edge(base, "base", "ancestors"),)}
     figures = dict(graph.figures) | ({weights: Figure(cost, frozenset())} if cost else {})
-    change = modification(Graph(edges, figures, graph.names), weights, base)
+    change = modification(replace(graph, edges=edges, figures=figures), weights, base)
     by_id = {rule.id: limits(rule, change) for rule in (law or shipped()).instruments if rule.in_force(day)}
     return {name: entries for name, entries in by_id.items() if entries}
 
