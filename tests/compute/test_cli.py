@@ -263,13 +263,14 @@ def test_lineage(tmp_path: Path) -> None:
     assert change["facts"]["base_flop"] == str(9 * 10**24)
 
 
-def test_lineage_with_facts_and_without_knowledge(tmp_path: Path) -> None:
+def test_lineage_with_facts_and_without_knowledge(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     family = Family().spent("m", 100, by="owner").made("m", "synthetic", generator="g")
     facts = tmp_path / "facts.yaml"
     facts.write_text("gen_ops: 40\nsynth_published: false\ngen_published: true\ncolour: blue\n")
     chosen = (str(weights("m")), "--from", dossier(tmp_path, family))
     found = answer("lineage", *chosen, "--regime", "US-EAR-4E091", "--facts", str(facts))
     assert (found["total"], found["complete"], found["unread"]) == ("140", True, ["colour"])
+    assert "no rule reads the fact 'colour'" in caplog.text
     nothing = answer("lineage", str(weights("stranger")), "--from", dossier(tmp_path, Family()))
     assert (nothing["total"], nothing["complete"], nothing["most"]) == ("0", False, None)
 

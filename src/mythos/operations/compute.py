@@ -24,6 +24,7 @@ from mythos.evidence.predicates import TrainingCompute
 from mythos.home import names
 from mythos.home.law import law_of
 from mythos.home.party import Party, acts_of
+from mythos.operations.regimes import warn_of_unknown
 from mythos.regimes.facts import Facts
 from mythos.units import Flop, Instant
 
@@ -112,6 +113,7 @@ def lineage(
     if facts is not None:
         stated = strict_yaml.loads(facts.read_bytes(), where=facts.name)
     known = Facts.parse(stated, pack.vocabulary)
+    warn_of_unknown(known.strangers)
     envelopes = _envelopes(file, reader)
     graph = Graph.of(envelopes)
     subject = names.weights_among(map(Envelope.to_bytes, envelopes), weights)
