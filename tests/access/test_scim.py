@@ -153,3 +153,17 @@ def test_an_export_has_a_limited_and_readable_number_of_users(monkeypatch: pytes
         users_in([page] * 3)
     with pytest.raises(AccessError, match="totalResults is not a number"):
         users_in([page | {"totalResults": "many"}])
+
+
+def test_employers_for_a_table_are_reported_as_unused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("people.csv").write_text("id\nalice\n")
+    Path("e.json").write_text("{}")
+
+    command = "import people.csv --tenant t --employers e.json --out p.jsonl"
+    result = CliRunner().invoke(access.command, command, catch_exceptions=False)
+
+    assert result.exit_code == 0
+    assert "--employers is not used" in result.stderr

@@ -124,6 +124,8 @@ def import_people(
     elif pages:
         raise click.UsageError("--page needs --scim")
     else:
+        if employers:
+            say("warning: --employers is not used, because it applies only with --scim")
         count = people.import_table(table, out, **options)
     emit({"persons": count, "path": str(out)}, f"{count} persons in {out}")
 
