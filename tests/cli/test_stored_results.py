@@ -185,3 +185,14 @@ def test_a_licence_can_be_added_to_an_identity_and_corrected(mythos, memory_log)
 
     logged = [Envelope.parse(entry).statement().predicate["licence"] for entry in memory_log.held[size:]]
     assert logged == [None, "MIT", "Apache-2.0", "MIT"]
+
+
+def test_the_source_of_a_declared_figure_can_be_corrected(mythos, memory_log):
+    declare = f"compute declare --weights sha256:{'a' * 64} --name m --params 1e9 --tokens 2e10"
+    size = len(memory_log.held)
+
+    for title in "AABBA":
+        mythos(f"{declare} --source {title}|https://example.org/|2026-01-02")
+
+    logged = [Envelope.parse(entry).statement().predicate["sources"] for entry in memory_log.held[size:]]
+    assert [source["title"] for [source] in logged] == ["A", "B", "A"]

@@ -23,7 +23,7 @@ from mythos.evidence.note import decode64
 from mythos.evidence.predicates import TrainingCompute
 from mythos.home import names
 from mythos.home.law import law_of
-from mythos.home.party import Party, acts_of
+from mythos.home.party import Party, acts_of, outbox_file
 from mythos.operations.regimes import warn_of_unknown
 from mythos.regimes.facts import Facts
 from mythos.units import Flop, Instant
@@ -78,9 +78,24 @@ def declare(party: Party, subject: Subject, figure: TrainingCompute, *, imported
     record = figure.record_digest or f"{figure.convention}:{figure.model_flop}"
     if imported:  # the same logs give another figure with other options
         record = f"{record}:{figure.model_flop}:{figure.complete}"
-    return party.act(
-        f"training-compute:{subject.digest}:{figure.method}:{record}", figure.statement(subject)
-    ).index
+
+    action = f"training-compute:{subject.digest}:{figure.method}:{record}"
+    if figure.record_digest is None:
+        action = _action_for_sources(party, action, figure)
+    return party.act(action, figure.statement(subject)).index
+
+
+def _action_for_sources(party: Party, action: str, figure: TrainingCompute) -> str:
+    """Name the newest action about a figure, or a further one if `figure` corrects its sources."""
+    while outbox_file(party.home, party.name, correction := f"{action}:corrected").exists():
+        action = correction
+
+    path = outbox_file(party.home, party.name, action)
+    if not path.exists():
+        return action
+
+    signed = TrainingCompute.of(Envelope.parse(path.read_bytes()).statement())
+    return action if signed.sources == figure.sources else correction
 
 
 def lineage(
