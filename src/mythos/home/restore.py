@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 import os
 import shutil
 from dataclasses import dataclass, replace
@@ -22,12 +23,14 @@ from mythos.home.backup import (
     make_folders,
 )
 from mythos.home.layout import Home, state_folder
-from mythos.home.replicas import COPY_OF, original_of
+from mythos.home.replicas import COPY_OF, RECOVER_FROM, hub_replica_name, original_of, unread_replica
 from mythos.home.services import last_starts, record_service_start
 from mythos.home.settings import read_values
 
 STAGING: Final = ".restoring"
 """The folder inside the home that holds the files until all of them are checked."""
+
+_LOG: Final = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,6 +149,7 @@ def _resolve_replica(
         write_private(staged.path / COPY_OF, f"{original}\n".encode())
 
     _prepare_log(staged, replica)
+    _prepare_hubs(staged, [database.parent for database in hub_databases], replica)
     for database in hub_databases:
         from mythos.hub.storage.replica import forget_replica  # an approver's installation has no hub
 
@@ -176,12 +180,18 @@ def _used_replica(staged: Home) -> Path | None:
         return Path(log.replica)
 
     for database in sorted(staged.path.glob("*/**/hub.db")):
-        from mythos.home.hubs import last_start
-
-        if replica := last_start(database.parent).get("replica"):
-            return Path(replica)
+        if replica := _last_replica(database.parent):
+            return replica
 
     return None
+
+
+def _last_replica(hub: Path) -> Path | None:
+    """Return the replica that had the newest changes of the hub in this folder."""
+    from mythos.home.hubs import last_start  # an approver's installation has no hub
+
+    replica = unread_replica(hub) or last_start(hub).get("replica")
+    return Path(replica) if replica else None
 
 
 def _prepare_log(staged: Home, replica: Path | None) -> None:
@@ -190,6 +200,42 @@ def _prepare_log(staged: Home, replica: Path | None) -> None:
         folders = (replica / "log", replica) if replica else ()
         own = next((str(folder.absolute()) for folder in folders if (folder / "checkpoint").exists()), None)
         record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
+
+
+def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None) -> None:
+    """Have each hub's next start read its part of the replica, whichever `--replica` it is given then."""
+    used = {hub: _last_replica(hub) for hub in hubs}
+
+    for hub in hubs:
+        (hub / RECOVER_FROM).unlink(missing_ok=True)
+        if replica is None:
+            continue
+
+        folders = _possible_replicas(staged, hub, replica, used)
+        if own := next((folder for folder in folders if (folder / "hub.db").exists()), None):
+            write_private(hub / RECOVER_FROM, bytes(own.resolve()))
+        elif used[hub]:
+            _LOG.warning(
+                "the hub's replica %s was not found in %s: start that hub with its own --replica, "
+                "or repeat every later revocation of its API keys",
+                used[hub],
+                replica,
+            )
+
+
+def _possible_replicas(staged: Home, hub: Path, replica: Path, used: dict[Path, Path | None]) -> list[Path]:
+    """List where a hub's replica may be, best first. None may be another hub's, whose keys it would get."""
+    party, *below = hub.relative_to(staged.path).parts
+    last = used[hub]
+    taken = {folder.name for other, folder in used.items() if folder and other != hub}
+
+    names = [last.name] if last else []
+    names.append(hub_replica_name(party, hub.name if below else None))
+    folders = [replica / name for name in names if name not in taken]
+
+    if len(used) == 1 or (last and not taken):
+        folders.append(replica)
+    return [*folders, last] if last else folders
 
 
 def _configured_replica(staged: Home, home: Home) -> Path | None:

@@ -25,8 +25,8 @@ from mythos.home.keys import keys_in, own_keys, read_policy
 from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.home.peers import find_peers, remember_peers
-from mythos.home.replicas import writable_replica
-from mythos.home.services import home_gauges
+from mythos.home.replicas import require_in_replica, writable_replica
+from mythos.home.services import home_gauges, replica_to_recover
 from mythos.operations.keys import OWN_WITNESS, own_witness
 
 if TYPE_CHECKING:
@@ -67,6 +67,7 @@ def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path 
 
     projection = Projection(party.home.log)
     news = News()
+    _recover_from_other_replica(log, replica, party.home)
     copy = _open_replica(log, replica, party.home) if replica else None
 
     known_trust = log.trust
@@ -149,6 +150,16 @@ def _lost_keys(home: Home, log: Log) -> list[str]:
     ids = {key.id for key in own}
     trusted = log.trust.keys if log.trust else {}
     return sorted(key.id for key in trusted.values() if key.name in names and key.id not in ids)
+
+
+def _recover_from_other_replica(log: Log, replica: Path | None, home: Home) -> None:
+    """Read the replica that a restore found, if the log is going to keep another."""
+    source = replica_to_recover(home)
+    if source is None or (replica and replica.resolve() == source.resolve()):
+        return
+
+    require_in_replica(source / "checkpoint")
+    _open_replica(log, source, home).close()
 
 
 def _open_replica(log: Log, folder: Path, home: Home) -> Replica:

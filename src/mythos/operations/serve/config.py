@@ -10,7 +10,7 @@ from typing import Any, Final
 from mythos.errors import InputError
 from mythos.home.layout import Home
 from mythos.home.peers import find_peers, interface_for
-from mythos.home.replicas import original_of, writable_replica
+from mythos.home.replicas import hub_replica_name, original_of, writable_replica
 from mythos.home.settings import DEFAULTS, FILE, TABLE, HomeSettings, check_paths, read_settings, read_values
 
 _LOG: Final = logging.getLogger(__name__)
@@ -55,8 +55,7 @@ def hub_settings(home: Home, party: str, hub: str | None, given: Mapping[str, An
     )
     settings = replace(settings, **{name: getattr(DEFAULTS, name) for name in unused if name not in given})
     if settings.replica and "replica" not in given:  # the file names the parent folder of all replicas
-        name = "hub" if (party, hub) == ("host", None) else f"hub-{party}-{hub or ''}"
-        settings = replace(settings, replica=settings.replica / name)
+        settings = replace(settings, replica=settings.replica / hub_replica_name(party, hub))
     check_paths(settings, TABLE.keys() - {"facts"})
     if hub is None:
         settings = _at_listed_host(home, party, settings, chosen={*read_values(home), *given})

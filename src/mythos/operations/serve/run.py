@@ -57,6 +57,7 @@ from mythos.operations.serve.listening import (
     stop_on_signal,
 )
 from mythos.operations.serve.parents import parents_of
+from mythos.operations.serve.recovery import recover_hub
 from mythos.operations.serve.replicas import issuer_key, peers_of
 from mythos.operations.serve.residency import residency
 from mythos.operations.serve.site import report_builder, site_monitor
@@ -118,6 +119,7 @@ def serve_hub(
     with ExitStack() as stack:
         stack.enter_context(_checking_the_log(home, hub, settings, is_pod=bool(enclosure)))
         model = backend.sealed_model(home, party, hub, settings)
+        recover_hub(home, party, hub)
         wired = _wire(home, party, settings, hub, example)
         wired = replace(wired, observers=start_observers(settings, stack))
         proxy.announce(log)

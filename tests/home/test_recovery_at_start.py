@@ -1,0 +1,114 @@
+"""A restored log or hub reads the replica that the restore found, however it is started."""
+
+import os
+import shutil
+from collections import Counter
+from contextlib import closing
+from unittest.mock import Mock
+
+import pytest
+
+from mythos.errors import InputError
+from mythos.evidence.log import Log
+from mythos.evidence.note import SigningKey
+from mythos.evidence.replica import Replica as LogReplica
+from mythos.home.backup import back_up
+from mythos.home.hubs import record_start
+from mythos.home.layout import Home, hub_folder
+from mythos.home.party import Party
+from mythos.home.restore import restore
+from mythos.home.services import ServiceStart, record_service_start
+from mythos.home.settings import HomeSettings
+from mythos.hub import open_store
+from mythos.hub.storage.replica import Replica
+from mythos.operations import log_service
+from mythos.operations.serve import run
+from mythos.units import Instant
+
+
+@pytest.fixture
+def home(tmp_path, monkeypatch):
+    """A home whose services stop just before they would be assembled."""
+    monkeypatch.setattr(os, "sync", lambda: None)
+    monkeypatch.setattr(run.backend, "sealed_model", Mock())
+    monkeypatch.setattr(run, "_wire", Mock(side_effect=InterruptedError))
+    monkeypatch.setattr(log_service, "remember_peers", Mock(side_effect=InterruptedError))
+    (tmp_path / "old").mkdir(mode=0o700)
+    return Home(tmp_path / "home")
+
+
+def restore_from_moved(home, tmp_path, part=""):
+    shutil.rmtree(home.path)
+    restore(tmp_path / "backups", home, replica=(tmp_path / "old").rename(tmp_path / "moved") / part)
+
+
+def revoke_after_backup(home, tmp_path, name):
+    hub, replica = home.party("host"), tmp_path / "old" / name
+    record_start(hub, replica=str(replica))
+
+    with open_store(hub, exclusive=True) as store, Replica(hub / "hub.db", replica) as copy:
+        key = store.add_key("acme", "use", Instant(1))
+        back_up(home, tmp_path / "backups")
+        store.revoke_key(key.split("-")[1], Instant(2))
+        copy.copy()
+    (replica / "signals.jsonl").write_text("later\n")
+
+
+def revoked_at_start(home, replica=None, hub=None):
+    with pytest.raises(InterruptedError):
+        run.serve_hub(home, "host", HomeSettings(replica=replica), Mock(), hub=hub)
+
+    with open_store(hub_folder(home, "host", hub), exclusive=True) as store:
+        return [bool(key.revoked) for key in store.issued_keys()]
+
+
+@pytest.mark.parametrize(
+    ("name", "part", "other"), [("hub", "", None), ("tokyo", "", "new"), ("a", "a", None)]
+)
+def test_a_hub_reads_the_moved_replica_once(home, tmp_path, name, part, other):
+    revoke_after_backup(home, tmp_path, name)
+    restore_from_moved(home, tmp_path, part)
+
+    assert revoked_at_start(home, other and tmp_path / other) == [True]
+    assert (home.party("host") / "directives/signals.jsonl").read_text() == "later\n"
+
+    shutil.rmtree(tmp_path / "moved")
+    assert revoked_at_start(home) == [True]
+
+
+def test_a_hub_does_not_start_while_that_replica_is_gone(home, tmp_path):
+    revoke_after_backup(home, tmp_path, "hub")
+    restore_from_moved(home, tmp_path)
+    shutil.rmtree(tmp_path / "moved")
+
+    with pytest.raises(InputError, match="is gone"):
+        revoked_at_start(home)
+
+
+@pytest.mark.parametrize("part", ["", "hub"])
+def test_a_hub_gets_no_keys_from_the_replica_of_another(home, tmp_path, part):
+    assert revoked_at_start(home, hub="second") == []
+    revoke_after_backup(home, tmp_path, "hub")
+    restore_from_moved(home, tmp_path, part)
+
+    assert revoked_at_start(home, hub="second") == []
+    assert revoked_at_start(home) == [True]
+
+
+def test_a_log_with_a_new_replica_reads_the_moved_one_first(home, tmp_path, monkeypatch):
+    monkeypatch.setattr(log_service, "acts_of", Counter)
+    key = SigningKey.generate("log")
+    with closing(Log.open(home.log, key, policy=None)) as log:
+        (home.path / "services/log").mkdir(parents=True)
+        record_service_start(home, "log", ServiceStart("log", "unix:log"))
+        back_up(home, tmp_path / "backups")
+        log.append([b"later"])
+        with closing(LogReplica(tmp_path / "old/log", log)) as copy:
+            copy.copy()
+    restore_from_moved(home, tmp_path)
+
+    with closing(Log.open(home.log, key, policy=None)) as log:
+        with pytest.raises(InterruptedError):
+            log_service.log_service(Party(home, "owner"), log, [], tmp_path / "new")
+
+        assert log.entries(0, 9) == [b"later"]
