@@ -232,3 +232,21 @@ def test_a_copy_stays_one_after_its_original_rotated_a_key_and_takes_the_given_r
     )
 
     assert (restored.original, restored.replica) == (home.path, tmp_path / "given")
+
+
+@pytest.mark.parametrize("name", ["other", "home"])
+def test_the_backups_of_another_party_are_kept_even_if_it_has_the_same_path(home, tmp_path, name):
+    back_up(home, tmp_path / "backups")
+    shutil.rmtree(home.path)
+    other = Home(tmp_path / name)
+    other.key("ministry").with_suffix(".pub").write_text("another key")
+
+    assert back_up(other, tmp_path / "backups", keep=1)[1] == []
+
+
+@pytest.mark.parametrize(("transfer", "removed"), [(shutil.move, 1), (shutil.copytree, 0)])
+def test_a_moved_home_removes_its_earlier_backups_and_a_copy_does_not(home, tmp_path, transfer, removed):
+    back_up(home, tmp_path / "backups")
+    transfer(home.path, tmp_path / "elsewhere")
+
+    assert len(back_up(Home(tmp_path / "elsewhere"), tmp_path / "backups", keep=1)[1]) == removed

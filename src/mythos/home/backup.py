@@ -150,11 +150,33 @@ def back_up(
         finally:
             for unfinished in folder.glob(".*Z"):
                 shutil.rmtree(unfinished)
-        expired = [*previous, backup.folder][:-keep] if keep else []
+        own = (path for path in previous if _is_of_same_home(path, backup))
+        expired = [*own, backup.folder][:-keep] if keep else []
         for path in expired:
             (path / _MANIFEST).unlink()  # first, so that a half-removed backup is not listed
             shutil.rmtree(path)
     return backup, expired
+
+
+def _is_of_same_home(folder: Path, newest: Backup) -> bool:
+    """Whether the backup in `folder` is known to be of the home that `newest` copied."""
+    try:
+        earlier = Backup.read(folder)
+    except (FormatError, OSError):
+        return False
+
+    keys = _public_keys(earlier)
+    own_keys = _public_keys(newest)
+    if earlier.home == newest.home:  # parties on other machines may use this path, and keys are rotated
+        return not keys or not keys.keys().isdisjoint(own_keys)
+
+    # A home keeps its keys when it moves. So does a copy, but then the original is still there.
+    is_gone = earlier.home is None or not os.path.lexists(earlier.home)
+    return is_gone and not keys.items().isdisjoint(own_keys.items())
+
+
+def _public_keys(backup: Backup) -> dict[str, str]:
+    return {name: file.digest for name, file in backup.files.items() if Path(name).match("*/keys/*.pub")}
 
 
 def _require_outside(folder: Path, part: Path) -> None:
