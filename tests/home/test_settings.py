@@ -113,3 +113,13 @@ def test_an_option_that_chooses_the_backend_sets_the_files_aside(tmp_path):
         InputError, match=r"upstream in mythos\.toml cannot be used with data in mythos\.toml"
     ):
         check_backend(hub_settings(home, "host", None, {}), {})
+
+
+@pytest.mark.parametrize(("model", "facts"), [("/b.gguf", None), ("qwen3", Path("/a.yaml"))])
+def test_the_facts_of_the_default_model_stay_with_it(tmp_path, model, facts):
+    home = Home(tmp_path)
+    remember(home, {"facts": Path("/a.yaml")})
+    assert read_settings(home, {"model": model}).facts == facts
+
+    remember(home, {"model": model})
+    assert read_settings(home).facts == facts

@@ -35,6 +35,7 @@ _HEADER: Final = """\
 """
 _HOST: Final = r"([^\s/:\[\]]+|\[[0-9a-f:.]+\])"
 _NAMED_MODELS: Final = r"qwen3|smollm2|tiny|mythos|multilingual|hf:.*"
+_DEFAULT_MODELS: Final = ("qwen3", "smollm2")
 _TYPES: Final = {int: "a whole number", float: "a number", bool: "true or false"}
 
 
@@ -374,11 +375,24 @@ def read_settings(home: HomePaths, given: Mapping[str, Any] | None = None) -> Ho
     Raises:
         FormatError: the file is invalid. The error gives the line and the cause.
     """
-    values = read_values(home)
+    path = home.path / FILE
+    text = _read(path)
+    values = _parse(text, path)
     given = given or {}
-    if "model" in given and values.get("model", given["model"]) != given["model"]:
-        values.pop("facts", None)  # they are about another model
+    if _has_facts_of_another_model(text, values, given):
+        del values["facts"]
     return replace(DEFAULTS, **{**values, **given})
+
+
+def _has_facts_of_another_model(text: str, values: Mapping[str, Any], given: Mapping[str, Any]) -> bool:
+    """Whether the file's facts are about another model than the given one."""
+    if "model" not in given or "facts" not in values:
+        return False
+    if "model" in values:
+        return values["model"] != given["model"]
+
+    # Facts that were remembered alone are about a default model. A person may write them for any model.
+    return bool(_line("facts", _REMEMBERED).search(text)) and given["model"] not in _DEFAULT_MODELS
 
 
 def read_values(home: HomePaths) -> dict[str, Any]:
@@ -408,7 +422,7 @@ def remember(home: HomePaths, given: Mapping[str, Any]) -> list[str]:
     text = _template() if before is None else before
     values = _parse(text, path)
     changes = {name: value for name, value in given.items() if values.get(name) != value}
-    if "model" in changes and "model" in values and "facts" in values:
+    if _has_facts_of_another_model(text, values, given):
         changes.setdefault("facts", given.get("facts"))
     fixed = {name for name in changes if name in values and not _line(name, _REMEMBERED).search(text)}
     if "model" in changes and fixed & {"model", "facts"}:  # save both or neither

@@ -148,7 +148,7 @@ def running(
         start_hub(
             journal, weights, grant, settings.port, hub_options(journal, settings, given, replica, obeying)
         )
-        remember_options(journal, given)
+        remember_options(journal, {**given, "model": model} if "facts" in given else given)
         journal.keep(VERSION_SWITCH, {})
         monitor = Monitor(journal, grants)
         yield RunningDeployment(
