@@ -204,6 +204,19 @@ def outbox_file(home: Home, party: str, name: str) -> Path:
     return outbox / f"{hashlib.sha256(name.encode()).hexdigest()}.dsse"
 
 
+def repeat_or_correction(party: Party, name: str, still_holds: Callable[[Statement], bool]) -> str:
+    """Name the newest version of an action if its statement still holds, and otherwise the next version."""
+    while outbox_file(party.home, party.name, correction := f"{name}:corrected").exists():
+        name = correction
+
+    path = outbox_file(party.home, party.name, name)
+    if not path.exists():
+        return name
+
+    signed = Envelope.parse(path.read_bytes()).statement()
+    return name if still_holds(signed) else correction
+
+
 def act_once(
     home: Home, party: str, log: str | None, name: str, make: Callable[[], bytes], *, signer: SigningKey
 ) -> Appended:

@@ -23,7 +23,7 @@ from mythos.evidence.note import decode64
 from mythos.evidence.predicates import TrainingCompute
 from mythos.home import names
 from mythos.home.law import law_of
-from mythos.home.party import Party, acts_of, outbox_file
+from mythos.home.party import Party, acts_of, repeat_or_correction
 from mythos.operations.regimes import warn_of_unknown
 from mythos.regimes.facts import Facts
 from mythos.units import Flop, Instant
@@ -81,21 +81,10 @@ def declare(party: Party, subject: Subject, figure: TrainingCompute, *, imported
 
     action = f"training-compute:{subject.digest}:{figure.method}:{record}"
     if figure.record_digest is None:
-        action = _action_for_sources(party, action, figure)
+        action = repeat_or_correction(
+            party, action, lambda signed: TrainingCompute.of(signed).sources == figure.sources
+        )
     return party.act(action, figure.statement(subject)).index
-
-
-def _action_for_sources(party: Party, action: str, figure: TrainingCompute) -> str:
-    """Name the newest action about a figure, or a further one if `figure` corrects its sources."""
-    while outbox_file(party.home, party.name, correction := f"{action}:corrected").exists():
-        action = correction
-
-    path = outbox_file(party.home, party.name, action)
-    if not path.exists():
-        return action
-
-    signed = TrainingCompute.of(Envelope.parse(path.read_bytes()).statement())
-    return action if signed.sources == figure.sources else correction
 
 
 def lineage(

@@ -10,12 +10,12 @@ from mythos._base import strict_json
 from mythos._base.files import private_folder, write_private
 from mythos.custody.sealed import SealManifest
 from mythos.errors import InputError
-from mythos.evidence import Envelope, Subject
+from mythos.evidence import Subject
 from mythos.evidence.canonical_json import Json, canonical
 from mythos.evidence.lineage import model_names
 from mythos.evidence.predicates import Count, ModelIdentity
 from mythos.home.layout import Home
-from mythos.home.party import Party, acts_of, outbox_file
+from mythos.home.party import Party, acts_of, repeat_or_correction
 from mythos.units import Digest, Instant
 from mythos.weights.manifest import LOGGED_LIST_BYTES, Manifest, Progress
 from mythos.weights.signature import Signer, identify_signed
@@ -46,22 +46,13 @@ def identify(
     manifest = manifest or weights.identify(path, progress=progress)
 
     act = _identity(party.home, manifest, contents, name, version, licence)
-    action = _action_for_licence(party, f"model-identity:{manifest.root}:{name}:{version}", licence)
+    action = repeat_or_correction(
+        party,
+        f"model-identity:{manifest.root}:{name}:{version}",
+        lambda signed: not licence or ModelIdentity.of(signed).licence == licence,
+    )
     place = party.act(action, act.statement(Subject(name, manifest.root)))
     return IdentifyResult(manifest, act, place.index)
-
-
-def _action_for_licence(party: Party, action: str, licence: str | None) -> str:
-    """Name the newest action about an identity, or a further one if `licence` corrects what that says."""
-    while outbox_file(party.home, party.name, correction := f"{action}:corrected").exists():
-        action = correction
-
-    path = outbox_file(party.home, party.name, action)
-    if not licence or not path.exists():
-        return action
-
-    signed = ModelIdentity.of(Envelope.parse(path.read_bytes()).statement())
-    return action if signed.licence == licence else correction
 
 
 def identify_sealed(party: Party, path: Path, seal: SealManifest, name: str) -> None:
