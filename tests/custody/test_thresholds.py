@@ -176,7 +176,7 @@ def test_facts_about_a_cluster_do_not_hide_the_logged_model(estate):
     spend(estate, "3e26")
     case = regimes.LegalCase(WITHOUT_COMPUTE | {"cluster_us": False}, read_route("US:JP:weights"))
     owner = estate.party("owner")
-    case = model_compute.about_weights_now(owner, case, estate.weights)
+    case = model_compute.about_weights(owner, model_compute.record_if_verifiable(owner), case, estate.weights)
 
     outcomes = {
         each.instrument.id: each.outcome for each in case.determine(date(2024, 6, 1), shipped()).findings

@@ -1,12 +1,16 @@
 """What an approver signs, and what keeps it from signing."""
 
+import json
+
 import pytest
+from click.testing import CliRunner
 from starlette.testclient import TestClient
-from tests.custody.parties import stage
+from tests.custody.parties import FACTS, stage
 from tests.custody.test_thresholds import LONG, SHORT_LEASE, install, spend
 from tests.custody.world import refused
 
 from mythos.approvals.app import Console
+from mythos.cli.regimes import command as regimes_command
 from mythos.custody import read_request
 from mythos.errors import InputError
 from mythos.evidence.predicates import Approval
@@ -137,3 +141,25 @@ def test_the_consoles_overview_shows_the_end_that_an_approver_brought_forward(es
     overview = TestClient(console.app()).get("http://127.0.0.1/link/")
 
     assert f'<time datetime="{end}">' in overview.text
+
+
+def test_a_determination_is_logged_again_after_one_that_contradicts_it(estate, tmp_path):
+    def determine(**changes):
+        file = tmp_path / "facts.json"
+        file.write_text(json.dumps({"route": "US:JP:weights", "facts": FACTS | changes}))
+        arguments = ["determine", file, "--on", estate.now.datetime.date(), "--append", "--json"]
+        arguments += ["--weights", estate.weights, "--name", "model"]
+        arguments += ["--home", estate.party("owner").home.path, "--log", "log"]
+        estate.wait(1)
+        result = CliRunner().invoke(regimes_command, list(map(str, arguments)), catch_exceptions=False)
+        return json.loads(result.stdout)["index"]
+
+    determine(recipient_listed=True)
+    clear = determine()
+    objection = determine(recipient_listed=True)
+
+    assert objection > clear
+    assert determine(recipient_listed=True) == objection
+    with refused("later_determination"):
+        estate.request(determination=clear)
+    assert determine() > objection

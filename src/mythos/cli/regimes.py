@@ -128,15 +128,17 @@ def determine(
     pack = law_of(actor.home, folder)
     question = regimes.read_question(facts, route)
     if append:
-        from mythos.operations.model_compute import about_weights_now
+        from mythos.operations.model_compute import about_weights, record_if_verifiable
 
         if weights is None or name is None:
             expected = "--weights DIGEST and --name NAME with --append"
             raise InputError("--append needs the model that the determination is about", expected=expected)
         subject = Subject(name, names.weights(actor, weights))
-        question = about_weights_now(actor, question, subject.digest)
+        record = record_if_verifiable(actor)
+        question = about_weights(actor, record, question, subject.digest)
         body = regimes.answer(question, on, pack)
-        body |= asdict(regimes.append(actor, question, body, subject))
+        logged = regimes.append(actor, question, body, subject, record)
+        body = body | asdict(logged)
     else:
         body = regimes.answer(question, on, pack)
 

@@ -207,25 +207,27 @@ def newest_record(party: Party) -> Record:
     return party.follower(client, own=False).update(at_least=client.status()["acknowledged"])
 
 
-def about_weights(party: Party, record: Record, case: LegalCase, weights: Digest) -> LegalCase:
-    """Return a legal case as one for a grant of these weights, with all that is known of their compute."""
-    return replace(case, compute=ModelCompute.read(party, record, weights, case.facts))
-
-
-def about_weights_now(party: Party, case: LegalCase, weights: Digest) -> LegalCase:
-    """Like `about_weights`, but read the log first. If it cannot be verified, only the facts are judged.
+def record_if_verifiable(party: Party) -> Record | None:
+    """Like `newest_record`, but warn and return None if the log cannot be verified.
 
     That opens no gate, because a request and its approvers read the log again.
     """
     try:
         if party.home.policy.exists():
-            return about_weights(party, newest_record(party), case, weights)
+            return newest_record(party)
         problem = "this home has no trust policy"
     except (LogError, QuorumError) as error:
         problem = error.message
 
     _LOG.warning("the compute in the log was not read: %s", problem)
-    return replace(case, compute=ModelCompute(weights, Graph({}, {}), facts=case.facts))
+    return None
+
+
+def about_weights(party: Party, record: Record | None, case: LegalCase, weights: Digest) -> LegalCase:
+    """Return a legal case as one for a grant of these weights, with all that is known of their compute."""
+    if record is None:
+        return replace(case, compute=ModelCompute(weights, Graph({}, {}), facts=case.facts))
+    return replace(case, compute=ModelCompute.read(party, record, weights, case.facts))
 
 
 def _lineage_in(record: Record, before: int | None) -> tuple[Graph, frozenset[Digest]]:

@@ -236,7 +236,7 @@ def append(
     """Sign a determination into the log, and keep its document and its facts in the party's folder.
 
     A determination that is in the log already is not logged twice, unless `record` shows that another one has
-    objected since. A request could not cite the older entry then.
+    contradicted it since. Requests go by the later entry.
     """
     folder = private_folder(party.home.party(party.name) / "documents")
     text = canonical(body)
@@ -245,21 +245,27 @@ def append(
         if not (path := folder / f"{Digest.of(content).hex}.json").exists():
             write_private(path, content)
 
+    determination = act(body, question.route, Instant.now())
     key = f"determination:{subject.digest}:{digest}"
-    if record and (objection := _last_objection(record, subject, apart_from=digest)):
-        key += f":{objection}"
+    if record and (contradiction := _last_contradiction(record, subject, determination)):
+        key += f":{contradiction}"
 
-    appended = party.act(key, lambda: act(body, question.route, Instant.now()).statement(subject))
+    appended = party.act(key, determination.statement(subject))
     leaf = f"sha256:{appended.leaf_hash.hex()}"
     return LoggedDetermination(appended.index, leaf, str(digest), str(folder / f"{digest.hex}.json"))
 
 
-def _last_objection(record: Record, subject: Subject, *, apart_from: Digest) -> int | None:
-    """Return the log index of the newest determination that objects to a route of these weights."""
+def _last_contradiction(record: Record, subject: Subject, new: predicates.Determination) -> int | None:
+    """Return the index of the newest other determination that objects, or to whose route `new` objects."""
     for entry, logged in reversed(record.all(predicates.Determination)):
         is_same_weights = entry.statement.subjects[0].digest == subject.digest
-        if is_same_weights and logged.document != apart_from and route_objection(logged):
+        if not is_same_weights or logged.document == new.document:
+            continue
+
+        is_objected_to = route_objection(new) and set(new.legs) <= set(logged.legs)
+        if is_objected_to or route_objection(logged):
             return entry.index
+
     return None
 
 
