@@ -1,6 +1,7 @@
 """Both HTTP clients behind a proxy and a private CA, all on the loopback."""
 
 import asyncio
+import base64
 import os
 import ssl
 import urllib.request
@@ -141,3 +142,10 @@ def test_a_proxy_that_cannot_be_used_is_never_passed_by(value, monkeypatch):
     with pytest.raises(InputError, match="HTTPS_PROXY") as refused:
         Peer("https://a.example")
     assert "secret" not in str(refused.value) + notice()
+
+
+def test_the_user_and_password_of_a_proxy_are_percent_decoded(monkeypatch):
+    monkeypatch.setenv("HTTP_PROXY", "http://me%40work:p%40ss@proxy.example:3128")
+    login = base64.b64encode(b"me@work:p@ss").decode()
+
+    assert proxy_for(urlsplit("http://a.example")).headers == {"Proxy-Authorization": f"Basic {login}"}

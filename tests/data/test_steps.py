@@ -366,3 +366,8 @@ def test_only_public_ipv6_addresses_and_whole_phone_numbers_are_personal():
     assert pii.find("2400:1234::1 or 2001:db8::1 or 2024:10:15") == [(0, 12, "ipv6")]
     assert pii.find("+44 20 7946 0958") == [(0, 16, "phone")]
     assert [count for count in range(20) if pii.international("+" + "4" * count)] == list(range(9, 16))
+
+
+def test_a_my_number_is_valid_with_each_of_the_eleven_remainders():
+    for body in map(str, range(12345678900, 12345678920)):
+        assert pii.my_number(body + check_digit(body)), body

@@ -185,3 +185,10 @@ def test_the_log_takes_no_trust_root_with_a_key_under_which_anybody_can_sign(log
     root = replace(ROOT, version=2, keys={**ROOT.keys, key.id: TrustedKey(str(key), "Newcomer", None)})
     with pytest.raises(MalformedError, match="anybody can sign"):
         log.append([first_entry(root)])
+
+
+def test_a_small_figure_does_not_make_those_below_the_largest_free(log):
+    log.append([compute(10**26)])
+    log.append([compute(10**20)])
+
+    assert flood(log, lambda number: compute(10**21 * (number + 1))) < 20

@@ -339,3 +339,18 @@ def test_settings_with_a_mistake_are_restored_too(home, tmp_path):
     assert not document("restore", tmp_path / "b", "--home", tmp_path / "again", "--accept-loss")[
         "laterKnown"
     ]
+
+
+def test_a_large_database_is_copied_again_if_only_its_write_ahead_log_changed(home, tmp_path, monkeypatch):
+    monkeypatch.setattr("mythos.home.backup._REHASH", 0)  # every file counts as large
+
+    with open_store(home.party("host"), exclusive=True) as store:
+        later(monkeypatch, 0)
+        back_up(home, tmp_path / "backups")
+
+        store.add_key("newcomer", "use", Instant(2))
+        later(monkeypatch, 1)
+        second, _ = back_up(home, tmp_path / "backups")
+
+    with open_store(second.folder / "host", exclusive=False) as copy:
+        assert copy.tenants() == ["acme", "newcomer"]

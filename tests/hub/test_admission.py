@@ -165,7 +165,7 @@ def test_needs_are_named_in_the_refusal() -> None:
 
 def test_a_hub_that_stops_lets_answers_finish_and_nobody_in() -> None:
     async def scenario() -> None:
-        gate, ended = admission(), list[str]()
+        gate, ended = admission(slots=3), list[str]()
 
         async def work(name: str, seconds: float) -> None:
             try:
@@ -175,11 +175,12 @@ def test_a_hub_that_stops_lets_answers_finish_and_nobody_in() -> None:
                 name += " cut"
             ended.append(name)
 
-        tasks = [asyncio.create_task(work("short", 1)), asyncio.create_task(work("long", 100))]
+        durations = {"short": 1, "medium": 3, "long": 100}
+        tasks = [asyncio.create_task(work(name, seconds)) for name, seconds in durations.items()]
         await asyncio.sleep(0)
         await gate.drain(WHY, 5)
         await asyncio.gather(*tasks)
-        assert ended == ["short", "long cut"]
+        assert ended == ["short", "medium", "long cut"]
         with pytest.raises(Refused) as refused:
             await gate.enter(asking("late")).__aenter__()
         assert refused.value.problem is WHY

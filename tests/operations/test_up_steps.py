@@ -4,7 +4,7 @@ import contextlib
 import os
 from pathlib import Path
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 from tests.estate import WHEN, Notes
@@ -482,3 +482,20 @@ def test_a_link_that_now_leads_to_another_model_is_followed(journal, tmp_path, i
         link.unlink()
         if is_old_removed:
             file.unlink()
+
+
+@pytest.mark.parametrize("has_facts", [True, False])
+def test_the_model_that_up_chose_is_saved_only_with_facts_about_it(journal, tmp_path, monkeypatch, has_facts):
+    (facts := tmp_path / "facts.yaml").write_text("route: US:JP:weights\nfacts: {}")
+    steps = (
+        "check_prerequisites", "prepare", "follower", "settle_country", "start_directives", "register_model",
+        "show_compute", "GrantManager", "choose_engine", "seal", "api_key", "hub_options", "start_hub",
+    )  # fmt: skip
+    for step in steps:
+        monkeypatch.setattr(run, step, MagicMock())
+    monkeypatch.setattr(run, "choose_model", lambda *_: "smollm2")
+
+    with run.running(journal.home, {"facts": facts} if has_facts else {}, Notes()):
+        saved = read_settings(journal.home)
+
+    assert (saved.model, saved.facts) == (("smollm2", facts) if has_facts else (None, None))
