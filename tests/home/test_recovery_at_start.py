@@ -85,6 +85,33 @@ def test_a_hub_does_not_start_while_that_replica_is_gone(home, tmp_path):
         revoked_at_start(home)
 
 
+def test_the_advice_for_a_damaged_replica_lets_the_hub_start(home, tmp_path):
+    revoke_after_backup(home, tmp_path, "hub")
+    restore_from_moved(home, tmp_path)
+    (tmp_path / "moved/hub/hub.db").write_bytes(b"x" * 9999)
+
+    with pytest.raises(InputError, match="move the replica aside"):
+        revoked_at_start(home)
+
+    shutil.rmtree(tmp_path / "moved")
+    shutil.rmtree(home.path)
+    restore(tmp_path / "backups", home, accept_loss=True)
+    assert revoked_at_start(home) == [False]
+
+
+def test_a_hubs_last_replica_counts_before_a_stale_one_in_the_settings(home, tmp_path):
+    hub = home.party("host")
+    with open_store(hub, exclusive=True), Replica(hub / "hub.db", tmp_path / "stale/hub") as copy:
+        copy.copy()
+    (home.path / "mythos.toml").write_text(f'replica = "{tmp_path}/stale"')
+
+    revoke_after_backup(home, tmp_path, "hub")
+    shutil.rmtree(home.path)
+    restore(tmp_path / "backups", home)
+
+    assert revoked_at_start(home) == [True]
+
+
 @pytest.mark.parametrize("part", ["", "hub"])
 def test_a_hub_gets_no_keys_from_the_replica_of_another(home, tmp_path, part):
     assert revoked_at_start(home, hub="second") == []
@@ -112,3 +139,14 @@ def test_a_log_with_a_new_replica_reads_the_moved_one_first(home, tmp_path, monk
             log_service.log_service(Party(home, "owner"), log, [], tmp_path / "new")
 
         assert log.entries(0, 9) == [b"later"]
+
+
+def test_a_restored_log_does_not_replace_a_vanished_replica_with_an_empty_one(home, tmp_path):
+    replica = tmp_path / "unmounted"
+    with closing(Log.open(home.log, SigningKey.generate("log"), policy=None)) as log:
+        (home.path / "services/log").mkdir(parents=True)
+        start = ServiceStart("log", "unix:log", replica=str(replica), is_restored=True)
+        record_service_start(home, "log", start)
+
+        with pytest.raises(InputError, match="is gone"):
+            log_service.log_service(Party(home, "owner"), log, [], replica)

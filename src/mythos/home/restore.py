@@ -149,7 +149,7 @@ def _resolve_replica(
         write_private(staged.path / COPY_OF, f"{original}\n".encode())
 
     _prepare_log(staged, replica)
-    _prepare_hubs(staged, [database.parent for database in hub_databases], replica)
+    _prepare_hubs(staged, [database.parent for database in hub_databases], replica, is_named=bool(given))
     for database in hub_databases:
         from mythos.hub.storage.replica import forget_replica  # an approver's installation has no hub
 
@@ -202,7 +202,7 @@ def _prepare_log(staged: Home, replica: Path | None) -> None:
         record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
 
 
-def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None) -> None:
+def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_named: bool) -> None:
     """Have each hub's next start read its part of the replica, whichever `--replica` it is given then."""
     used = {hub: _last_replica(hub) for hub in hubs}
 
@@ -212,6 +212,9 @@ def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None) -> None:
             continue
 
         folders = _possible_replicas(staged, hub, replica, used)
+        if last := used[hub]:  # the settings may lead to a stale replica, which the hub no longer wrote
+            folders = [*folders, last] if is_named else [last, *folders]
+
         if own := next((folder for folder in folders if (folder / "hub.db").exists()), None):
             write_private(hub / RECOVER_FROM, bytes(own.resolve()))
         elif used[hub]:
@@ -235,7 +238,7 @@ def _possible_replicas(staged: Home, hub: Path, replica: Path, used: dict[Path, 
 
     if len(used) == 1 or (last and not taken):
         folders.append(replica)
-    return [*folders, last] if last else folders
+    return folders
 
 
 def _configured_replica(staged: Home, home: Home) -> Path | None:

@@ -153,13 +153,14 @@ def _lost_keys(home: Home, log: Log) -> list[str]:
 
 
 def _recover_from_other_replica(log: Log, replica: Path | None, home: Home) -> None:
-    """Read the replica that a restore found, if the log is going to keep another."""
+    """Require the replica that a restore found, and read it now if the log is going to keep another."""
     source = replica_to_recover(home)
-    if source is None or (replica and replica.resolve() == source.resolve()):
+    if source is None:
         return
 
     require_in_replica(source / "checkpoint")
-    _open_replica(log, source, home).close()
+    if replica is None or replica.resolve() != source.resolve():
+        _open_replica(log, source, home).close()
 
 
 def _open_replica(log: Log, folder: Path, home: Home) -> Replica:
