@@ -107,7 +107,7 @@ def runs(name, *others):
     """Declare the programs that a test runs. It gets the first as `program`."""
     RUN_HERE.update([name, *others])
     with_program = pytest.mark.parametrize("program", [name], indirect=True)
-    return lambda test: pytest.mark.slow(with_program(test))
+    return lambda test: pytest.mark.long(with_program(test))
 
 
 @pytest.fixture
@@ -183,7 +183,6 @@ def test_requests_are_measured_beside_a_router(program):
     assert printed.count("times the router's") == 5
 
 
-@pytest.mark.long
 @runs("hub/verified.py")
 def test_the_cost_of_the_proxy_is_measured(program):
     assert "through the proxy" in program.run("--rounds", 1, "--batch", 2)
@@ -222,7 +221,6 @@ def test_a_start_is_measured_with_and_without_a_cache(program, engine):
     assert "ratio" in program.run("starting", draft, model, model.with_name("cache"))
 
 
-@pytest.mark.long
 @runs("cell.py")
 def test_a_cell_is_measured_beside_the_bare_server(program, engine):
     printed = program.run("serving", *engine, preset_file("smollm2"), "--rounds", 1)
@@ -239,7 +237,6 @@ def test_the_first_hour_checks_a_cell_and_claims_nothing_without_a_gpu(program, 
         assert re.search(rf"{check}.*NOT RUN +\(works with 0 GPUs\)", done.stdout), done.stdout
 
 
-@pytest.mark.long
 @pytest.mark.extra("torch")
 @runs("first_hour.py")
 def test_the_probes_of_the_first_hour_work_on_a_cpu(program):
@@ -290,7 +287,6 @@ def lived(tmp_path_factory):
     return folder
 
 
-@pytest.mark.long
 @runs("claims.py")
 def test_an_agents_traffic_is_audited(program, lived):
     model = lived / "model.gguf"
@@ -298,14 +294,12 @@ def test_an_agents_traffic_is_audited(program, lived):
     assert "licensed-model\n0 differ" in printed
 
 
-@pytest.mark.long
 @runs("growth.py")
 def test_a_grown_log_is_measured(program, lived):
     printed = program.run(lived / "home", "--entries", 100, "--port", free_port())
     assert "| its verification |" in printed
 
 
-@pytest.mark.long
 @runs("month.py")
 def test_one_day_of_a_month_loses_nothing(program, lived):
     printed = program.run("--home", lived / "home", "--days", 1, "--plan", '{"1": ["kill log"]}', "--json")
@@ -377,7 +371,6 @@ def test_marks_are_traced(program, folder_of_weights):
     assert len(re.findall(r"^BF16: ", printed, re.MULTILINE)) == 4
 
 
-@pytest.mark.long
 @runs("drift.py")
 def test_drift_is_measured(program, shared):
     cache = ROOT / ".pytest_cache" / "models"
@@ -500,7 +493,6 @@ def test_questions_to_files_are_measured(program):
 
 @pytest.mark.extra("synthesis")
 @pytest.mark.extra("mcp")
-@pytest.mark.long
 @runs("asking.py")
 def test_questions_are_judged(program):
     folder = program.folder / "sets/shop"
@@ -592,7 +584,6 @@ def mythos_here(*arguments):
     return json.loads(result.stdout)
 
 
-@pytest.mark.long
 @pytest.mark.extra("training")
 @pytest.mark.extra("data")
 @runs("checkpoint/text.py", "checkpoint/make.py", "checkpoint/wheel.py")
@@ -667,7 +658,6 @@ def test_rates_are_tried_at_a_depth(program, config, pages):
 
 
 @pytest.mark.extra("torch")
-@pytest.mark.long
 @runs("efficiency/start.py")
 def test_the_start_of_a_run_is_measured(program):
     assert "cpu_s" in program.run_here("--gigabytes", 0.001)

@@ -106,6 +106,7 @@ def _none(found: list[str]) -> None:
     assert not found, "\n".join(found)
 
 
+@pytest.mark.long
 def test_everything_is_reached_by_tab_and_seen_to_be(hub: Any, tmp_path: Path) -> None:
     do, key = hub
 

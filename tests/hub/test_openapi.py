@@ -76,6 +76,7 @@ def test_the_document_names_the_fields_that_the_hub_reads(path, read) -> None:
     assert fields_of(schema) == accepted
 
 
+@pytest.mark.long
 def test_requests_by_the_document_are_answered_by_it(start_hub: Callable[..., Any], encoder: Path) -> None:
     async def scenario() -> None:
         async with start_hub(embeddings=encoder) as hub:
