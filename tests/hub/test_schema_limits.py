@@ -72,3 +72,28 @@ def test_as_many_tools_as_a_request_may_have_keep_their_usual_patterns_and_bound
 def test_an_auditor_can_still_repeat_what_an_earlier_release_answered():
     pattern = "(?i)" + "[a-z ]" * 129
     assert pattern in fit(with_tools({"pattern": pattern}), Abilities(), before_0_6=True).body["grammar"]
+
+
+@pytest.mark.parametrize("name", ["pattern", "minimum", "maxItems"])
+def test_a_parameter_with_the_name_of_a_keyword_is_no_pattern_or_bound(name):
+    schemas = [{"properties": {name: {"type": "string", "description": letter * 40_000}}} for letter in "ab"]
+    assert "grammar" in fit(with_tools(*schemas), Abilities()).body
+
+
+@pytest.mark.parametrize(
+    "holding",
+    [
+        lambda text: {"properties": {"pattern": {"pattern": text}}},
+        lambda text: {"properties": {"properties": {"pattern": text}}},
+        lambda text: {"properties": {"properties": {"pattern": {"is compiled": text}}}},
+        lambda text: {"$defs": {"pattern": text, "minimum": {}}, "$ref": "#/properties/value/$defs"},
+    ],
+)
+def test_a_pattern_counts_wherever_it_stands_among_the_parameters(holding):
+    request = with_tools(holding("a" * 40_000), holding("b" * 40_000))
+    assert "bounds of 'tools' are over 65536 bytes" in refusal_of(request)
+
+
+def test_character_classes_count_in_a_list_of_parameters_that_a_reference_makes_a_schema():
+    schema = {"properties": {"patternProperties": {"(?i)" + r"[\S]" * 129: {}}}, "$ref": "#/properties"}
+    assert "over 128 character classes" in refusal_of(with_response_format(schema))

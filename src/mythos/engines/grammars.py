@@ -35,7 +35,7 @@ _DOUBTFUL_KEYWORDS: Final = (
 )
 """Keywords that llguidance knows but can fail on, in groups that are tried together on a type."""
 _SUBSCHEMAS: Final = ("items", "prefixItems", "anyOf", "oneOf", "allOf", "additionalProperties")
-_NAMED_SUBSCHEMAS: Final = ("properties", "patternProperties", "$defs", "definitions")
+NAMED_SUBSCHEMAS: Final = ("properties", "patternProperties", "$defs", "definitions")
 _SOURCE_LINES: Final = re.compile(
     r"^at \d+\(\d+\): (failed to compile JSON schema: )?|\n +\d+ \|.*", re.DOTALL
 )
@@ -91,7 +91,7 @@ def _without_unenforceable(schema: Any, left_out: set[str]) -> Any:
     for keyword in node.keys() & _SUBSCHEMAS:
         node[keyword] = _without_unenforceable(node[keyword], left_out)
 
-    for keyword in node.keys() & _NAMED_SUBSCHEMAS:
+    for keyword in node.keys() & NAMED_SUBSCHEMAS:
         if isinstance(node[keyword], dict):
             children = node[keyword].items()
             node[keyword] = {name: _without_unenforceable(child, left_out) for name, child in children}

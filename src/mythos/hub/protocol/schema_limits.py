@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final, cast
 
-from mythos.engines.grammars import trials_of
+from mythos.engines.grammars import NAMED_SUBSCHEMAS, trials_of
 from mythos.hub.protocol.errors import invalid
 from mythos.hub.protocol.fields import Json, serialised
 
@@ -37,8 +37,8 @@ def check_patterns_and_bounds(schemas: Json | list[Json] | None, param: str) -> 
     trial_bytes = 0
     caseless_classes = 0
 
-    for node in _objects_in(schemas):
-        new_trials = trials_of(node).keys() - trials
+    for node, keywords in objects_in(schemas):
+        new_trials = trials_of(keywords).keys() - trials
         trials |= new_trials
         trial_bytes += sum(map(len, new_trials))
         if trial_bytes > _TRIAL_BYTES:
@@ -53,17 +53,24 @@ def check_patterns_and_bounds(schemas: Json | list[Json] | None, param: str) -> 
             raise invalid(param, message)
 
 
-def _objects_in(document: Any) -> Iterator[Json]:
-    """Yield every object of a JSON document, because a `$ref` can make a schema of any."""
-    waiting = [document]
+def objects_in(document: Any) -> Iterator[tuple[Json, Json]]:
+    """Yield every object of a JSON document, because a `$ref` can make a schema of any, with its keywords.
+
+    In an object that lists schemas by name, as `properties` does, those schemas are not keywords.
+    """
+    waiting: list[tuple[Any, bool]] = [(document, False)]
     while waiting:
-        value = waiting.pop()
+        value, lists_names = waiting.pop()
         if isinstance(value, list):
-            waiting += cast("list[Any]", value)
+            waiting += [(item, False) for item in cast("list[Any]", value)]
         elif isinstance(value, dict):
             node = cast("Json", value)
-            yield node
-            waiting += node.values()
+            yield node, _without_schemas(node) if lists_names else node
+            waiting += [(child, not lists_names and key in NAMED_SUBSCHEMAS) for key, child in node.items()]
+
+
+def _without_schemas(node: Json) -> Json:
+    return {name: value for name, value in node.items() if not isinstance(value, dict | bool)}
 
 
 def _count_caseless_classes(node: Json) -> int:
