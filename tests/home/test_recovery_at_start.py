@@ -17,7 +17,7 @@ from mythos.home.hubs import record_start
 from mythos.home.layout import Home, hub_folder
 from mythos.home.party import Party
 from mythos.home.restore import restore
-from mythos.home.services import ServiceStart, record_service_start
+from mythos.home.services import ServiceStart, record_service_start, replica_to_recover
 from mythos.home.settings import HomeSettings
 from mythos.hub import open_store
 from mythos.hub.storage.replica import Replica
@@ -150,3 +150,44 @@ def test_a_restored_log_does_not_replace_a_vanished_replica_with_an_empty_one(ho
 
         with pytest.raises(InputError, match="is gone"):
             log_service.log_service(Party(home, "owner"), log, [], replica)
+
+
+def log_after_backup(home, tmp_path):
+    """Log an entry after the backup, and lose the home. The replica `old/log` has it, and `stale/log` not."""
+    key = SigningKey.generate("log")
+    with closing(Log.open(home.log, key, policy=None)) as log:
+        (home.path / "services/log").mkdir(parents=True)
+        record_service_start(home, "log", ServiceStart("log", "unix:log", replica=str(tmp_path / "old/log")))
+
+        for name in ("stale", "old"):
+            if name == "old":
+                back_up(home, tmp_path / "backups")
+            log.append([name.encode()])
+            with closing(LogReplica(tmp_path / name / "log", log)) as copy:
+                copy.copy()
+
+    shutil.rmtree(home.path)
+    return key
+
+
+@pytest.mark.parametrize("is_swapped", [False, True])
+def test_a_log_reads_the_longer_of_its_last_replica_and_that_in_the_settings(home, tmp_path, is_swapped):
+    home.party("owner")
+    (home.path / "mythos.toml").write_text(f'replica = "{tmp_path}/stale"')
+    log_after_backup(home, tmp_path)
+    if is_swapped:
+        for old, new in (("old", "spare"), ("stale", "old"), ("spare", "stale")):
+            (tmp_path / old).rename(tmp_path / new)
+
+    restore(tmp_path / "backups", home)
+
+    assert replica_to_recover(home) == tmp_path / ("stale" if is_swapped else "old") / "log"
+
+
+@pytest.mark.parametrize(("named", "read"), [("stale", "stale/log"), ("backups", "old/log")])
+def test_a_log_reads_its_last_replica_only_if_the_named_folder_has_none(home, tmp_path, named, read):
+    log_after_backup(home, tmp_path)
+
+    restore(tmp_path / "backups", home, replica=tmp_path / named)
+
+    assert replica_to_recover(home) == tmp_path / read

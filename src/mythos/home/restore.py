@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import math
 import os
 import shutil
 from dataclasses import dataclass, replace
@@ -12,7 +13,8 @@ from typing import Final
 
 from mythos._base.disk import sole_writer
 from mythos._base.files import write_private
-from mythos.errors import FormatError, HomeError, InputError
+from mythos.errors import EvidenceError, FormatError, HomeError, InputError
+from mythos.evidence.note import Checkpoint, Note
 from mythos.home.backup import (
     LOST_AND_FOUND,
     Backup,
@@ -148,7 +150,7 @@ def _resolve_replica(
     if original := _existing_original(backup, staged, replica):
         write_private(staged.path / COPY_OF, f"{original}\n".encode())
 
-    _prepare_log(staged, replica)
+    _prepare_log(staged, replica, is_named=bool(given))
     _prepare_hubs(staged, [database.parent for database in hub_databases], replica, is_named=bool(given))
     for database in hub_databases:
         from mythos.hub.storage.replica import forget_replica  # an approver's installation has no hub
@@ -194,12 +196,30 @@ def _last_replica(hub: Path) -> Path | None:
     return Path(replica) if replica else None
 
 
-def _prepare_log(staged: Home, replica: Path | None) -> None:
+def _prepare_log(staged: Home, replica: Path | None, *, is_named: bool) -> None:
     """Have the log's next start read the replica, even if `--replica` is forgotten then."""
-    if start := last_starts(staged).get("log"):
-        folders = (replica / "log", replica) if replica else ()
-        own = next((str(folder.absolute()) for folder in folders if (folder / "checkpoint").exists()), None)
-        record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
+    start = last_starts(staged).get("log")
+    if start is None:
+        return
+
+    folders = [replica / "log", replica] if replica else []
+    if replica and start.replica:
+        folders.append(Path(start.replica))
+
+    folders = [folder for folder in folders if (folder / "checkpoint").exists()]
+    if not is_named:  # the settings may lead to a stale replica, which the log no longer wrote
+        folders.sort(key=_replicated_entries, reverse=True)
+
+    own = str(folders[0].absolute()) if folders else None
+    record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
+
+
+def _replicated_entries(folder: Path) -> float:
+    """Count the entries of a log's replica. A damaged one may have had any number."""
+    try:
+        return Checkpoint.parse(Note.parse(_read(folder / "checkpoint")).text).size
+    except EvidenceError:
+        return math.inf
 
 
 def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_named: bool) -> None:
