@@ -8,9 +8,11 @@ import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
+from mythos.synthesis.readers.form import sql_of
 from mythos.synthesis.tables.infer_catalog import load_catalog
 from mythos.synthesis.tables.periods import periods
 from mythos.synthesis.tables.view import view_for
+from mythos.synthesis.terms import Column, Table
 
 ROWS = """date,region,product,amount_jpy
 2025-01-10,Tokyo,Tea,1200
@@ -130,3 +132,25 @@ def test_plain_questions_to_other_small_tables(tmp_path: Path, file: str) -> Non
         if found.get("read_by") == "form"
     }
     assert shown == {question: cells for question, cells in right.items() if cells}
+
+
+AMOUNT = Column("amount", "integer")
+
+
+def query(question: str, amount: Column = AMOUNT) -> str | None:
+    orders = Table("orders", "orders.csv", "csv", (Column("date", "date"), Column("region"), amount))
+    return sql_of(question, [orders], lambda *_: ("Tokyo", "Osaka"), date(2025, 3, 15))
+
+
+@pytest.mark.parametrize(
+    ("question", "order"),
+    [
+        ("金額が少ない地域トップ2", "ASC"),
+        ("lowest amount by region top 2", "ASC"),
+        ("金額が多い地域トップ2", "DESC"),
+        ("金額が多い地域の下位2", "ASC"),
+        ("top 2 regions by amount", "DESC"),
+    ],
+)
+def test_the_top_of_a_ranking_by_the_lowest_are_the_lowest(question: str, order: str) -> None:
+    assert query(question).endswith(f"ORDER BY value {order} LIMIT 2")

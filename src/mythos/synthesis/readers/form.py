@@ -549,9 +549,12 @@ def _placed(spec: _QuerySpec, table: Table, token: Token, before: str, after: st
             free = spec.made in {"", token.word}
             spec.made = token.word
             return free
-        case "word" if token.word in {"max", "min", "top", "bottom"}:
-            free = not spec.rank or token.word in {spec.rank, "top", "bottom"}
-            spec.rank = {"top": "max", "bottom": "min"}.get(token.word, token.word)
+        case "word" if token.word == "top":
+            spec.rank = spec.rank or "max"  # the top of the lowest are the lowest
+            return True
+        case "word" if token.word in {"max", "min", "bottom"}:
+            free = not spec.rank or token.word in {spec.rank, "bottom"}
+            spec.rank = "min" if token.word == "bottom" else token.word
             return free
         case "number":
             spec.most, free = int(token.word), spec.most is None
