@@ -154,3 +154,10 @@ def query(question: str, amount: Column = AMOUNT) -> str | None:
 )
 def test_the_top_of_a_ranking_by_the_lowest_are_the_lowest(question: str, order: str) -> None:
     assert query(question).endswith(f"ORDER BY value {order} LIMIT 2")
+
+
+@pytest.mark.parametrize("question", ["What was the last order amount?", "amount of the first order"])
+def test_the_first_and_the_last_are_not_the_highest_and_the_lowest(question: str) -> None:
+    assert query(question) is None
+    assert query("What was the lowest order amount?").startswith('SELECT MIN("amount")')
+    assert "DATE '2025-02-01'" in query("total amount last month")
