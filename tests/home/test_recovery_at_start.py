@@ -10,7 +10,7 @@ import pytest
 
 from mythos.errors import InputError
 from mythos.evidence.log import Log
-from mythos.evidence.note import SigningKey
+from mythos.evidence.note import Checkpoint, SigningKey
 from mythos.evidence.replica import Replica as LogReplica
 from mythos.home.backup import back_up
 from mythos.home.hubs import record_start
@@ -191,3 +191,20 @@ def test_a_log_reads_its_last_replica_only_if_the_named_folder_has_none(home, tm
     restore(tmp_path / "backups", home, replica=tmp_path / named)
 
     assert replica_to_recover(home) == tmp_path / read
+
+
+@pytest.mark.parametrize("damage", ["emptied", "of another log"])
+def test_a_restored_log_does_not_overwrite_a_replica_that_it_cannot_read(home, tmp_path, damage):
+    key = log_after_backup(home, tmp_path)
+    checkpoint = tmp_path / "old/log/checkpoint"
+    other = Checkpoint("log", 1, bytes(32)).sign(SigningKey.generate("log"))
+    checkpoint.write_text(text := "" if damage == "emptied" else str(other))
+    restore(tmp_path / "backups", home)
+
+    with (
+        closing(Log.open(home.log, key, policy=None)) as log,
+        pytest.raises(InputError, match="move the replica aside"),
+    ):
+        log_service.log_service(Party(home, "owner"), log, [], tmp_path / "old/log")
+
+    assert checkpoint.read_text() == text

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, cast, get_args
 
 from mythos._base.http import Reply
 from mythos._base.prometheus import Gauge
-from mythos.errors import NetworkError
+from mythos.errors import InputError, NetworkError
 from mythos.evidence.client import State
 from mythos.evidence.clock import SteadyClock
 from mythos.evidence.log import Log, Quota
@@ -67,7 +67,7 @@ def log_service(party: Party, log: Log, witnesses: Sequence[str], replica: Path 
 
     projection = Projection(party.home.log)
     news = News()
-    _recover_from_other_replica(log, replica, party.home)
+    _recover_after_restore(log, party.home)
     copy = _open_replica(log, replica, party.home) if replica else None
 
     known_trust = log.trust
@@ -152,20 +152,28 @@ def _lost_keys(home: Home, log: Log) -> list[str]:
     return sorted(key.id for key in trusted.values() if key.name in names and key.id not in ids)
 
 
-def _recover_from_other_replica(log: Log, replica: Path | None, home: Home) -> None:
-    """Require the replica that a restore found, and read it now if the log is going to keep another."""
+def _recover_after_restore(log: Log, home: Home) -> None:
+    """Read the replica that a restore found, whichever one the log is going to keep."""
     source = replica_to_recover(home)
     if source is None:
         return
 
     require_in_replica(source / "checkpoint")
-    if replica is None or replica.resolve() != source.resolve():
-        _open_replica(log, source, home).close()
+    _open_replica(log, source, home, is_needed=True).close()
 
 
-def _open_replica(log: Log, folder: Path, home: Home) -> Replica:
+def _open_replica(log: Log, folder: Path, home: Home, *, is_needed: bool = False) -> Replica:
     """Open the log's replica, then recover and report any entries that a restored home lacks."""
     copy = Replica(writable_replica(home, folder), log)
+    if is_needed and not copy.size:  # otherwise it would be written afresh from the older log
+        copy.close()
+        raise InputError(
+            f"later revocations cannot be recovered from {folder}",
+            found="a checkpoint that is damaged, or of another log",
+            advice="If that cannot be mended, move the replica aside and restore with --accept-loss.",
+            code="later_unknown",
+        )
+
     copy.own(home.path)
     if missing := copy.restore_missing():
         acts = acts_of(missing)
