@@ -161,3 +161,21 @@ def test_the_first_and_the_last_are_not_the_highest_and_the_lowest(question: str
     assert query(question) is None
     assert query("What was the lowest order amount?").startswith('SELECT MIN("amount")')
     assert "DATE '2025-02-01'" in query("total amount last month")
+
+
+@pytest.mark.parametrize(
+    ("amount", "is_compared"),
+    [
+        (Column("amount", "integer", "JPY"), True),
+        (Column("amount", "integer", "円"), True),
+        (Column("amount_jpy", "integer"), True),
+        (AMOUNT, True),
+        (Column("amount", "integer", "USD"), False),
+        (Column("amount_usd", "integer"), False),
+        (Column("amount", "integer", unit_in="region"), False),
+        (Column("weight", "integer", "kg"), False),
+    ],
+)
+def test_a_bound_in_yen_is_compared_with_no_other_unit(amount: Column, is_compared: bool) -> None:
+    assert (query("1万円以上の注文は何件？", amount) is not None) is is_compared
+    assert query("10000以上の注文は何件？", amount).endswith(">= 10000")

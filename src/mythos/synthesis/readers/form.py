@@ -21,7 +21,7 @@ from functools import cache, partial
 from importlib.resources import files
 from typing import Final, Literal
 
-from mythos.synthesis.scales import is_scaled
+from mythos.synthesis.scales import is_scaled, measure_of
 from mythos.synthesis.sql.omissions import called
 from mythos.synthesis.tables.columns import (
     QUANTITIES,
@@ -32,6 +32,7 @@ from mythos.synthesis.tables.columns import (
     described,
     may_be_amount,
     spoken,
+    without_note,
 )
 from mythos.synthesis.tables.periods import Period, period_at, with_years
 from mythos.synthesis.terms import Column, Table, Texts, literal, quote
@@ -98,6 +99,8 @@ class Token:
     period: Period | None = None
     or_table: bool = False
     """The name of this column is also the table's: "total sales" adds, "how many sales" counts."""
+    is_yen: bool = False
+    """The number of this bound is followed by 円."""
 
 
 class _Product(Column):
@@ -366,7 +369,8 @@ def _tokenize(question: str, names: dict[str, Token], today: date) -> list[Token
             at += 1
             continue
         if bound := _BOUND.match(question, at):
-            tokens.append(Token("bound", f"{_OPERATORS[bound[1] or bound[3]]} {bound[2].replace(',', '')}"))
+            comparison = f"{_OPERATORS[bound[1] or bound[3]]} {bound[2].replace(',', '')}"
+            tokens.append(Token("bound", comparison, is_yen=question.startswith("円", bound.end(2))))
             at = bound.end()
             continue
         period = period_at(question, at, today)
@@ -450,8 +454,8 @@ def _finished(spec: _QuerySpec, table: Table, tokens: Sequence[Token], *, alone:
         of_rows = spec.counted == "*" and (spec.made == "count" or lists_rows)
         if spec.measure is None or not of_rows or len(bounds) > 1:
             return None  # with a sum, the bound could apply to the rows or to the sum
-        if is_scaled(spec.measure.unit):
-            return None  # the bound could be in the column's scale or in none
+        if not _fits_bounds(spec.measure, tokens):
+            return None
         spec.tests[spec.measure.name], spec.measure = f"{_number(spec.measure)} {bounds[0]}", None
     for column in (column for column in table.columns if len(spec.values.get(column.name, ())) > 1):
         if not alone or spec.made in {"sum", "count"} or spec.group is not None or spec.rank:
@@ -469,6 +473,18 @@ def _finished(spec: _QuerySpec, table: Table, tokens: Sequence[Token], *, alone:
         )
     lookup = _looked_up(spec, table) if alone or _names_key(spec, table) else None
     return lookup or _to_sql(spec, table)
+
+
+def _fits_bounds(column: Column, tokens: Sequence[Token]) -> bool:
+    """Whether a column's figures can be compared with the number of a bound as they are."""
+    if is_scaled(column.unit):
+        return False  # the bound could be in the column's scale or in none
+    if not any(token.is_yen for token in tokens):
+        return True
+
+    unit_in_name = without_note(column.name).removeprefix(bare(column.name)).strip()
+    unit = measure_of(column.unit or unit_in_name)
+    return column.unit_in is None and unit.upper() in {"", "JPY"}
 
 
 def _is_counted(token: Token, before: str, following: Sequence[Token]) -> bool:
