@@ -208,3 +208,19 @@ def test_a_restored_log_does_not_overwrite_a_replica_that_it_cannot_read(home, t
         log_service.log_service(Party(home, "owner"), log, [], tmp_path / "old/log")
 
     assert checkpoint.read_text() == text
+
+
+@pytest.mark.parametrize("lacking", [None, "log", "hub"])
+def test_a_restore_names_the_service_for_which_it_found_no_replica(home, tmp_path, caplog, lacking):
+    hub = home.party("host")
+    with open_store(hub, exclusive=True), Replica(hub / "hub.db", tmp_path / "old/hub") as copy:
+        copy.copy()
+    log_after_backup(home, tmp_path)
+    if lacking:
+        shutil.rmtree(tmp_path / "old" / lacking)
+
+    restore(tmp_path / "backups", home, replica=tmp_path / "old")
+
+    assert [name for name in ("log", "hub") if f"no replica of the {name}" in caplog.text] == [
+        lacking
+    ] * bool(lacking)

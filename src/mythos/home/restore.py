@@ -210,6 +210,13 @@ def _prepare_log(staged: Home, replica: Path | None, *, is_named: bool) -> None:
     if not is_named:  # the settings may lead to a stale replica, which the log no longer wrote
         folders.sort(key=_replicated_entries, reverse=True)
 
+    if replica and not folders:
+        _LOG.warning(
+            "no replica of the log was found in %s: start the log with its own --replica, "
+            "or repeat every later revocation of a grant",
+            replica,
+        )
+
     own = str(folders[0].absolute()) if folders else None
     record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
 
@@ -237,11 +244,11 @@ def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_na
 
         if own := next((folder for folder in folders if (folder / "hub.db").exists()), None):
             write_private(hub / RECOVER_FROM, bytes(own.resolve()))
-        elif used[hub]:
+        else:
             _LOG.warning(
-                "the hub's replica %s was not found in %s: start that hub with its own --replica, "
+                "no replica of the hub %s was found in %s: start that hub with its own --replica, "
                 "or repeat every later revocation of its API keys",
-                used[hub],
+                hub.relative_to(staged.path),
                 replica,
             )
 
