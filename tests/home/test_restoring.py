@@ -11,9 +11,11 @@ import pytest
 from mythos.errors import FormatError, HomeError, InputError
 from mythos.home.backup import Backup, back_up
 from mythos.home.layout import Home, state_folder
+from mythos.home.party import Party
 from mythos.home.replicas import writable_replica
 from mythos.home.restore import restore
 from mythos.home.services import ServiceStart, record_service_start, replica_to_recover
+from mythos.operations import keys
 
 
 @pytest.fixture
@@ -250,3 +252,21 @@ def test_a_moved_home_removes_its_earlier_backups_and_a_copy_does_not(home, tmp_
     transfer(home.path, tmp_path / "elsewhere")
 
     assert len(back_up(Home(tmp_path / "elsewhere"), tmp_path / "backups", keep=1)[1]) == removed
+
+
+@pytest.mark.parametrize(("is_rotated", "removed"), [(True, 1), (False, 0)])
+def test_a_party_with_the_same_name_and_path_is_the_same_only_by_a_key(
+    tmp_path, monkeypatch, is_rotated, removed
+):
+    monkeypatch.setattr(os, "sync", lambda: None)
+    host = Party(Home(tmp_path / "home"), "host")
+    keys.new(host)
+    back_up(host.home, tmp_path / "backups")
+
+    if is_rotated:
+        keys.rotate(host)
+    else:
+        shutil.rmtree(host.home.path)
+        keys.new(host)
+
+    assert len(back_up(host.home, tmp_path / "backups", keep=1)[1]) == removed

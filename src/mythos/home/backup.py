@@ -32,6 +32,7 @@ LOST_AND_FOUND: Final = "lost+found"
 _MANIFEST: Final = "backup.json"
 _LEFT_OUT: Final = re.compile(f"run|{LAST_BACKUP}|[^/]+/marks/run|log/(tile|checkpoint|witnessed)")
 """Not backed up: service logs, the last backup's outcome, weights being marked, and what the log rebuilds."""
+_KEY_FILE: Final = re.compile(r"[^/]+/keys/[^/]+\.(pub|key)")
 _LOCKS: Final = frozenset({"up.lock", "lock", "hub.lock"})
 _REHASH: Final = 64 << 20
 """Files up to this size are hashed at every backup. Larger ones (weights) are compared by size and mtime."""
@@ -165,18 +166,19 @@ def _is_of_same_home(folder: Path, newest: Backup) -> bool:
     except (FormatError, OSError):
         return False
 
-    keys = _public_keys(earlier)
-    own_keys = _public_keys(newest)
-    if earlier.home == newest.home:  # parties on other machines may use this path, and keys are rotated
-        return not keys or not keys.keys().isdisjoint(own_keys)
+    keys = _key_digests(earlier)
+    shares_a_key = not keys.isdisjoint(_key_digests(newest))
+    if earlier.home == newest.home:  # parties on other machines may use this path, and the same names
+        return not keys or shares_a_key
 
     # A home keeps its keys when it moves. So does a copy, but then the original is still there.
     is_gone = earlier.home is None or not os.path.lexists(earlier.home)
-    return is_gone and not keys.items().isdisjoint(own_keys.items())
+    return is_gone and shares_a_key
 
 
-def _public_keys(backup: Backup) -> dict[str, str]:
-    return {name: file.digest for name, file in backup.files.items() if Path(name).match("*/keys/*.pub")}
+def _key_digests(backup: Backup) -> set[str]:
+    """A rotation keeps the old private key's file, and a move to a key store keeps the public one."""
+    return {file.digest for name, file in backup.files.items() if _KEY_FILE.fullmatch(name)}
 
 
 def _require_outside(folder: Path, part: Path) -> None:
