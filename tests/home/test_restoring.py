@@ -270,3 +270,16 @@ def test_a_party_with_the_same_name_and_path_is_the_same_only_by_a_key(
         keys.new(host)
 
     assert len(back_up(host.home, tmp_path / "backups", keep=1)[1]) == removed
+
+
+def test_another_homes_backup_does_not_hide_a_disk_that_is_not_mounted(home, tmp_path):
+    (disk := home.path / "disk").mkdir()
+    (disk / "host.key").write_text("text")
+    back_up(home, tmp_path / "backups")
+    other = Home(tmp_path / "other")
+    other.party("witness")
+    back_up(other, tmp_path / "backups")
+
+    (disk / "host.key").unlink()
+    with pytest.raises(HomeError, match="is empty"):
+        back_up(home, tmp_path / "backups", keep=1)

@@ -145,7 +145,7 @@ def back_up(
     with locked_folder(private_folder(folder)):
         previous = backups(folder)
         try:
-            backup = _copy(home.path, folder, Backup.read(previous[-1]) if previous else None, progress)
+            backup = _copy(home.path, folder, _newest_of(home.path, previous), progress)
         except OSError as error:
             raise HomeError("no backup was made", found=str(error)) from error
         finally:
@@ -157,6 +157,16 @@ def back_up(
             (path / _MANIFEST).unlink()  # first, so that a half-removed backup is not listed
             shutil.rmtree(path)
     return backup, expired
+
+
+def _newest_of(home: Path, folders: list[Path]) -> Backup | None:
+    """Return the newest backup of this path, or else the newest of all, since the home may have moved."""
+    for folder in reversed(folders):
+        with contextlib.suppress(FormatError, OSError):
+            if (backup := Backup.read(folder)).home in {None, home.resolve()}:
+                return backup
+
+    return Backup.read(folders[-1]) if folders else None
 
 
 def _is_of_same_home(folder: Path, newest: Backup) -> bool:
