@@ -130,3 +130,27 @@ def test_an_incomplete_model_names_its_first_missing_part_and_counts_the_rest(tm
 
     assert refusal.value.expected.startswith(f"model-00002-of-0000{count}.safetensors{more}: ")
     assert refusal.value.found == "1 of them"
+
+
+CONSOLIDATED = "consolidated-00001-of-00001.safetensors"
+TWO_INDICES = {INDEX: index(w=ONE, v=TWO), "consolidated.safetensors.index.json": index(u=CONSOLIDATED)}
+
+
+@pytest.mark.parametrize(
+    ("present", "read"),
+    [
+        ([ONE, TWO], [ONE, TWO]),
+        ([CONSOLIDATED], [CONSOLIDATED]),
+        ([CONSOLIDATED, ONE, TWO], [CONSOLIDATED]),  # watermarks that were sealed depend on this choice
+    ],
+)
+def test_of_two_indexed_sets_of_weights_either_may_be_left_out(tmp_path, present, read):
+    files = TWO_INDICES | {name: weights(name) for name in present}
+    assert list(read_contents(folder(tmp_path, files)).headers) == read
+
+
+@pytest.mark.parametrize(("present", "missing"), [([CONSOLIDATED, ONE], TWO), ([], CONSOLIDATED)])
+def test_two_indexed_sets_are_incomplete_if_one_is_half_there_or_neither_is(tmp_path, present, missing):
+    files = TWO_INDICES | {name: weights(name) for name in present}
+    with pytest.raises(WeightsError, match=f"incomplete.*{missing}"):
+        read_contents(folder(tmp_path, files))

@@ -109,11 +109,8 @@ def _loaded_of(files: Mapping[str, Path], folder: str, here: list[str]) -> list[
     if folder + SINGLE in files:
         return [folder + SINGLE]
     indices = [name for name in here if name.endswith(_INDEX_END)]
-    # If both safetensors and PyTorch have an index, the PyTorch shards are often left out on purpose.
-    for name in sorted(indices, key=lambda name: ".safetensors." not in name):
-        parts = [folder + part for part in _parts(files[name])]
-        _refuse_missing(files, parts, f"{name} names")
-        return [part for part in parts if _is_read(files[part])]
+    if indices:
+        return [part for part in _indexed(files, indices) if _is_read(files[part])]
     readable = [name for name in here if _is_read(files[name])]
     complete: set[tuple[str, ...]] = set()
     for name in readable:
@@ -123,6 +120,19 @@ def _loaded_of(files: Mapping[str, Path], folder: str, here: list[str]) -> list[
             parts = [f"{stem}-{number:05}-of-{count}{suffix}" for number in range(1, int(count) + 1)]
             _refuse_missing(files, parts, f"{name} is one part; it needs")
     return readable
+
+
+def _indexed(files: Mapping[str, Path], indices: list[str]) -> list[str]:
+    """Return the parts of the first set of weights that is there. No set may be there only in part."""
+    # If both safetensors and PyTorch have an index, the PyTorch shards are often left out on purpose.
+    preferred = [name for name in indices if ".safetensors." in name] or indices[:1]
+    parts = {name: [parent(name) + part for part in _parts(files[name])] for name in preferred}
+
+    # So is one of two sets of safetensors, such as Mistral's `consolidated` beside `model`.
+    begun = [name for name in preferred if not files.keys().isdisjoint(parts[name])] or preferred
+    for name in begun:
+        _refuse_missing(files, parts[name], f"{name} names")
+    return parts[begun[0]]
 
 
 def _is_read(file: Path) -> bool:
