@@ -88,6 +88,8 @@ def test_lost_work_counts_as_executed_and_evaluation_does_not_count():
     ("change", "world", "expected"),
     [
         ({"method": "replayed"}, 2, ("replayed", True, "0", ())),
+        ({"method": "formula"}, 2, ("formula", True, None, ())),
+        ({"method": "hardware"}, 2, ("hardware", True, None, ())),
         ({"exact": False}, 2, ("counted", True, None, ())),
         ({"exact": False, "unregistered": ("fft",)}, 2, ("counted", False, None, ("fft",))),
         ({}, 3, ("counted", False, None, ())),

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 from mythos._base import strict_yaml
 from mythos.compute.estimate import Architecture, estimate
-from mythos.compute.record import CONVENTION, History, missing_ranks
+from mythos.compute.record import CONVENTION, History, Method, missing_ranks
 from mythos.errors import InputError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.predicates import Count, Reading, TrainingCompute
@@ -114,7 +114,8 @@ def counted(*histories: History, parameters: int | None = None) -> TrainingCompu
     """Total a run's ledgers, one per rank. `record_digest` commits to the last line of every ledger.
 
     Work that was lost in a crash and repeated ("superseded") counts in `executed_flop` but not in
-    `model_flop`. The figure is marked incomplete if a rank's ledger is missing.
+    `model_flop`. The figure is marked incomplete if a rank's ledger is missing. Its method is the least
+    reliable of any record.
     """
     works = [
         (work, superseded)
@@ -122,17 +123,18 @@ def counted(*histories: History, parameters: int | None = None) -> TrainingCompu
         for work, superseded in history.works
         if work.phase != "eval"
     ]
-    methods = {work.method for work, _ in works}
+    method = max((work.method for work, _ in works), key=get_args(Method).index, default="counted")
+    is_exact = method in {"counted", "replayed"} and all(history.exact for history in histories)
     energy = sum(work.energy_uj for work, _ in works)
     heads = [history.head.digest for history in histories]
     missing = missing_ranks(histories)
     return TrainingCompute(
-        method="counted" if methods <= {"counted"} else "replayed",
+        method=method,
         convention=CONVENTION,
         model_flop=Flop(sum(history.effective.model for history in histories)),
         executed_flop=Flop(sum(history.executed.executed for history in histories)),
         complete=not missing and not any(history.unregistered for history in histories),
-        uncertainty_percent="0" if not missing and all(history.exact for history in histories) else None,
+        uncertainty_percent="0" if is_exact and not missing else None,
         parameters=None if parameters is None else Count(parameters),
         tokens=Count(sum(work.tokens for work, superseded in works if not superseded)),
         sources=(),
