@@ -161,6 +161,8 @@ def test_rope_scaling_is_carried_over(tmp_path):
         ({"layer_types": ["full_attention", "sliding_attention"]}, InputError, "sliding"),
         ({"rope_scaling": {"type": "yarn"}}, InputError, "RoPE"),
         ({"rope_parameters": {"partial_rotary_factor": 0.5}}, InputError, "RoPE"),
+        ({"rope_parameters": LLAMA3 | {"partial_rotary_factor": 0.5}}, InputError, "RoPE"),
+        ({"rope_scaling": {"type": "linear", "factor": 2, "partial_rotary_factor": 0.5}}, InputError, "RoPE"),
         ({"auto_map": {}}, InputError, "custom code"),
         ({"num_key_value_heads": 3}, FormatError, "inconsistent"),
         ({"head_dim": 3}, FormatError, "inconsistent"),

@@ -265,16 +265,16 @@ def _metadata(
         "vocab_size": sizes.vocab,
     }
     rope_freqs = None
-    if kind == "linear":
-        values |= {"rope.scaling.type": "linear", "rope.scaling.factor": _positive_float(rope, "factor")}
-    elif kind == "llama3":
-        rope_freqs = _llama3(rope, theta, sizes.head)
-    elif kind != "default" or rope.get("partial_rotary_factor", 1.0) != 1.0:
+    if kind not in ("default", "linear", "llama3") or rope.get("partial_rotary_factor", 1.0) != 1.0:
         raise InputError(
             "this kind of RoPE scaling is not supported",
             expected="default, linear or llama3, of whole heads",
             found=str(rope)[:200],
         )
+    if kind == "linear":
+        values |= {"rope.scaling.type": "linear", "rope.scaling.factor": _positive_float(rope, "factor")}
+    elif kind == "llama3":
+        rope_freqs = _llama3(rope, theta, sizes.head)
     return {f"{family.name}.{key}": value for key, value in values.items()}, rope_freqs
 
 
