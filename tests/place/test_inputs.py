@@ -160,6 +160,10 @@ def test_a_mistake_in_a_plan_is_refused_with_its_place(read, changes, mistake):
     ("changes", "mistake"),
     [
         ({"site": {"not_linked": "No"}}, "a reason"),
+        (
+            {"servers": {"rack+": SERVER | {"chips": 8}, "rack": SERVER}, "site": {"server": "rack+"}},
+            "told apart",
+        ),
         ({"site": {"recipent_listed": "yes"}}, "expected recipient_listed"),
         ({"region": {"in_country_onyl": "yes"}}, "expected in_country_only"),
         ({"facts": {"dest": "US"}}, "derives for each route"),

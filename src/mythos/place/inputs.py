@@ -108,7 +108,7 @@ class _PlanReader:
         self._pack = pack
         self._tables: list[Table] = []
         self._notes: list[str] = []
-        self._servers = {plain(name): self._server(name, kind) for name, kind in plan.servers.items()}
+        self._servers = self._servers_by_name()
         self._aliases = {title: name for name, titles in _COLUMN_ALIASES.items() for title in titles.split()}
         for unit in ("kwh", "mwh"):
             for title in ("price", f"price {plan.currency}", f"price {plan.currency} per", plan.currency):
@@ -178,6 +178,17 @@ class _PlanReader:
         if others := [rows[0].text("site") for key, rows in groups.items() if key not in sites]:
             self._notes.append(f"{reference}: ignored sites that are not candidates: {', '.join(others)}.")
         return {key: rows for key, rows in groups.items() if key in sites}
+
+    def _servers_by_name(self) -> dict[str, Server]:
+        servers: dict[str, Server] = {}
+        for name, kind in self._plan.servers.items():
+            if other := servers.get(plain(name)):
+                raise InputError(
+                    f"servers: {other.name!r} and {name!r} cannot be told apart",
+                    advice="Names are compared by their letters and digits alone, so rename one of them.",
+                )
+            servers[plain(name)] = self._server(name, kind)
+        return servers
 
     def _server(self, name: str, kind: _ServerType) -> Server:
         where = f"servers.{name}"
