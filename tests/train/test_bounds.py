@@ -51,3 +51,11 @@ def test_the_baseline_family_starts_at_random(config, init):
 
     with pytest.raises(InputError, match="family"):
         replace(baseline, model=replace(baseline.model, init=init))
+
+
+@pytest.mark.parametrize(("warmup", "decay"), [(0.07, 0.93), (0.8, 0.2), (0.9, 0.1)])
+def test_warmup_and_decay_may_fill_the_whole_schedule_but_no_more(config, warmup, decay):
+    replace(config, rates=replace(config.rates, warmup=warmup, decay=decay))
+
+    with pytest.raises(InputError, match=r"rates\.decay is out of range"):
+        replace(config, rates=replace(config.rates, warmup=warmup, decay=decay + 0.001))

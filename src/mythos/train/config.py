@@ -249,7 +249,7 @@ def _check(config: Config) -> None:
             ("rates.weight_decay", rates.weight_decay, 0, 10),
             ("rates.momentum", rates.momentum, 0, 0.999),
             ("rates.warmup", rates.warmup, 0, 1),
-            ("rates.decay", rates.decay, 0, 1 - rates.warmup),
+            ("rates.decay", rates.decay, 0, round(1 - rates.warmup, 12)),  # as a float, 1 - 0.9 < 0.1
             ("rates.final", rates.final, 0, 1),
             ("rates.clip", rates.clip, 0, 10**6),
             ("rates.reference_depth", rates.reference_depth, 1, 128),
