@@ -193,3 +193,17 @@ def test_the_first_releases_wrote_calls_and_results_as_text_without_reasoning_or
 
     called = {"role": "assistant", "content": text + "\n" + render_call("f", "{}")}
     assert fitted.body == {"messages": [called, {"role": "user", "content": render_result("cd")}]}
+
+
+@pytest.mark.parametrize(
+    ("properties", "left_out"),
+    [
+        ({"contains": {"type": "string"}, "not": True}, set()),
+        ({"contains": {"type": "array", "uniqueItems": True}}, {"tools.parameters.uniqueItems"}),
+        ({"properties": {"type": "array", "contains": {"const": 1}}}, {"tools.parameters.contains"}),
+    ],
+)
+def test_only_a_keyword_is_named_as_not_enforced_and_no_parameter_of_its_name(properties, left_out):
+    tools = Tools(({"name": "f", "parameters": {"properties": properties}},), frozenset("f"))
+
+    assert fit(chat(USER, tools=tools), Abilities()).left_out == left_out

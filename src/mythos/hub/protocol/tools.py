@@ -22,15 +22,17 @@ from mythos.engines.generation import ControlTokens
 from mythos.engines.grammars import OPTIONS, enforceable
 from mythos.hub.protocol.errors import ApiError
 from mythos.hub.protocol.fields import Json, schema
+from mythos.hub.protocol.schema_limits import objects_in
 
 OPEN: Final = "<tool_call>"
 CLOSE: Final = "</tool_call>"
 RESULT_TAGS: Final = ControlTokens(["<tool_response>", "</tool_response>"])
 """They stand around a function's result, in `render_result` and in the templates of Qwen, GLM and others."""
 _STRING: Final = r'"(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u00[0-9A-Fa-f]{2})*"'
-_IGNORED_KEYWORDS: Final = re.compile(
-    r'"(uniqueItems|contains|not|if|propertyNames|dependentRequired|dependentSchemas|unevaluated\w+)": '
-)
+_IGNORED_KEYWORDS: Final = frozenset({
+    "uniqueItems", "contains", "not", "if", "propertyNames", "dependentRequired", "dependentSchemas",
+    "unevaluatedItems", "unevaluatedProperties",
+})  # fmt: skip
 """JSON Schema keywords that llguidance does not support, and ignores in lenient mode."""
 _CALL_START: Final = re.compile(rf'\s*\{{\s*"name"\s*:\s*({_STRING})\s*,\s*"arguments"\s*:\s*(?=\{{)')
 
@@ -129,7 +131,8 @@ class Tools:
             if function["name"] in self.allowed:
                 parameters, keywords = enforceable(_closed(function["parameters"]))
                 if left_out is not None:
-                    keywords += _IGNORED_KEYWORDS.findall(json.dumps(parameters))
+                    for _, used_keywords in objects_in(parameters):
+                        keywords += _IGNORED_KEYWORDS.intersection(used_keywords)
                     left_out.update(f"tools.parameters.{keyword}" for keyword in keywords)
                 yield function["name"], parameters
 
