@@ -68,6 +68,8 @@ class Server:
         ("vllm", {"max_tokens": 1.5}, "max_tokens"),
         ("vllm", {"messages": [{"content": [{"type": "image_url", "image_url": {"url": "a.png"}}]}]}, "messages"),
         ("transformers", {"json_object": True}, "json_object"),
+        ("transformers", {"messages": [USER], "logprobs": True}, "logprobs"),
+        ("transformers", {"api": "text", "prompt": "p", "logprobs": 0}, "logprobs"),
         ("transformers", {"tool_choice": "required"}, "tool_choice"),
         ("transformers", {"prompt": "p", "logit_bias": [[1, 2]]}, "logit_bias"),
         ("transformers", {"messages": [USER, {"role": "assistant"}]}, "messages"),

@@ -36,7 +36,7 @@ _QUEUEING_SECONDS: Final = 10.0
 """Seconds within which llama-server is taken to have tokenised and queued a request."""
 _APIS: Final = ("chat", "text", "count")
 _MAX_REQUEST_BYTES: Final = 32 << 20
-_IGNORED_BY_TRANSFORMERS: Final = ("json_schema", "json_object", "logprobs", "presence_penalty")
+_IGNORED_BY_TRANSFORMERS: Final = ("json_schema", "json_object", "presence_penalty")
 
 
 class Relay(OpenAIClient):
@@ -251,6 +251,9 @@ def _refuse_what_transformers_ignores(body: Body) -> None:
     for name in _IGNORED_BY_TRANSFORMERS:
         if body.get(name):
             raise RefusedFieldError(name)
+
+    if top_logprobs(body) is not None:  # in a text completion, 0 asks for them too
+        raise RefusedFieldError("logprobs")
 
     if "prompt" in body and body.get("logit_bias"):  # it applies a bias only to chats
         raise RefusedFieldError("logit_bias")
