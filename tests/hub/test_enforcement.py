@@ -16,6 +16,7 @@ from mythos.access.people import Entities, Entity
 from mythos.access.record import read_records
 from mythos.errors import AccessError, NetworkError
 from mythos.evidence.predicates import DecisionRoot
+from mythos.hub.serving.admission import Cut
 from mythos.units import Instant
 
 from .orders import KEYS, NOW, POLICY, WEIGHTS, order, people, site, world
@@ -535,5 +536,41 @@ def test_an_order_counts_whom_it_cuts_and_follows_an_employer_that_moves(tmp_pat
                 replace(people(), entities=Entities.of([Entity("acme", "Acme", "US", "none")]))
             )
             assert hub.refusal("staff") == ""
+
+    without_waiting(scenario())
+
+
+def test_an_acknowledgement_that_waits_for_a_lease_counts_every_stream_that_was_cut(tmp_path: Path) -> None:
+    def lose(_path: str, _reply: bytes) -> bytes:
+        raise NetworkError("no answer")
+
+    async def scenario() -> None:
+        given = world()
+        may_end = asyncio.Event()
+        async with site(given, tmp_path) as hub:
+
+            async def end_slowly() -> None:
+                with pytest.raises(Cut):
+                    async with hub.admission.enter(hub.asking("foreign")):
+                        await asyncio.Event().wait()
+                await may_end.wait()
+
+            await hub.enforcement.leased.wait()
+            streams = [asyncio.create_task(end_slowly()), hub.stream("citizen")]
+            await until(lambda: hub.ended)
+            await given.say(order())
+            await asyncio.sleep(1)
+
+            hub.enforcement.meet(people(citizen={"citizenships": ["FR"]}))
+            given.tamper = lose
+            given.seconds += 2.1
+            may_end.set()
+            await asyncio.gather(*streams)
+            await asyncio.sleep(1)
+            assert given.acknowledged() == []
+
+            given.tamper = lambda _path, reply: reply
+            [acknowledgement] = await until(given.acknowledged)
+            assert (acknowledgement.streams_cut, acknowledgement.persons_refused) == (2, 2)
 
     without_waiting(scenario())

@@ -423,9 +423,9 @@ class Enforcement:
                 await asyncio.wait(due.tasks, timeout=_CUT_SECONDS)
             interval = self._interval()
             if interval is None or not current.links:
-                self._due = _PendingAck(
-                    due.tasks | self._due.tasks, due.requests, due.persons | self._due.persons
-                )
+                self._due.tasks |= due.tasks
+                self._due.requests |= due.requests
+                self._due.persons |= due.persons
                 continue
             act = acknowledge(
                 current,
