@@ -85,10 +85,11 @@ def test_a_hub_does_not_start_while_that_replica_is_gone(home, tmp_path):
         revoked_at_start(home)
 
 
-def test_the_advice_for_a_damaged_replica_lets_the_hub_start(home, tmp_path):
+@pytest.mark.parametrize("size", [9999, 0])
+def test_the_advice_for_a_damaged_replica_lets_the_hub_start(home, tmp_path, size):
     revoke_after_backup(home, tmp_path, "hub")
     restore_from_moved(home, tmp_path)
-    (tmp_path / "moved/hub/hub.db").write_bytes(b"x" * 9999)
+    (tmp_path / "moved/hub/hub.db").write_bytes(b"x" * size)
 
     with pytest.raises(InputError, match="move the replica aside"):
         revoked_at_start(home)

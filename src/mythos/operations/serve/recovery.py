@@ -7,7 +7,7 @@ import sqlite3
 from pathlib import Path
 from typing import Final
 
-from mythos.errors import InputError, MythosError
+from mythos.errors import FormatError, InputError, MythosError
 from mythos.home.layout import Home, hub_folder
 from mythos.home.replicas import RECOVER_FROM, require_in_replica, unread_replica, writable_replica
 from mythos.hub.policy.people_replica import PeopleReplica
@@ -48,6 +48,9 @@ def recover_hub(home: Home, party: str, hub: str | None) -> None:
 
 def _read(source: Path, hub: Path, directory: Path) -> list[str]:
     """Bring back from a replica what the hub's database and its user directory lack, and describe it."""
+    if not (source / "hub.db").stat().st_size:  # SQLite would take it for a new database
+        raise FormatError("its hub.db is empty")
+
     with Replica(hub / "hub.db", source) as replica:
         changes = [f"{count} {kind}" for kind, count in replica.restore_missing().items()]
         if PeopleReplica(directory, directory.with_name("signals.jsonl"), source).recover():
