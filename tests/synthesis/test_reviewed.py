@@ -103,3 +103,43 @@ def test_only_the_confirmed_reading_is_reused_and_only_where_every_value_can_fol
     assert store(2026).find("Sales in Kanto last year").steps[0].sql == sql.replace("2024", "2025")
     for question in ("Sales in Paris last year", "Sales in Kanto last year without tax", "Growth in 2025"):
         assert store().find(question) is None
+
+
+def confirmed(folder: Path, question: str, sql: str) -> Callable[..., str | None]:
+    """Confirm a query on 1 June 2025, and give what another question runs on that day of some year."""
+    tables = [Table("t", "t.csv", "csv", (Column("day", "date"), Column("amount", "integer")))]
+
+    def store(year: int) -> ConfirmedQuestionStore:
+        return ConfirmedQuestionStore(folder / "kept.jsonl", (), tables, lambda *_: (), date(year, 6, 1))
+
+    def query(other: str, year: int = 2025) -> str | None:
+        match = store(year).find(other)
+        return None if match is None else match.steps[0].sql
+
+    store(2025).remember(question, [[Step("answer", sql)]])
+    store(2025).confirm(question, 1, "boss")
+    return query
+
+
+@pytest.mark.parametrize(
+    ("question", "year", "next_year"),
+    [
+        ("去年の売上は？", 2024, 2025),
+        ("本年の売上は？", 2025, 2026),
+        ("おととしの売上は？", 2023, None),
+        ("Sales in the current year", 2025, 2026),
+        ("Sales in the prior year", 2024, 2025),
+        ("Sales in 2024", 2024, 2024),
+        ("Sales year to date", 2025, None),
+        ("Sales next year", 2026, None),
+        ("来年の売上は？", 2026, None),
+    ],
+)
+def test_a_period_that_is_counted_from_today_moves_with_it_or_is_read_again(
+    tmp_path: Path, question: str, year: int, next_year: int | None
+) -> None:
+    sql = "SELECT SUM(amount) FROM t WHERE YEAR(day) = {}"
+    query = confirmed(tmp_path, question, sql.format(year))
+
+    assert query(question) == sql.format(year)
+    assert query(question, 2026) == (next_year and sql.format(next_year))

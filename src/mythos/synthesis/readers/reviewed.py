@@ -31,7 +31,9 @@ from mythos.synthesis.values import fold
 MAX_KEPT: Final = 1_000
 _REMEMBERED: Final = 40
 _RELATIVE: Final = re.compile(
-    r"\b(?:today|yesterday|this|last|past|previous|ago|recent)|今|昨|先|過去|直近|前"
+    r"\b(?:today|yesterday|tomorrow|this|last|past|previous|ago|recent)|\b(?:to[ -]date|so far|[ymq]td|now)\b"
+    r"|\b(?:prior|preceding|current|next|latest) (?:\w+ )?(?:day|week|month|quarter|year|fy)"
+    r"|今|昨|先|過去|直近|前|最近|最新|現在|おととし|[去本当来][年月週日期四]"
 )
 """Words that make a period relative to today."""
 _DATE: Final = re.compile(r"(?:19|20)\d\d(?:-.*)?")
