@@ -143,3 +143,36 @@ def test_a_period_that_is_counted_from_today_moves_with_it_or_is_read_again(
 
     assert query(question) == sql.format(year)
     assert query(question, 2026) == (next_year and sql.format(next_year))
+
+
+@pytest.mark.parametrize(
+    ("number", "other", "value"),
+    [
+        ("1,000", "2,000", 1000),
+        ("1 million", "2 million", 10**6),
+        ("1万円", "2万円", 10**4),
+        ("1%", "2%", 0.01),
+    ],
+)
+def test_a_part_of_a_number_is_no_parameter(tmp_path: Path, number: str, other: str, value: float) -> None:
+    sql = f"SELECT day FROM t WHERE amount > {value} ORDER BY day LIMIT 1"
+    query = confirmed(tmp_path, f"When was the first order over {number}?", sql)
+
+    assert query(f"When was the first order over {number}?") == sql
+    assert query(f"When was the first order over {other}?") is None
+
+
+@pytest.mark.parametrize(
+    "question", ["Orders over {}", "Orders over {} million", "Over {}%, which are they?"]
+)
+def test_a_number_that_the_query_has_once_is_a_parameter(tmp_path: Path, question: str) -> None:
+    query = confirmed(tmp_path, question.format(5), "SELECT day FROM t WHERE amount > 5")
+
+    assert query(question.format(70)) == "SELECT day FROM t WHERE amount > 70"
+    assert query(question.format("seventy")) is None
+
+
+def test_a_number_that_the_query_has_twice_is_no_parameter(tmp_path: Path) -> None:
+    query = confirmed(tmp_path, "Orders over 5", "SELECT day FROM t WHERE amount > 5 LIMIT 5")
+
+    assert query("Orders over 7") is None

@@ -37,7 +37,9 @@ _RELATIVE: Final = re.compile(
 )
 """Words that make a period relative to today."""
 _DATE: Final = re.compile(r"(?:19|20)\d\d(?:-.*)?")
-_NUMBER: Final = re.compile(r"(?<![\w.])\d+(?![\w.])", re.ASCII)
+_NUMBER: Final = re.compile(r"(?<![\w.])(?<!\d,)\d+(?![\w.]|,\d{3})", re.ASCII)
+_SCALE: Final = re.compile(r" ?(?:%|per ?cent|hundred|thousand|[a-z]+illion|[百千万億兆割]|パーセント)")
+"""What makes the number before it a quantity, which a query may write with other digits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +187,12 @@ class ConfirmedQuestionStore:
             one for one in literals if isinstance(one.parent, exp.Predicate | exp.Limit | exp.Interval)
         ]
         for number in _NUMBER.finditer(original):
-            if len(used := [one for one in thresholds if one.name == number[0]]) == 1:
+            used = [one for one in thresholds if one.name == number[0]]
+            if len(used) != 1:
+                continue
+
+            is_scaled = _SCALE.match(original, number.end()) is not None
+            if not (is_scaled and isinstance(used[0].parent, exp.Limit)):
                 yield _Slot(number.start(), number.end(), None, used)
 
     def _value(self, slot: _Slot, words: str, old: exp.Literal) -> str | None:
