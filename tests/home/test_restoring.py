@@ -9,6 +9,7 @@ from contextlib import closing
 import pytest
 
 from mythos.errors import FormatError, HomeError, InputError
+from mythos.evidence.note import Checkpoint, SigningKey
 from mythos.home.backup import Backup, back_up
 from mythos.home.layout import Home, state_folder
 from mythos.home.party import Party
@@ -283,3 +284,15 @@ def test_another_homes_backup_does_not_hide_a_disk_that_is_not_mounted(home, tmp
     (disk / "host.key").unlink()
     with pytest.raises(HomeError, match="is empty"):
         back_up(home, tmp_path / "backups", keep=1)
+
+
+def test_a_damaged_last_replica_is_not_passed_over_for_one_in_the_settings(home, tmp_path):
+    used, stale = with_checkpoint(tmp_path / "used"), with_checkpoint(tmp_path / "set/log")
+    (stale / "checkpoint").write_text(str(Checkpoint("log", 9, bytes(32)).sign(SigningKey.generate("log"))))
+    record_service_start(home, "log", ServiceStart("log", "unix:log", replica=str(used)))
+    (home.path / "mythos.toml").write_text(f'replica = "{stale.parent}"')
+    back_up(home, tmp_path / "backups")
+
+    restore(tmp_path / "backups", Home(tmp_path / "again"))
+
+    assert replica_to_recover(Home(tmp_path / "again")) == used
