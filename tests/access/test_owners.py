@@ -107,3 +107,9 @@ def test_rows_count_in_the_order_of_their_days_and_the_control_of_one_day_adds_u
     owners = read_owners(f"controlled_from,{HEAD}{rows}".encode(), today=TODAY)
 
     assert owners.of_tenant("acme", TODAY) == Owner("new", "SG", frozenset({"CN", "RU"}))
+
+
+def test_a_second_column_of_control_is_refused_because_it_would_hide_the_first() -> None:
+    text = f"controlled_from,Controlled From,{HEAD}CN,JP,acme,Acme,JP,,register,2026-11-02\n"
+    with pytest.raises(AccessError, match="the column 'controlled_from' twice"):
+        read_owners(text.encode(), today=TODAY)

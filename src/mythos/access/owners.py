@@ -148,6 +148,11 @@ def read_owners(data: bytes, *, today: date, where: str = "owners") -> Owners:
     similar_titles = get_close_matches(_CONTROL, table.header, cutoff=0.85)
     if similar_titles and _CONTROL not in table.header:
         raise AccessError(f"{where}: unknown column {similar_titles[0]!r}", expected=_CONTROL)
+    if table.header.count(_CONTROL) > 1:
+        raise AccessError(
+            f"{where} has the column {_CONTROL!r} twice",
+            advice="Put all countries into one cell, such as CN RU.",
+        )
 
     return Owners.of([_read_row(row, at, today) for row, at in table.rows])
 
