@@ -162,3 +162,13 @@ def test_a_list_with_as_many_entries_as_it_announces_is_complete():
     text = LISTS["OFAC xml"].replace("<sdnEntry>", "<Record_Count>1</Record_Count><sdnEntry>")
 
     assert len(read_list(text.encode()).entries) == 1
+
+
+def test_two_columns_of_aliases_with_one_title_are_refused_because_one_would_be_lost():
+    row = "\n1,S,John Doe,Richard Roe,Ivo Quill\n"
+    with pytest.raises(AccessError, match="the column 'alias' twice"):
+        read_list(f"id,source,name,Alias,Alias{row}".encode())
+
+    [entry] = read_list(f"id,source,name,Alias 1,Alias 2{row}".encode()).entries
+    assert entry.names == ("John Doe", "Richard Roe", "Ivo Quill")
+    assert read_list(f"id,source,name,Note,Note{row}".encode()).entries

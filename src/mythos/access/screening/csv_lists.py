@@ -8,7 +8,7 @@ import unicodedata
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Final
 
-from mythos.access.screening.json_lists import consolidated_record
+from mythos.access.screening.json_lists import ALIAS_TITLE, consolidated_record
 from mythos.access.screening.meti_list import delimiter_of, read_meti
 from mythos.access.screening.source import Record, clean, incomplete
 from mythos.access.tables import Row, rows, table
@@ -52,6 +52,7 @@ def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Rec
 
         if _PUBLISHED_COLUMN in matching.header and not text.endswith("\n"):
             raise incomplete(where, "its last row does not end")
+        _check_alias_titles(matching.header, where)
         return (read(row, at) for row, at in matching.rows)
     raise AccessError(
         f"{where} is not in a supported list format",
@@ -59,6 +60,15 @@ def read_csv(text: str, where: str, comments: Mapping[str, str]) -> Iterator[Rec
         found=repr(text[:60]),
         advice="Use the file as it is published. For the EU and the UN, use the XML file.",
     )
+
+
+def _check_alias_titles(header: list[str], where: str) -> None:
+    """Refuse two columns of aliases with the same title, since a row keeps only the last of them."""
+    for title in filter(ALIAS_TITLE.search, header):
+        if header.count(title) > 1:
+            raise AccessError(
+                f"{where} has the column {title!r} twice", advice="Number the titles: Alias 1, Alias 2."
+            )
 
 
 def doubts(text: str, where: str, sources: Collection[str]) -> Iterator[str]:

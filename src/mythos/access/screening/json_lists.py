@@ -11,7 +11,7 @@ from mythos.access.screening.source import Record, clean, incomplete, names_in
 from mythos.errors import AccessError
 
 _NAME_PROPERTIES: Final = ("name", "alias", "weakAlias", "previousName", "abbreviation")
-_ALIAS_TITLE: Final = re.compile(
+ALIAS_TITLE: Final = re.compile(
     r"alias|^a\.?k\.?a|known_as|^(?:alt|alternate|alternative|other|former|previous)_?names?|別名|別称|旧称"
 )
 """The Consolidated Screening List has `alt_names`. A list that was made by hand has any such title."""
@@ -49,7 +49,7 @@ def consolidated_record(fields: Mapping[str, Any], at: str) -> Record:
         raise AccessError(f"{at} is incomplete", expected="name, source and id")
 
     names = names_in(fields["name"], is_one_name=True)
-    for cell in _values(fields, *filter(_ALIAS_TITLE.search, fields)):
+    for cell in _values(fields, *filter(ALIAS_TITLE.search, fields)):
         if isinstance(cell, str):
             names += names_in(cell.replace("|", "\n"))
 
