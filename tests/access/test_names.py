@@ -153,3 +153,11 @@ def test_without_the_dictionary_kana_are_read_and_kanji_are_reported(
 
 def test_a_name_of_the_greatest_length_is_read_whole() -> None:
     assert not unread("a" * MAX_NAME)
+
+
+@pytest.mark.parametrize(
+    ("name", "is_unread"),
+    [("Kɔfi Mɛnsa", True), ("Ҩардан Ԥлиа", True), ("ښکلی ځدراڼ", True), ("Łukasz Straße", False), ("Ђорђе", False)],
+)  # fmt: skip
+def test_a_name_with_a_letter_that_has_no_reading_is_not_cleared(name: str, is_unread: bool) -> None:
+    assert unread(name) is is_unread

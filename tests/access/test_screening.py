@@ -368,3 +368,17 @@ def test_only_a_full_name_among_several_is_compared_loosely_by_itself(
     field: str, asked: str, expected: list[str]
 ) -> None:
     assert found(listed(field), asked) == expected
+
+
+@pytest.mark.parametrize(
+    ("romanised", "written"),
+    [
+        ("Ljubisa Dzajic", "Љубиша Џајић"),
+        ("Djordje Njegos", "Ђорђе Његош"),
+        ("Kairat Karakulov", "Қайрат Қарақұлов"),
+        ("Hasan Mammadov", "Həsən Məmmədov"),
+        ("Thora Aegisdottir", "ÞÓRA ÆGISDÓTTIR"),
+    ],
+)
+def test_a_name_with_letters_beyond_english_and_russian_finds_its_romanisation(romanised, written):
+    assert found(listed(romanised), written) == ["0"]

@@ -60,8 +60,14 @@ _SURNAMES: Final = {
 """Surnames whose customary spelling differs from the Revised Romanization."""
 _CYRILLIC: Final = dict(
     zip(
-        "абвгдеёжзийклмнопрстуфхцчшщъыьэюяіїєґў",
-        "a b v g d e e zh z i i k l m n o p r s t u f kh ts ch sh shch  y  e yu ya i i e g u".split(" "),
+        "абвгдеёжзийклмнопрстуфхцчшщъыьэюяіїєґў"
+        "ђјљњћџѓќѕ"  # Serbian and Macedonian
+        "әғқңөұүһҳҷӣӯ",  # Central Asia
+        (
+            "a b v g d e e zh z i i k l m n o p r s t u f kh ts ch sh shch  y  e yu ya i i e g u "
+            "dj j lj nj c dz gj kj dz "
+            "a g k n o u u h h j i u"
+        ).split(" "),
         strict=True,
     )
 )
@@ -166,6 +172,7 @@ def latin(text: str) -> str:
 
 _SPECIAL_LETTERS: Final = str.maketrans(
     {"ł": "l", "Ł": "l", "ø": "o", "Ø": "o", "đ": "d", "Đ": "d", "æ": "ae", "ı": "i", "ß": "ss"}
+    | {"Æ": "ae", "œ": "oe", "Œ": "oe", "ə": "a", "Ə": "a", "þ": "th", "Þ": "th", "ð": "d", "Ð": "d"}
 )
 
 
@@ -236,7 +243,24 @@ def unread(name: str) -> bool:
     """Whether part of a name cannot be compared, so that the absence of hits does not clear it."""
     if len(name) > MAX_NAME or _GARBLED.search(name):
         return True
-    return "other" in _scripts(_plain(name)) or not forms(name)
+
+    plain = _plain(name)
+    if "other" in _scripts(plain) or not forms(name):
+        return True
+    return not all(_has_reading(letter) for letter in plain if letter.isalpha())
+
+
+def _has_reading(letter: str) -> bool:
+    """Whether the table of a letter's alphabet has it. `latin` would take any other letter for a space."""
+    match _script(letter):
+        case "latin":
+            return bool(latin(letter))
+        case "cyrillic":
+            return letter.casefold() in _CYRILLIC
+        case "arabic":
+            return letter in _ARABIC
+        case _:
+            return True
 
 
 def _plain(name: str) -> str:
