@@ -138,3 +138,10 @@ def test_another_deadline_for_the_same_duty_is_reported():
     duties = [{"en": "report", "due": {"en": due}} for due in ("in a month", "at once")]
     old, new = (pack_of(rule(LARGE, obligations=[duty])) for duty in duties)
     assert amendments([Leg("US", "JP", "weights", {"ops": "1e26"})], FIRST, LAST, old, new)
+
+
+@pytest.mark.parametrize(("ops", "is_reported"), [("1e26", True), ("1e22", False)])
+def test_a_prohibition_that_becomes_an_embargo_is_reported_where_it_applies(ops, is_reported):
+    legs = [Leg("US", "JP", "weights", {"ops": ops})]
+    changes = amendments(legs, FIRST, LAST, pack_of(rule(LARGE)), pack_of(rule(LARGE, embargo=True)))
+    assert bool(changes) == is_reported

@@ -168,7 +168,7 @@ def _rule_effect(rule: Instrument | None, leg: Leg, on: date, pack: Pack) -> _Ru
         state=status.state,
         logic=logic,
         outcome=finding.outcome,
-        consequences=(finding.bars, *duties),
+        consequences=(finding.bars, finding.bars and rule.embargo, *duties),
         may_apply=finding.bars or finding.outcome in MAY_APPLY,
         needs=finding.needs,
         cite=finding.cite,
