@@ -127,3 +127,12 @@ def test_only_an_earlier_case_about_the_rule_tests_the_time_before_it() -> None:
     ]
 
     assert uncovered(rule, cases, small_rules.pack_of(rule)) == ["RULE: no case before 2027-01-02"]
+
+
+def test_the_linter_runs_cases_with_either_suffix_of_yaml(tmp_path: Path) -> None:
+    shutil.copytree(MINE, tmp_path, dirs_exist_ok=True)
+    expected = {"instrument": "MY-EXPORT-BOARD", "outcome": "applies"}
+    case = {"id": "early", "date": "2026-01-01", "facts": {}, "expect": [expected]}
+    (tmp_path / "cases" / "more.yml").write_text(json.dumps({"cases": [case]}))
+
+    assert lint(tmp_path, shipped()) == ["early: MY-EXPORT-BOARD is not_in_force, expected applies"]

@@ -189,7 +189,8 @@ def lint(folder: Path, pack: Pack) -> list[str]:
         RegimeError: a file is wrong.
     """
     pack = with_terms(pack.with_folder(folder))
-    case_files = {path.name: load(path) for path in sorted((folder / "cases").glob("*.yaml"))}
+    paths = [*folder.glob("cases/*.yaml"), *folder.glob("cases/*.yml")]
+    case_files = {path.name: load(path) for path in sorted(paths)}
 
     problems: list[str] = []
     all_questions: list[Question] = []
