@@ -176,3 +176,21 @@ def test_a_number_that_the_query_has_twice_is_no_parameter(tmp_path: Path) -> No
     query = confirmed(tmp_path, "Orders over 5", "SELECT day FROM t WHERE amount > 5 LIMIT 5")
 
     assert query("Orders over 7") is None
+
+
+def test_a_metric_of_several_values_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "orders.csv").write_text("status,amount\nopen,1\ndone,2\n")
+    text = """
+    people: [{id: boss}]
+    metrics: [{name: net sales, sql: "SELECT sum(amount) FROM orders GROUP BY status", reviewed_by: cfo}]
+    tables: [{name: orders, file: orders.csv, columns: [{name: status}, {name: amount, type: integer}]}]
+    """
+    view = view_for(parse_catalog(text, tmp_path, today=date(2025, 1, 1)), "boss")
+
+    with Asker(view, cache=tmp_path / "cache") as asker:
+        answer = asker.answer("net sales")
+
+    assert (answer["reason"], answer["why"]) == (
+        "cannot_plan",
+        "the metric net sales gives more than one value",
+    )

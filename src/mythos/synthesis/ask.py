@@ -246,6 +246,14 @@ class Asker:
             if error.code != "gate":
                 return refusal("cannot_plan", language, error.message)
             return refusal("not_permitted", language, name)  # valid SQL, so a name is closed
+        if len(result.rows) > 1 or len(result.columns) > 1:
+            why = (
+                f"指標「{name}」の値が複数あります"
+                if language == "ja"
+                else f"the metric {name} gives more than one value"
+            )
+            return refusal("cannot_plan", language, why)
+
         value = result.rows[0].values[0] if result.rows else None
         if value is None:
             return refusal("no_data", language)
