@@ -133,3 +133,15 @@ def test_a_key_of_another_kind_does_not_sign_a_model(tmp_path):
 
     with pytest.raises(InputError, match="another kind of key"):
         oms_key(path)
+
+
+def test_an_excerpt_has_the_takedowns_that_name_an_ancestor():
+    story = Story()
+    for model in ("parent", "stranger"):
+        takedown = {"documents": [], "shards": [], "models": [str(digest(model))], "reason": "opt-out"}
+        story.add(
+            "takedown", "owner", takedown | {"takenDownAt": story.now}, Subject("takedown", digest("page"))
+        )
+    story.derivation(WEIGHTS, digest("parent"))
+
+    assert sorted(about_ancestors(dict(enumerate(story.entries)), WEIGHTS)) == [0]

@@ -9,6 +9,7 @@ from tests.dossier.unsigned import Verified
 
 from mythos.dossier.concerns import concerns
 from mythos.dossier.summary import summary
+from mythos.evidence.statement import Subject
 from mythos.evidence.verify_report import Problem
 
 DAY = 86_400
@@ -105,9 +106,8 @@ def test_refusals_are_cited_by_organisation_and_routine_ones_are_left_out(log):
 def test_a_takedown_concerns_a_model_through_its_parents_and_derivatives(log, model, is_named):
     log.derivation(WEIGHTS, digest("parent"))
     log.derivation(digest("child"), WEIGHTS)
-    log.add(
-        "takedown", "owner", {"models": [str(digest(model))], "reason": "opt-out", "takenDownAt": log.now}
-    )
+    takedown = {"models": [str(digest(model))], "reason": "opt-out", "takenDownAt": log.now}
+    log.add("takedown", "owner", takedown, Subject("takedown", digest("document")))
     assert cited(log.passport()) == [("takedown", "open", (3,))] * is_named
 
 

@@ -14,9 +14,10 @@ from mythos.compute.lineage import Graph, is_readable
 from mythos.dossier.acts import Act, of_kind
 from mythos.errors import EvidenceError, MythosError
 from mythos.evidence.canonical_json import mapping
+from mythos.evidence.index import keys_of, payload_of
 from mythos.evidence.lineage import descents
 from mythos.evidence.monitor import act_of
-from mythos.evidence.predicates import Derivation, ModelIdentity, TrainingCompute
+from mythos.evidence.predicates import Derivation, ModelIdentity, Takedown, TrainingCompute
 from mythos.evidence.statement import Envelope, Statement
 from mythos.regimes import shipped
 from mythos.texts import Phrase, phrase
@@ -128,7 +129,7 @@ def _figure_in_document(determination: Act, documents: Mapping[str, bytes]) -> C
 
 
 def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, bytes]:
-    """Select the derivations, figures and names of the models from which some weights were made."""
+    """Select the derivations, figures, names and takedowns of the ancestors of some weights."""
     statements = dict(_lineage_statements(acts))
     ancestors = _ancestors_of(weights, statements.values()) - {weights}
 
@@ -136,6 +137,12 @@ def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, byt
     for index, statement in statements.items():
         if any(subject.digest in ancestors for subject in statement.subjects):
             selected[index] = acts[index]
+
+    # The subject of a takedown is a document, so it is found by the digests that it holds.
+    ancestor_keys = set(map(str, ancestors))
+    for index, entry in acts.items():
+        if act_of(entry) == Takedown.NAME and ancestor_keys & keys_of(payload_of(entry)):
+            selected[index] = entry
 
     return selected
 

@@ -58,6 +58,7 @@ class _ModelScope:
 
     Attributes:
         family: the model and its derivatives.
+        parents: the models from which they were directly made.
         datasets: what they were trained on.
         hub_by_grant: the hub of each of their grants, by the grant's leaf hash.
         orders: the indices of the directives that may apply to them.
@@ -65,6 +66,7 @@ class _ModelScope:
     """
 
     family: set[Digest]
+    parents: set[Digest]
     datasets: set[Digest]
     hub_by_grant: dict[str, str]
     orders: set[int]
@@ -74,6 +76,7 @@ class _ModelScope:
     def of(cls, trusted: Sequence[Act], family: set[Digest]) -> Self:
         """Collect the references from a log's trusted acts."""
         about_family = [act for act in trusted if act.about(family)]
+        parents = {parent for parent, _ in _parents_and_children(about_family)}
 
         datasets: set[Digest] = set()
         for run in of_kind(about_family, "training-run"):
@@ -89,7 +92,7 @@ class _ModelScope:
         for identity in of_kind(trusted, "model-identity"):
             identified.update(subject.digest for subject in identity.subjects)
 
-        return cls(family, datasets, hub_by_grant, orders, other_models=identified - family)
+        return cls(family, parents, datasets, hub_by_grant, orders, other_models=identified - family)
 
     def includes(self, act: Act) -> bool:
         """Whether an act concerns the model, or cannot be read and might."""
@@ -116,8 +119,8 @@ class _ModelScope:
                 return body["request"].get("replaces") in self.hub_by_grant
             case "decision-root":
                 return body["hub"] in self.hub_by_grant.values()
-            case "takedown":
-                return not self.family.isdisjoint(map(Digest.parse, body["models"]))
+            case "takedown":  # it cannot name a model that was derived after it
+                return not (self.family | self.parents).isdisjoint(map(Digest.parse, body["models"]))
             case _:
                 return act.kind in {"trust-root", "screening-disposition"}
 
