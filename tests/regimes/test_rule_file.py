@@ -68,3 +68,13 @@ def test_a_rule_gets_a_note_the_day_after_its_last_check_and_is_stale_after_60_d
     assert "2026-11-23" in finding(noted, date(2026, 11, 24)).notes[0]
     assert [noted.is_stale(date(2027, 1, day)) for day in (22, 23)] == [False, True]
     assert not rule(LARGE, status=[state(None, "not_in_force")]).is_stale(date(2027, 1, 23))
+
+
+@pytest.mark.parametrize("until", ["2026-01-31", "2026-02-01"])
+def test_a_clause_that_would_never_be_in_effect_is_refused(until):
+    exclusion = clause("exclusion", "weights", "eq", "open") | {"from": "2026-02-01"}
+    with pytest.raises(RegimeError, match=r"clauses\[0\]"):
+        rule(exclusion | {"until": until}, LARGE)
+
+    one_day = rule(exclusion | {"until": "2026-02-02"}, LARGE)
+    assert finding(one_day, date(2026, 2, 1), weights="open").outcome == "excluded"

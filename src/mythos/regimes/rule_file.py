@@ -63,6 +63,11 @@ def _parse_clauses(rule: Instrument, parser: _ConditionParser, where: str) -> tu
     clauses: list[Clause] = []
     for index, clause in enumerate(rule.clauses):
         _check_wording(clause, f"{where}[{index}]")
+        if _is_empty(clause):
+            raise invalid_field(
+                f"{where}[{index}]", "`from` before `until`", f"{clause.from_} to {clause.until}"
+            )
+
         parsed = parser.parse(clause, f"{where}[{index}]")
 
         source = clause.source or rule.source
@@ -112,7 +117,7 @@ def _closed_intervals(status: tuple[Interval, ...], where: str) -> tuple[Interva
     return tuple(closed)
 
 
-def _is_empty(interval: Interval) -> bool:
+def _is_empty(interval: Interval | Clause) -> bool:
     if interval.from_ is None or interval.until is None:
         return False
     return interval.until <= interval.from_
