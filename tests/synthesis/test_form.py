@@ -9,6 +9,7 @@ import pytest
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
 from mythos.synthesis.readers.form import sql_of
+from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.infer_catalog import load_catalog
 from mythos.synthesis.tables.periods import periods
 from mythos.synthesis.tables.view import view_for
@@ -179,3 +180,20 @@ def test_the_first_and_the_last_are_not_the_highest_and_the_lowest(question: str
 def test_a_bound_in_yen_is_compared_with_no_other_unit(amount: Column, is_compared: bool) -> None:
     assert (query("1万円以上の注文は何件？", amount) is not None) is is_compared
     assert query("10000以上の注文は何件？", amount).endswith(">= 10000")
+
+
+def test_a_period_in_capitals_that_the_data_covers_in_part_says_so(tmp_path: Path) -> None:
+    (tmp_path / "orders.csv").write_text("date,amount\n2024-05-01,100\n2025-01-10,20\n")
+    text = """
+    people: [{id: boss}]
+    covers: {from: 2024-04-01, to: 2025-01-31}
+    tables: [{name: orders, file: orders.csv, columns: [{name: date, type: date}, {name: amount, type: integer}]}]
+    """
+    view = view_for(parse_catalog(text, tmp_path, today=date(2025, 6, 1)), "boss")
+
+    with Asker(view, cache=tmp_path / "cache") as asker:
+        partly = asker.answer("total amount in FY2024")
+        wholly = asker.answer("total amount in January 2025")
+
+    assert [part["shown"] for part in partly["parts"] if "cell" in part] == ["120", "2024-04-01 – 2025-01-31"]
+    assert wholly["read_by"] == "form"

@@ -39,6 +39,7 @@ from mythos.synthesis.tables.view import permitted
 from mythos.synthesis.terms import Capture, Citation, Document, Language, Step, UnreadPart, View, language_of
 from mythos.synthesis.text.passages import Decide, Passages
 from mythos.synthesis.text.search import read_documents
+from mythos.synthesis.values import fold
 
 if TYPE_CHECKING:
     from mythos.synthesis.rules import CheckedReader
@@ -315,7 +316,8 @@ class Asker:
         sql = sql_of(question, self._plain.tables, self._checks.texts, today)
         if sql is None:
             return None
-        if covers and any(_beyond(period, covers) for _, period in periods(question, today)):
+        asked = periods(fold(question).lower(), today) if covers else []
+        if covers and any(_beyond(period, covers) for _, period in asked):
             return None
         tree = parsed(sql, view.catalog.today)
         result = self._checks.of(tree, question)
