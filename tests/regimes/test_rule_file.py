@@ -78,3 +78,12 @@ def test_a_clause_that_would_never_be_in_effect_is_refused(until):
 
     one_day = rule(exclusion | {"until": "2026-02-02"}, LARGE)
     assert finding(one_day, date(2026, 2, 1), weights="open").outcome == "excluded"
+
+
+@pytest.mark.parametrize("countries", [["China"], ["cn"], ["UK"], [None]])
+def test_a_parameter_with_a_wrong_country_is_refused_because_it_would_match_nobody(countries):
+    scope = clause("scope", "headquartered_in", "eq", True)
+    with pytest.raises(RegimeError, match=r"clauses\[0\]"):
+        rule(scope | {"with": {"countries": countries}})
+
+    assert finding(rule(scope | {"with": {"countries": ["CN"]}}), recipient_hq="CN").bars

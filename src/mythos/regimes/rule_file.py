@@ -5,11 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Final, TypeVar, cast
 
 from mythos.errors import InputError
 from mythos.regimes.derived import DERIVED, type_of
-from mythos.regimes.facts import ORDERED_TYPES, TERM_PREFIX, FactType
+from mythos.regimes.facts import COUNTRIES, ORDERED_TYPES, TERM_PREFIX, FactType
 from mythos.regimes.instrument import ORDER, Clause, Condition, Instrument, Interval, Obligation
 from mythos.regimes.parsing import invalid_field, read, with_location
 from mythos.regimes.scalar import Scalar, number
@@ -199,13 +200,15 @@ class _ConditionParser:
             )
 
     def _parse_parameters(self, comparison: Condition, where: str) -> dict[str, Any]:
-        """Parse the constants under `with:`, each of which is a number or a list."""
+        """Parse the constants under `with:`, each of which is a number or a list of countries."""
         parameters: dict[str, Any] = {}
         for name, value in comparison.with_.items():
             if isinstance(value, str):
                 parameters[name] = number(value, name)
             else:
-                parameters[name] = self._parse_list(value, str, where)
+                parameters[name] = self._parse_list(
+                    value, partial(_parse_country, where=f"{where}.with"), where
+                )
 
         return parameters
 
@@ -232,6 +235,12 @@ class _ConditionParser:
         if name not in self.lists:
             raise invalid_field(where, f"list: one of {', '.join(self.lists)}", name)
         return self.lists[name]
+
+
+def _parse_country(value: Any, where: str) -> str:
+    if not isinstance(value, str) or value not in COUNTRIES:
+        raise invalid_field(where, "ISO 3166-1 alpha-2 codes", value)
+    return value
 
 
 def _required_parameters(comparison: Condition) -> set[str]:
