@@ -87,3 +87,8 @@ def test_a_parameter_with_a_wrong_country_is_refused_because_it_would_match_nobo
         rule(scope | {"with": {"countries": countries}})
 
     assert finding(rule(scope | {"with": {"countries": ["CN"]}}), recipient_hq="CN").bars
+
+
+def test_a_key_beside_the_name_of_a_list_is_refused_and_not_ignored():
+    with pytest.raises(RegimeError, match=r"clauses\[0\]"):
+        rule(clause("scope", "dest", "in", {"list": "us-ear-d5-macau", "and": ["SG"]}))

@@ -231,7 +231,11 @@ class _ConditionParser:
         if not isinstance(value, dict):
             return tuple(parse_item(item) for item in read(tuple[Any, ...], value, where))
 
-        name = str(cast("dict[str, Any]", value).get("list"))
+        reference = cast("dict[str, Any]", value)
+        if len(reference) > 1:
+            raise invalid_field(where, "{list: NAME} without other keys", list(reference))
+
+        name = str(reference.get("list"))
         if name not in self.lists:
             raise invalid_field(where, f"list: one of {', '.join(self.lists)}", name)
         return self.lists[name]
