@@ -163,3 +163,20 @@ def test_what_only_looks_like_one(text: str) -> None:
     assert not any(
         p.kind in {"month", "fiscal"} and p.start and p.start.year == 2024 for p in find_periods(text, TODAY)
     )
+
+
+@pytest.mark.parametrize(
+    ("text", "spans"),
+    [
+        ("2023年11月から2月まで", []),
+        ("2026年3月から2月まで", []),
+        ("11月から2027年2月まで", []),
+        ("2025年11月から2月まで", [("2025-11-01", "2026-03-01")]),
+        ("2025年3月から2月まで", [("2025-03-01", "2026-03-01")]),
+        ("2023年11月から2026年2月まで", [("2023-11-01", "2026-03-01")]),
+    ],
+)
+def test_a_month_without_a_year_ends_no_range_of_more_than_a_year(
+    text: str, spans: list[tuple[str, str]]
+) -> None:
+    assert [(str(p.start), str(p.end)) for p in find_periods(text, TODAY)] == spans

@@ -48,7 +48,20 @@ def find_periods(text: str, today: date, *, joined: bool = True) -> tuple[Period
             found.append(best)
             at = best.at[1]
     found = [both for period in found for both in _paired(text, period)]
-    return _anchored(text, tuple(_ranges(text, found) if joined else found))
+    periods = tuple(_ranges(text, found) if joined else found)
+
+    yearless = [period for period in found if period_at(text, period.at[0], today, {"bare-month"})]
+    if any(_has_wrong_year(month, period) for month in yearless for period in periods):
+        return ()
+    return _anchored(text, periods)
+
+
+def _has_wrong_year(month: Period, whole: Period) -> bool:
+    """Whether a month that was counted from today makes its range run backwards, or for over a year."""
+    is_part = whole.at[0] <= month.at[0] < whole.at[1]
+    if not is_part or whole.start is None or whole.end is None:
+        return False
+    return not 0 < (whole.end - whole.start).days <= 366
 
 
 _NAMED_EN: Final = r"(?:q\s?(?P<n>[1-4])|(?P<n2>[1-4])q|h\s?(?P<h>[12])|(?P<h2>[12])h)"
