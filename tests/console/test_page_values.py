@@ -179,3 +179,10 @@ def test_a_refusal_of_a_model_that_is_not_served_here_is_lifted_by_its_name(refu
     snapshot = Snapshot(DirectiveSet(law=Directives.of([refusal, allow])), Lineage(), people(), NOW, "m")
 
     assert _lifts(allow, refusal, snapshot) == lifts
+
+
+@pytest.mark.parametrize(
+    ("error", "status"), [(InputError("no"), 400), (HubError("no"), 503), (OSError(), 503)]
+)
+def test_a_report_that_cannot_be_read_is_not_blamed_on_the_request(error, status):
+    assert served("2026-11", TODAY, error)[1] == status

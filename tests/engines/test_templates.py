@@ -179,3 +179,44 @@ def test_after_a_tools_result_only_the_reasoning_of_the_running_task_is_kept(las
 def test_training_tags_render_their_body_and_json_is_not_escaped():
     source = "{% for m in messages %}{% generation %}{{ m.content | tojson }}{% endgeneration %}{% endfor %}"
     assert ChatTemplate(source, (), {}).render({"messages": turns("é<")}).text == '"é<"'
+
+
+@pytest.mark.parametrize(
+    ("efforts", "body", "chosen"),
+    [
+        ("'low', 'high'", {"thinking": True, "reasoning_effort": "medium"}, "high"),
+        ("'low', 'high'", {"thinking": True, "reasoning_effort": "minimal"}, "low"),
+        ("'low', 'high'", {"thinking": True}, ""),
+        ("'low', 'high'", {"thinking": False}, "low"),
+        ("'low', 'high'", {}, ""),
+        ("'none', 'high'", {"thinking": True, "reasoning_effort": "minimal"}, "high"),
+        ("'none', 'high'", {"thinking": True}, "high"),
+        ("'medium'", {"thinking": True, "reasoning_effort": "max"}, "high"),
+    ],
+)
+def test_of_two_equally_near_efforts_the_higher_is_taken_and_none_only_to_switch_off(efforts, body, chosen):
+    template = ChatTemplate(f"{{# {efforts} #}}{{{{ reasoning_effort }}}}", (), {})
+
+    assert template.render({"messages": turns("Hi"), **body}).text == chosen
+
+
+@pytest.mark.parametrize(
+    ("body", "text", "state"),
+    [
+        ({}, "Hi<think>\n", "reasoning"),
+        ({"thinking": True, "json_object": True}, "Hi<think>\n", "reasoning"),
+        ({"thinking": False}, "Hi<think>\n\n</think>\n\n", "answer"),
+        ({"json_object": True}, "Hi<think>\n\n</think>\n\n", "answer"),
+        ({"messages": turns("Hi", "Well,")}, "Hi<think>\n\n</think>\n\nWell,", "answer"),
+    ],
+)
+def test_reasoning_that_a_template_opens_is_closed_where_the_answer_must_begin(body, text, state):
+    template = ChatTemplate("{% for m in messages %}{{ m.content }}{% endfor %}{{ '<think>\\n' }}", (), {})
+
+    prompt = template.render({"messages": turns("Hi")} | body)
+
+    assert (prompt.text, prompt.state) == (text, state)
+
+
+def test_the_stop_sequence_that_comes_first_in_the_answer_ends_it():
+    assert read(Prompt(""), ["a ONE b TWO"], ["TWO", "ONE"]) == ("", "a ", "ONE")

@@ -234,3 +234,17 @@ def test_a_withheld_request_is_logged_and_one_without_messages_is_not_withheld()
 
     assert (problem.status, problem.param) == (403, "prompt")
     assert [refused.code for refused in replica.logged] == ["withheld"]
+
+
+def test_a_parents_tenants_share_its_limit_and_its_refusal_is_logged_once_a_day():
+    replica = hub(lambda: {"a": "group", "b": "group", "c": "another"}, parent_tokens=10)
+    assert [replica.tokens(tenant) for tenant in "aabc"] == [10, 0, 0, 10]
+    assert len(replica.logged) == 1
+
+    assert (replica.tokens("c"), len(replica.logged)) == (0, 2)
+
+    replica.now = WHEN.plus(23 * 3600)
+    assert (replica.tokens("b"), len(replica.logged)) == (0, 2)
+
+    replica.now = WHEN.plus(24 * 3600)
+    assert ([replica.tokens(tenant) for tenant in "ba"], len(replica.logged)) == ([10, 0], 3)

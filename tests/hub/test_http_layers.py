@@ -148,3 +148,16 @@ def test_only_a_listed_origin_may_read_an_answer_and_its_receipt_and_never_with_
     assert "x-mythos-receipt" in listed["access-control-expose-headers"]
     assert "access-control-allow-credentials" not in listed
     assert "access-control-allow-origin" not in headers_for("https://other")
+
+
+def test_the_values_of_a_body_count_once_its_tenant_holds_more_than_is_assured():
+    memory = RequestMemory(32 << 20)
+    body = b"[{},[]]"
+    held = HeldMemory(memory, "acme")
+    held.expect_values(body)
+    memory.take("acme", 1 << 30)
+
+    memory.give_back("acme", 7 * len(body) + 100 * 4)
+    held.expect_values(body)
+    with pytest.raises(ApiError, match="rate_limit_exceeded"):
+        memory.take("acme", 1)

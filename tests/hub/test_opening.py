@@ -17,7 +17,7 @@ from mythos.custody.messages import ReleaseAnswer, Renewal, RenewalRequest, sign
 from mythos.engines import Ended
 from mythos.errors import EngineError, GrantError, HubError, InputError, NetworkError
 from mythos.evidence.predicates import Grant, Share
-from mythos.evidence.statement import Envelope
+from mythos.evidence.statement import Envelope, Subject
 from mythos.hub.backends import renewal, sealed
 from mythos.hub.backends.approver_answers import (
     error_in,
@@ -26,6 +26,7 @@ from mythos.hub.backends.approver_answers import (
     require_renewal,
     require_share,
 )
+from mythos.hub.backends.engine_journal import EngineJournal, OpenGrant
 from mythos.hub.backends.site import Site, require_grant
 from mythos.hub.backends.switches import last_successor, with_successor
 from mythos.hub.backends.versions import VersionOpener, latest_grant
@@ -641,3 +642,30 @@ def test_the_revocation_of_either_grant_ends_an_engine_with_an_adapter(hub, log,
     monkeypatch.setattr(type(log.follower.latest()), "revocation", lambda _, grant: revocations.get(grant))
 
     assert without_waiting(asyncio.wait_for(release.watch(serving), 5)) == Ended("revoked", "why")
+
+
+def journal_after_end(code, *, is_empty):
+    """Return what is logged when an engine has ended, and when the hub then starts again."""
+    outbox = Outbox()
+    journal = EngineJournal(outbox, "host", 0, "")
+    engine = SimpleNamespace(wait_until_empty=lambda: asyncio.sleep(0, is_empty))
+
+    async def live():
+        await journal.record_release([OpenGrant(ZERO, Subject("m", WEIGHTS))], engine)
+        if code:
+            await journal.log_end(engine, Ended(code, "why"))
+        await journal.recover(ZERO)
+
+    without_waiting(live())
+    return [act for (act,) in outbox.told()]
+
+
+@pytest.mark.parametrize("code", ["stopped", "replaced", "lease_ended", "grant_ended", "revoked"])
+def test_a_planned_end_is_a_wipe_if_no_process_is_left_and_else_an_incident(code):
+    assert journal_after_end(code, is_empty=True) == ["wiped"]
+    assert journal_after_end(code, is_empty=False) == ["incident"]
+
+
+@pytest.mark.parametrize("code", ["killed", None])
+def test_the_crash_of_an_engine_or_its_hub_is_a_wipe_and_an_incident(code):
+    assert journal_after_end(code, is_empty=True) == ["wiped", "incident"]

@@ -139,3 +139,17 @@ def test_a_day_of_decisions_about_people_is_few_entries_and_every_minute_is_in_o
             assert minute_root(minutes.read(one.from_)) == one
 
     asyncio.run(scenario())
+
+
+def test_a_minutes_root_is_logged_five_seconds_after_its_end_and_never_again(tmp_path: Path) -> None:
+    minutes = DecisionLog(tmp_path)
+    posts = Posts()
+    for second in (0, 60):
+        minutes.add(record(second, NOW.plus(second)))
+    minutes.write()
+
+    counts = [asyncio.run(minutes.close(posts, NOW.plus(second))) for second in (64, 65, 66)]
+    after_a_restart = asyncio.run(DecisionLog(tmp_path).close(posts, NOW.plus(600)))
+
+    assert (counts, after_a_restart) == ([0, 1, 0], 1)
+    assert [act.from_ for act in posts.acts] == [NOW, NOW.plus(60)]

@@ -192,3 +192,34 @@ def test_a_restored_hub_does_not_bring_an_erased_transcript_back(tmp_path):
         row = store.receipt("r")
         assert (row.transcript, row.erased, store.was_asked_to_erase("r")) == (None, 5, True)
         store.close()
+
+
+@pytest.mark.parametrize(
+    ("tenant", "granted", "days"),
+    [
+        ("acme", 30, (3, 9)),
+        ("acme", 3, (3, 3)),
+        ("acme", 2, None),
+        ("lax", 30, (2, 4)),
+        ("other", 30, (2, 7)),
+    ],
+)
+def test_the_higher_minimum_and_the_lower_maximum_bound_a_transcript(tenant, granted, days):
+    retention = Retention(7, 2, {"acme": (3, 9), "lax": (1, 4)})
+
+    terms = retention.of(tenant, granted, Instant(0))
+
+    kept = terms and tuple(time.since(Instant(0)) / 86_400 for time in (terms.at_least, terms.at_most))
+    assert (kept, retention.longest(granted)) == (days, min(granted, 9))
+
+
+def test_only_digests_are_kept_for_a_day_without_retention_unless_the_hub_is_audited():
+    terms = Retention(0).of("acme", 7, Instant(0))
+
+    assert (terms.transcript, terms.at_most, Retention(0).longest(7)) == (False, Instant(0).plus(86_400), 1)
+    assert Retention(audited=True).of("acme", 0, Instant(0)).transcript
+
+
+@pytest.mark.parametrize(("second", "day"), [(82_799, "1970-01-08"), (82_800, "1970-01-09")])
+def test_the_promised_day_of_erasure_allows_for_the_hourly_sweep(second, day):
+    assert Retention(7).of("acme", 7, Instant(0).plus(second)).erase_by == day

@@ -3,11 +3,11 @@
 from types import SimpleNamespace
 
 import pytest
-from tests.estate import WEIGHTS, ZERO
+from tests.estate import WEIGHTS, WHEN, ZERO
 from tests.waiting import without_waiting
 
-from mythos.errors import HubError
-from mythos.hub.backends.seeds import SeedKeys, recording, seed_of
+from mythos.errors import EngineError, HubError
+from mythos.hub.backends.seeds import SeedKeys, epoch_of, recording, seed_of
 from mythos.hub.storage.receipts import CLOSED
 
 
@@ -68,3 +68,30 @@ def test_a_seed_depends_on_key_weights_receipt_request_and_choice():
 
     for name, value in others.items():
         assert seed_of(**inputs | {name: value}) != seed_of(**inputs), name
+
+
+def test_keys_are_kept_from_this_hour_on_for_31_days_also_over_a_restart(tmp_path):
+    hour = epoch_of(WHEN)
+    keys = SeedKeys(tmp_path / "seeds")
+    keys.add({hour - 1: b"past", hour: b"now"}, WHEN)
+    keys.add({hour + 744: b"last", hour + 745: b"beyond"}, WHEN)
+
+    kept = SeedKeys(tmp_path / "seeds")
+    assert [kept.get(hour + ahead) for ahead in (-1, 0, 744, 745)] == [None, b"now", b"last", None]
+
+
+@pytest.mark.parametrize(
+    "change", [{"finish": "secret"}, {"cachedTokens": 2**31}, {"generated": -1}, {"promptTokens": True}]
+)
+def test_an_audited_answer_takes_only_31_bit_counts_and_known_endings(change):
+    async def ending(_kind, _body):
+        yield {"kind": "done", "finish": "stop", "completionTokens": 2**31 - 1} | change
+
+    serving = SimpleNamespace(engine=SimpleNamespace(generate=ending), lease={}, weights=WEIGHTS, withheld=())
+    answer = recording(serving, {}, SimpleNamespace(raw=b"{}", api="chat"), "receipt")
+
+    async def read():
+        return [frame async for frame in answer.generate("chat", {})]
+
+    with pytest.raises(EngineError):
+        without_waiting(read())

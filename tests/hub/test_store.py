@@ -203,3 +203,26 @@ def test_a_merge_of_keys_brings_a_revocation_and_never_undoes_one(tmp_path: Path
         for table, is_valid in ((stale_table, True), (first.key_table(), False), (stale_table, False)):
             second.merge_keys(table)
             assert (second.caller(key) is not None) == is_valid
+
+
+def test_only_tenants_with_a_valid_key_for_the_api_get_a_share_of_the_slots(tmp_path: Path) -> None:
+    with closing(Store(tmp_path / "hub.db")) as store:
+        store.add_key("acme", "use", NOW)
+        store.add_key("monitor", "metrics", NOW)
+        store.add_key("expired", "use", NOW, ends=NOW.plus(1))
+        store.revoke_key(store.add_key("revoked", "use", NOW).split("-")[1], NOW)
+
+        assert store.tenants() == ["acme"]
+
+
+def test_replicas_agree_on_the_earlier_of_two_revocations(tmp_path: Path) -> None:
+    with closing(Store(tmp_path / "a.db")) as first, closing(Store(tmp_path / "b.db")) as second:
+        name = first.add_key("acme", "use", NOW).split("-")[1]
+        second.merge_keys(first.key_table())
+        first.revoke_key(name, NOW.plus(1))
+        second.revoke_key(name, NOW.plus(2))
+
+        first.merge_keys(second.key_table())
+        second.merge_keys(first.key_table())
+
+        assert [key.revoked for store in (first, second) for key in store.issued_keys()] == [NOW.plus(1)] * 2

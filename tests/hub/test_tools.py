@@ -138,3 +138,35 @@ def test_a_call_with_an_undecodable_name_stays_text(name: str) -> None:
     """The reader does not rely on the grammar."""
     answer = f'So:<tool_call>{{"name": "{name}", "arguments": {{}}}}</tool_call>'
     assert read([answer]) == [("text", answer)]
+
+
+@pytest.mark.parametrize("value", ['"}"', r'"\"}"', r'"\\"', '[{"b": []}]', '"</tool_call>"'])
+def test_arguments_end_at_their_own_brace_and_not_at_one_in_a_text(value: str) -> None:
+    written = f'{{"a": {value}}}'
+    answer = f"So: {render_call('f', written)}\n{render_call('g', '{}')} Done."
+    calls = [("call", "f"), ("arguments", written), ("call", "g"), ("arguments", "{}")]
+
+    assert read(list(answer)) == [("text", "So:"), *calls, ("text", "Done.")]
+
+
+@pytest.mark.parametrize(
+    ("rules", "start", "repeats"),
+    [
+        ({}, '"<tool_call>" calls | words | preamble calls', False),
+        ({"parallel_tool_calls": True, "tool_choice": "required"}, '"<tool_call>" calls', True),
+    ],
+)
+def test_a_grammar_allows_text_unless_a_call_is_required_and_more_calls_on_request(rules, start, repeats):
+    _, first, calls, *_ = read_tools({"tools": TOOLS} | rules).grammar(None).splitlines()
+
+    assert (first, calls.endswith("*")) == (f"start: {start}", repeats)
+
+
+def test_only_the_chosen_tool_is_in_the_grammar_and_its_references_lead_to_its_own_parts() -> None:
+    parameters = {"properties": {"a": {"$ref": "#/$defs/a"}}, "$defs": {"a": {"type": "integer"}}}
+    offered = [*TOOLS, {"type": "function", "name": "f", "parameters": parameters}]
+    chosen = read_tools({"tools": offered, "tool_choice": {"type": "function", "name": "f"}})
+
+    assert "get_weather" not in chosen.grammar(None)
+    assert '"#/anyOf/1/properties/arguments/$defs/a"' in read_tools({"tools": offered}).grammar(None)
+    assert chosen.call_schema(set())["$defs"]["f0"]["properties"]["a"] == {"$ref": "#/$defs/f0/$defs/a"}

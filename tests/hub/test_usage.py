@@ -255,3 +255,27 @@ def test_every_amount_of_an_hour_adds_up_over_writes_and_a_full_disk(tmp_path, m
                 asyncio.run(usage.write())
 
         assert [row[3:] for row in store.usage(0)] == [("acme", 300, 30, 21, 1.5, 12)]
+
+
+def test_redating_keeps_every_sum_and_logs_no_hour_twice(tmp_path):
+    with contextlib.closing(Store(tmp_path / "hub.db")) as store:
+        store.use([(hour, "m", WEIGHTS, "acme", hour, 0, 0, 0.0) for hour in (98, 105, 106)])
+        store.set_fact(_STATED, b"105")
+        assert has_future_usage(store, 100)
+
+        assert redate_future_usage(store, 100) == 2
+        assert [(row[0], row[4]) for row in store.usage(0)] == [(98, 98), (99, 105), (100, 106)]
+        assert (store.fact(_STATED), has_future_usage(store, 100)) == (b"99", False)
+
+
+def test_the_egress_limit_counts_each_models_weights_apart_and_a_whole_day():
+    clock = Clock()
+    served = ["m", WEIGHTS, 1000]
+    usage = UsageRecord(None, lambda: tuple(served), clock)
+    usage.add("acme", sent=900)
+
+    clock.now = NOON.plus(24 * HOUR - 1)
+    assert (usage.left, usage.allowance(keyed=False), usage.refusal().retry) == (100, 100, 1)
+
+    served[1] = str(Digest.of(b"other"))
+    assert (usage.left, usage.allowance(keyed=False)) == (1000, 500)

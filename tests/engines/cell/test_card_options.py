@@ -97,3 +97,22 @@ def test_a_draft_may_set_options_that_a_card_may_not(server, draft, card, refusa
 def test_every_named_file_must_lie_in_the_cell(server, command, refusal):
     with outcome(refusal):
         require_visible_files(server, command.split(), ["/own/lib"])
+
+
+@pytest.mark.parametrize(
+    ("server", "command", "refusal"),
+    [
+        ("vllm", "--kv-events-config.endpoint tcp", "--kv-events-config .* no network"),
+        ("vllm", "--enable_prompt_embeds", "no such input"),
+        ("llamacpp", "-hf org/model", "--hf-repo"),
+        ("vllm", "--config-format hf", None),
+    ],
+)
+def test_an_option_without_effect_is_refused_in_each_spelling_and_not_by_its_prefix(server, command, refusal):
+    with outcome(refusal):
+        refuse_without_effect(server, command.split())
+
+
+@pytest.mark.parametrize(("chosen", "expected"), [(None, 1), (4, 4)])
+def test_a_cards_context_size_gets_one_slot_of_llama_server_unless_slots_are_chosen(chosen, expected):
+    assert slots_for("llamacpp", ["-c", "4096"], chosen) == expected
