@@ -50,7 +50,7 @@ def find_periods(text: str, today: date, *, joined: bool = True) -> tuple[Period
     found = [both for period in found for both in _paired(text, period)]
     periods = tuple(_ranges(text, found) if joined else found)
 
-    yearless = [period for period in found if period_at(text, period.at[0], today, {"bare-month"})]
+    yearless = [period for period in found if period == period_at(text, period.at[0], today, {"bare-month"})]
     if any(_has_wrong_year(month, period) for month in yearless for period in periods):
         return ()
     return _anchored(text, periods)
