@@ -371,3 +371,10 @@ def test_only_public_ipv6_addresses_and_whole_phone_numbers_are_personal():
 def test_a_my_number_is_valid_with_each_of_the_eleven_remainders():
     for body in map(str, range(12345678900, 12345678920)):
         assert pii.my_number(body + check_digit(body)), body
+
+
+@pytest.mark.parametrize("after", [" BIC GEBABEBB", " EUR", " 2026 EUR", ""])
+@pytest.mark.parametrize("number", ["BE68 5390 0754 7034", "ES9121000418450200051332"])
+def test_a_short_word_in_capitals_hides_no_iban_before_it(number, after):
+    assert pii.find(f"IBAN {number}{after}") == [(5, 5 + len(number), "iban")]
+    assert pii.find(f"IBAN {number[:-1]}9{after}") == []

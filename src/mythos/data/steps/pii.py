@@ -99,6 +99,7 @@ _NO_CLAUSE: Final = "".join(rf"(?<!(?i:{word}))" for word in ("clause ", "sectio
 """The clause numbers of standards look like IPv4 addresses."""
 _AREA_CODE: Final = rf"(?:1[.{_DASH}])?(?:\([2-9]\d\d\){_OPT_SEP}|[2-9]\d\d[.{_DASH}])"
 """The beginning of a North American phone number."""
+_SHORTEST_IBAN: Final = 15
 _HEX: Final = "[0-9A-Fa-f]"
 PATTERNS: Final[tuple[tuple[str, str, Callable[[str], bool]], ...]] = (
     (
@@ -163,13 +164,25 @@ def find(text: str, *, named: bool = False) -> list[tuple[int, int, str]]:
             continue
         for match in pattern.finditer(text):
             group = match.lastindex or 0
-            if _no_overlap(findings, *match.span(group)) and is_valid(match[group]):
-                insort(findings, (*match.span(group), kind))
+            value = _without_following_words(match[group]) if kind == "iban" else match[group]
+            start = match.start(group)
+            if _no_overlap(findings, start, start + len(value)) and is_valid(value):
+                insort(findings, (start, start + len(value), kind))
     if named:
         for start, end in names.find(text):
             if _no_overlap(findings, start, end):
                 insort(findings, (start, end, "name"))
     return findings
+
+
+def _without_following_words(text: str) -> str:
+    """Cut off words such as `BIC` or `EUR`, which look like the last groups of the IBAN before them."""
+    candidate = text
+    while sum(map(str.isalnum, candidate)) >= _SHORTEST_IBAN:
+        if iban(candidate):
+            return candidate
+        candidate = candidate.rpartition(" ")[0]
+    return text
 
 
 def _no_overlap(findings: list[tuple[int, int, str]], start: int, end: int) -> bool:
