@@ -378,3 +378,17 @@ def test_a_my_number_is_valid_with_each_of_the_eleven_remainders():
 def test_a_short_word_in_capitals_hides_no_iban_before_it(number, after):
     assert pii.find(f"IBAN {number}{after}") == [(5, 5 + len(number), "iban")]
     assert pii.find(f"IBAN {number[:-1]}9{after}") == []
+
+
+@pytest.mark.parametrize(
+    ("number", "is_card"),
+    [
+        ("2221 0000 0000 0009", True),
+        ("2720 9900 0000 0007", True),
+        ("2220 0000 0000 0000", False),
+        ("2721 0000 0000 0004", False),
+        ("22210000000000", False),
+    ],
+)
+def test_a_mastercard_number_may_begin_with_2221_to_2720(number, is_card):
+    assert pii.find(number) == ([(0, len(number), "card")] if is_card else [])

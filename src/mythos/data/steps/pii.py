@@ -36,7 +36,9 @@ def luhn(text: str) -> bool:
     """Whether a card number has a payment or travel prefix and a valid Luhn digit (ISO/IEC 7812-1)."""
     numbers = digits(text)[::-1]
     total = sum(numbers[::2]) + sum(sum(divmod(2 * n, 10)) for n in numbers[1::2])
-    return total % 10 == 0 and len(set(numbers)) > 1 and numbers[-1] in {3, 4, 5, 6}
+    is_mastercard = len(numbers) == 16 and [2, 2, 2, 1] <= digits(text)[:4] <= [2, 7, 2, 0]
+    has_prefix = is_mastercard or numbers[-1] in {3, 4, 5, 6}
+    return total % 10 == 0 and len(set(numbers)) > 1 and has_prefix
 
 
 def my_number(text: str) -> bool:
