@@ -24,6 +24,7 @@ from mythos.hub.serving.answer import Answer, Limits, Parts
 from mythos.hub.storage.quotas import Quota
 from mythos.hub.storage.receipts import Receipts, Vault
 from mythos.hub.storage.store import Caller, Store
+from mythos.hub.storage.usage import UsageRecord
 from mythos.units import Digest, Instant
 
 DONE: Frame = {"kind": "done", "finish": "stop", "promptTokens": 1, "completionTokens": 2}
@@ -81,7 +82,13 @@ class Client:
 
 
 async def play(
-    folder: Path, frames: list[Any], client: Client, *, stream: bool = True, **limits: float
+    folder: Path,
+    frames: list[Any],
+    client: Client,
+    *,
+    stream: bool = True,
+    usage: UsageRecord | None = None,
+    **limits: float,
 ) -> tuple[str, Scripted]:
     """Run one answer; the finish its receipt committed to, and the engine."""
     engine = Scripted(frames)
@@ -94,7 +101,7 @@ async def play(
         Admission(allow, slots=1, queue=1, patience=1),
         cast("Any", SimpleNamespace(state=serving)),
         receipts,
-        Metrics(),
+        Metrics(usage),
         Limits(**cast("Any", limits)),
         "h",
     )
@@ -107,6 +114,19 @@ async def play(
     transcript = vault.unlock("r-1", row.transcript or b"")
     store.close()
     return transcript["facts"]["engine"]["finish"], engine
+
+
+@pytest.mark.parametrize("afterwards", [("next", str(Digest.of(b"next")), None), ("", "", None)])
+def test_an_answer_is_counted_for_the_model_that_gave_it(tmp_path: Path, afterwards: Any) -> None:
+    store = Store(tmp_path / "usage.db")
+    usage = UsageRecord(store, lambda: afterwards)
+
+    without_waiting(play(tmp_path, [*HELLO, DONE], Client(), usage=usage))
+    asyncio.run(usage.write())
+
+    [(_hour, model, weights, tenant, _sent, prompt, completion, *_)] = store.usage(0)
+    store.close()
+    assert (model, weights, tenant, prompt, completion) == ("m", str(Digest.of(b"w")), "acme", 1, 2)
 
 
 def test_a_whole_answer(tmp_path: Path) -> None:

@@ -343,11 +343,11 @@ class Answer:
                     try:
                         await self._run_with_receipt(serving, live)
                     finally:
-                        self._count(time.monotonic() - began)
+                        self._count(serving, time.monotonic() - began)
             finally:
                 self._sender.stop_watching()
 
-    def _count(self, seconds: float) -> None:
+    def _count(self, serving: Serving, seconds: float) -> None:
         """Record the answer's usage, even if it was cut. Embeddings do not use the granted model."""
         if self._request.api == "embeddings":
             return
@@ -358,6 +358,7 @@ class Answer:
             prompt=used.prompt,
             completion=used.completion,
             cached=used.cached,
+            served=(serving.model, str(serving.weights), serving.egress),  # by now it may have been closed
         )
 
     async def _run_with_receipt(self, serving: Serving, live: Live) -> None:

@@ -108,10 +108,10 @@ class UsageRecord:
 
     def add(
         self, tenant: str, *, sent: int = 0, prompt: int = 0, completion: int = 0, compute: float = 0.0,
-        cached: int = 0,
+        cached: int = 0, served: Served | None = None,
     ) -> None:  # fmt: skip
-        """Count for the model that is served now."""
-        model, weights, _ = self._served()
+        """Count for the model in `served`, or else for the one that is served now."""
+        model, weights, _ = served or self._served()
         hour = self._hour()
         key = hour, model, weights, tenant
         if (used := self._new.get(key)) is None:
