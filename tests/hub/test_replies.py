@@ -84,6 +84,20 @@ def test_each_token_of_a_text_has_its_offset():
     assert whole["choices"][0]["logprobs"]["text_offset"] == [0, 1, 4]
 
 
+def test_the_offsets_of_a_streamed_text_continue_for_each_choice():
+    writer = Completions("text", "id", "m", 0)
+
+    def offsets(index, *tokens):
+        scores = [{"token": token, "logprob": -1} for token in tokens]
+        [(_, document)] = writer.text(index, "".join(tokens), scores)
+        return document["choices"][0]["logprobs"]["text_offset"]
+
+    assert offsets(0, " Tokyo") == [0]
+    assert offsets(1, " Kyoto", ",") == [0, 6]
+    assert offsets(0, ".", "\n") == [6, 7]
+    assert offsets(1, " I") == [7]
+
+
 def test_the_pieces_of_two_choices_keep_their_indexes():
     writer = Completions("chat", "id", "m", 0)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import json
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass, field, replace
 from json.encoder import encode_basestring
@@ -217,6 +218,7 @@ class Completions:
     include_usage: bool = False
     _templates: dict[int, tuple[str, str]] = field(default_factory=dict[int, tuple[str, str]], repr=False)
     _custom: bool = field(default=False, init=False, repr=False)
+    _next_offsets: Counter[int] = field(default_factory=Counter[int], init=False, repr=False)
 
     def begin(self, index: int, prompt: int = 0) -> list[Event]:  # noqa: ARG002 (reported at the end)
         """Send the role, even if the answer stays empty."""
@@ -298,9 +300,12 @@ class Completions:
 
     def piece(self, index: int, fragment: str, logprobs: list[Any] | None) -> Event:
         """A piece of text as a document."""
-        if self.api == "text":
-            return self._event(index, {"text": fragment}, _text_logprobs(logprobs))
-        return self._event(index, {"delta": {"content": fragment}}, _chat_logprobs(logprobs))
+        if self.api != "text":
+            return self._event(index, {"delta": {"content": fragment}}, _chat_logprobs(logprobs))
+
+        offset = self._next_offsets[index]
+        self._next_offsets[index] += sum(len(entry["token"]) for entry in logprobs or ())
+        return self._event(index, {"text": fragment}, _text_logprobs(logprobs, offset))
 
     def _template(self, index: int) -> tuple[str, str]:
         """Cache the JSON before and after a choice's text, which most events of a stream repeat."""
@@ -401,8 +406,8 @@ def _chat_logprobs(entries: list[Any] | None) -> Json | None:
     return {"content": scored, "refusal": None}
 
 
-def _text_logprobs(entries: list[Any] | None) -> Json | None:
-    """Log probabilities in the shape of text completions."""
+def _text_logprobs(entries: list[Any] | None, offset: int = 0) -> Json | None:
+    """Log probabilities in the shape of text completions, whose first token stands at `offset`."""
     if entries is None:
         return None
     tokens = [entry["token"] for entry in entries]
@@ -414,14 +419,13 @@ def _text_logprobs(entries: list[Any] | None) -> Json | None:
         "tokens": tokens,
         "token_logprobs": logprobs,
         "top_logprobs": alternatives,
-        "text_offset": _offsets(entries),
+        "text_offset": _offsets(entries, offset),
     }
 
 
-def _offsets(entries: list[Any]) -> list[int]:
+def _offsets(entries: list[Any], offset: int) -> list[int]:
     offsets: list[int] = []
-    at = 0
     for entry in entries:
-        offsets.append(at)
-        at += len(entry["token"])
+        offsets.append(offset)
+        offset += len(entry["token"])
     return offsets
