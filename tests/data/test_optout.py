@@ -420,3 +420,11 @@ def test_every_kind_of_reservation_outlasts_a_new_capture_and_no_clearance_does(
     reserved = OptOut("reserved", "reserved", "reserved")
     assert read(LOOKED).into(replace(OPEN, opt_out=reserved), ON).opt_out == reserved
     assert read(Capture(URL)).into(OPEN, ON).opt_out == OptOut()
+
+
+def test_a_reservation_counts_after_a_long_style_sheet():
+    style = b"<style>" + b" " * LIMIT + b"</style>"
+    metas = b'<meta name="robots" content="noai"><meta name="tdm-reservation" content="1">'
+
+    assert read(replace(LOOKED, page=style + metas)).opt_out == OptOut("reserved", "reserved", "none")
+    assert read(replace(LOOKED, page=style)).opt_out == OptOut("none", "none", "none")

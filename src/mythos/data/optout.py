@@ -28,7 +28,7 @@ from mythos.errors import InputError
 from mythos.units import Digest
 
 LIMIT: Final = 512 << 10
-"""The most bytes read from a captured file. RFC 9309 asks for at least 500 KiB of a robots.txt."""
+"""The most bytes of a site's file or of headers. RFC 9309 asks for at least 500 KiB of a robots.txt."""
 
 ABSENT: Final = None
 """The source was checked, and the server has no such file (404)."""
@@ -271,12 +271,12 @@ def _lines(text: str) -> Iterator[tuple[str, str]]:
 
 
 def _metas(data: bytes) -> Named | None:
-    """The `meta` elements of the first 512 KiB of a page, by name; None if it has NUL bytes (UTF-16)."""
+    """The `meta` elements of a page, by name; None if it has NUL bytes (UTF-16)."""
     if embedded.is_document(data):
         return {}
     if b"\0" in data[:LIMIT]:
         return None
-    tags = _META.finditer(data[:LIMIT].decode("utf-8", "replace"))
+    tags = _META.finditer(data.decode("utf-8", "replace"))
     return _grouped(_meta(tag[1]) for tag in tags)
 
 
