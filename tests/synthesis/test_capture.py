@@ -26,7 +26,7 @@ from mythos.synthesis.tables.digests import Digests
 from mythos.synthesis.tables.infer_catalog import draft
 from mythos.synthesis.tables.sources import RawColumns
 from mythos.synthesis.tables.view import view_for
-from mythos.synthesis.terms import Capture, Catalog, Column, Format, Table, View
+from mythos.synthesis.terms import Capture, Catalog, Column, Duplicates, Format, Table, View
 from mythos.units import Digest
 
 TODAY = date(2026, 4, 15)
@@ -373,3 +373,16 @@ def test_a_cell_left_out_is_told_to_who_sees_its_row(company: Path, tmp_path: Pa
         ("amount", 8, "NaN", 1)
     ]
     assert told["near"] == told["clerk"] == ()
+
+
+def test_rows_without_a_key_are_no_duplicates_of_each_other(tmp_path: Path) -> None:
+    (tmp_path / "t.csv").write_text("amount,id,version\n1,A,2\n2,A,1\n4,,1\n8,,1\n")
+    columns = (Column("amount", "integer"), Column("id", "code"), Column("version", "integer"))
+    table = Table(
+        "t", "t.csv", "csv", columns, primary_key=("id",), duplicates=Duplicates("latest", "version")
+    )
+
+    taken = capture(_one(table, tmp_path), tmp_path / "c")
+
+    with duckdb.connect(str(taken.file), read_only=True) as database:
+        assert database.execute("SELECT amount FROM t ORDER BY _rid").fetchall() == [(1,), (4,), (8,)]

@@ -65,7 +65,7 @@ from mythos.units import Digest
 if TYPE_CHECKING:
     import duckdb
 
-FORMAT: Final = "capture/22"
+FORMAT: Final = "capture/23"
 MEMORY: Final = "400MB"
 _MAX_COMPARED: Final = 20_000_000
 _MAX_CAPTION: Final = 1_000
@@ -716,12 +716,16 @@ class _Builder:
         if rule is None:
             self._refuse_twice(keys)
             return "SELECT * FROM typed"
-        if rule.rule == "latest":
-            order = f"{quote(rule.by or '')} DESC NULLS LAST, {ROW_ID} DESC"
-        else:
+        if rule.rule == "identical":
             self._refuse_different(keys)
             order = ROW_ID
-        return f"SELECT * FROM typed QUALIFY row_number() OVER (PARTITION BY {keys} ORDER BY {order}) = 1"
+            has_no_key = "false"
+        else:
+            order = f"{quote(rule.by or '')} DESC NULLS LAST, {ROW_ID} DESC"
+            has_no_key = " AND ".join(f"{quote(key)} IS NULL" for key in self._table.primary_key)
+
+        is_first = f"row_number() OVER (PARTITION BY {keys} ORDER BY {order}) = 1"
+        return f"SELECT * FROM typed QUALIFY {is_first} OR ({has_no_key})"
 
     def _refuse_different(self, keys: str) -> None:
         others = ", ".join(quote(c.name) for c in self._table.columns)
