@@ -386,3 +386,11 @@ def test_rows_without_a_key_are_no_duplicates_of_each_other(tmp_path: Path) -> N
 
     with duckdb.connect(str(taken.file), read_only=True) as database:
         assert database.execute("SELECT amount FROM t ORDER BY _rid").fetchall() == [(1,), (4,), (8,)]
+
+
+def test_a_rule_for_duplicates_without_a_primary_key_closes_the_table(tmp_path: Path) -> None:
+    (tmp_path / "t.csv").write_text("id\nA\nA\n")
+    table = Table("t", "t.csv", "csv", (Column("id", "code"),), duplicates=Duplicates("identical"))
+
+    with pytest.raises(DataError, match="no `primary_key`"):
+        whole(capture(_one(table, tmp_path), tmp_path / "c"))

@@ -711,6 +711,11 @@ class _Builder:
         """The typed rows after the table's rule for rows that share a primary key."""
         rule = self._table.duplicates
         keys = ", ".join(map(quote, self._table.primary_key))
+        if not keys and rule is not None:
+            raise DataError(
+                f"{self._table.name} has a rule for `duplicates`, but no `primary_key`",
+                advice="Name the columns that identify a row in the catalogue, or delete the rule.",
+            )
         if not keys:
             return "SELECT * FROM typed"
         if rule is None:
