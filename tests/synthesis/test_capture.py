@@ -394,3 +394,15 @@ def test_a_rule_for_duplicates_without_a_primary_key_closes_the_table(tmp_path: 
 
     with pytest.raises(DataError, match="no `primary_key`"):
         whole(capture(_one(table, tmp_path), tmp_path / "c"))
+
+
+def test_a_number_under_missing_is_no_value_among_parquets_floats(tmp_path: Path) -> None:
+    duckdb.connect().sql("SELECT unnest([1.5, -999, -999.5])::DOUBLE AS x").write_parquet(
+        str(tmp_path / "p.parquet")
+    )
+    table = Table("p", "p.parquet", "parquet", (Column("x", "decimal", missing=("n/a", "-999")),))
+
+    taken = capture(_one(table, tmp_path), tmp_path / "c")
+
+    with duckdb.connect(str(taken.file), read_only=True) as database:
+        assert database.execute("SELECT count(x), sum(x) FROM p").fetchall() == [(2, -998)]

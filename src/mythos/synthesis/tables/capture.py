@@ -562,7 +562,9 @@ class _Builder:
         if kind != "VARCHAR":
             if column.missing:
                 listed = ", ".join(map(literal, column.missing))
-                name = f"CASE WHEN CAST({name} AS VARCHAR) IN ({listed}) THEN NULL ELSE {name} END"
+                text = f"CAST({name} AS VARCHAR)"
+                shortest = rf"regexp_replace({text}, '(\.[0-9]*[1-9])0+$|\.0+$', '\1')"  # -999.0 is -999
+                name = f"CASE WHEN {text} IN ({listed}) OR {shortest} IN ({listed}) THEN NULL ELSE {name} END"
             return self._native(name, kind, column)
         if self._table.format == "xlsx":
             self._require_results(name, column)
