@@ -140,3 +140,17 @@ def test_what_cannot_be_drafted_is_said(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text("5,9\n1,2\n", encoding="utf-8")
     with pytest.raises(DataError, match="no header"):
         load_catalog(tmp_path, today=TODAY)
+
+
+@pytest.mark.parametrize(
+    ("marks", "decimal"),
+    [({"decimalChar": ","}, ","), ({"groupChar": "."}, ","), ({"decimalChar": "."}, "."), ({}, None)],
+)
+def test_a_data_package_says_which_mark_is_the_decimal_one(
+    tmp_path: Path, marks: dict[str, str], decimal: str | None
+) -> None:
+    schema = {"fields": [{"name": "amount", "type": "number", **marks}]}
+    package = {"resources": [{"name": "t", "path": "t.csv", "schema": schema}]}
+    (tmp_path / "datapackage.json").write_text(json.dumps(package), encoding="utf-8")
+
+    assert load_catalog(tmp_path, today=TODAY).tables[0].columns[0].decimal == decimal

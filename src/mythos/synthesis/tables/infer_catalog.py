@@ -52,6 +52,7 @@ from mythos.synthesis.terms import (
     Catalog,
     Column,
     ColumnType,
+    Decimals,
     Document,
     Doubt,
     Entry,
@@ -590,6 +591,7 @@ def _resource(resource: dict[str, Any]) -> Table:
             _FRICTIONLESS.get(str(field.get("type", "string")), "text"),
             unit=None if field.get("unit") is None else str(field["unit"]),
             missing=missing,
+            decimal=_decimal_mark(field),
             description=Words(str(field.get("title", "")), str(field.get("description", ""))),
         )
         for field in schema["fields"]
@@ -605,6 +607,12 @@ def _resource(resource: dict[str, Any]) -> Table:
         description=Words(str(resource.get("title", "")), str(resource.get("description", ""))),
         primary_key=(key,) if isinstance(key, str) else tuple(map(str, key)), foreign_keys=foreign,
     )  # fmt: skip
+
+
+def _decimal_mark(field: Mapping[str, Any]) -> Decimals | None:
+    if field.get("decimalChar") == "," or field.get("groupChar") == ".":
+        return ","
+    return "." if field.get("decimalChar") == "." else None
 
 
 def _one(fields: Any) -> str:
