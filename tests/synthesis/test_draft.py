@@ -154,3 +154,12 @@ def test_a_data_package_says_which_mark_is_the_decimal_one(
     (tmp_path / "datapackage.json").write_text(json.dumps(package), encoding="utf-8")
 
     assert load_catalog(tmp_path, today=TODAY).tables[0].columns[0].decimal == decimal
+
+
+def test_versions_of_a_file_are_not_its_parts(tmp_path: Path) -> None:
+    for name in ("budget_v1.csv", "budget_v2.csv", "nov1.csv", "nov2.csv"):
+        (tmp_path / name).write_text("team,amount\nA,10\n" if "budget" in name else "city\nOsaka\n")
+
+    tables = draft(tmp_path, today=TODAY).tables
+
+    assert [table.several for table in tables] == [False, False, True]

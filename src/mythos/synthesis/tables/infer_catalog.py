@@ -73,7 +73,7 @@ if TYPE_CHECKING:
     import duckdb
 
 PACKAGE: Final = "datapackage.json"
-FORMAT: Final = "draft/24"
+FORMAT: Final = "draft/25"
 _TABLES: Final[dict[str, Format]] = {
     ".csv": "csv", ".tsv": "csv", ".parquet": "parquet", ".xlsx": "xlsx", ".xlsm": "xlsx", ".xls": "xlsx",
 }  # fmt: skip
@@ -84,6 +84,8 @@ _PART: Final = re.compile(
     re.IGNORECASE,
 )
 """What the names of monthly or yearly files differ in."""
+_VERSION: Final = re.compile(r"(?i)(?<![a-z])(?:v|ver|version|rev|revision|draft)[ ._-]?\d+(?:\.\d+)*|\d+版")
+"""Marks the name of a file that replaces another, so that their rows must not be added."""
 DOCUMENTS: Final = frozenset({".md", ".txt", ".html", ".htm", ".docx", ".pdf"})
 _NOT_YAML: Final = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")
 """Characters that JSON allows unescaped in a string, but YAML does not."""
@@ -513,8 +515,10 @@ def _joined(folder: Path, tables: Sequence[UntypedTable]) -> Iterator[UntypedTab
         # Titles may differ in their dates only if the file names contain dates, too.
         title = _PART.sub("", found.caption) if of_name(Path(table.file).stem) else found.caption
         apart = table.file if table.format == "document" or table.doubts else ""
+        versions = tuple(_VERSION.findall(table.file))
         forms.setdefault(
-            (pattern, table.sheet, table.header_row, table.block, names, title, apart, found.signs), []
+            (pattern, table.sheet, table.header_row, table.block, names, title, apart, versions, found.signs),
+            [],
         ).append(found)
     for (pattern, *_), alike in forms.items():
         files = {found.table.file for found in alike}
