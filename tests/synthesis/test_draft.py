@@ -163,3 +163,21 @@ def test_versions_of_a_file_are_not_its_parts(tmp_path: Path) -> None:
     tables = draft(tmp_path, today=TODAY).tables
 
     assert [table.several for table in tables] == [False, False, True]
+
+
+@pytest.mark.parametrize(
+    ("text", "unit"),
+    [
+        ("state,output (million cubic feet per day)\nA,5\nB,7\n", "million cubic feet per day"),
+        ("国内総生産\n単位：一万円\n\n地域,金額\n東,10\n西,20\n北,4\n", "一万円"),
+    ],
+)
+def test_a_unit_that_no_catalogue_may_hold_is_drafted_as_a_doubt(
+    tmp_path: Path, text: str, unit: str
+) -> None:
+    (tmp_path / "t.csv").write_text(text, encoding="utf-8")
+
+    [table] = parse_catalog(dump(draft(tmp_path, today=TODAY)), tmp_path, today=TODAY).tables
+
+    assert table.columns[1].unit is None
+    assert [(doubt.kind, doubt.text) for doubt in table.doubts] == [("unit", unit)]

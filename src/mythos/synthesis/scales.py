@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from typing import Final
 
 _TIMES: Final = {
@@ -22,6 +23,12 @@ def split_scale(unit: str | None) -> tuple[int, str]:
     """Split a unit into its scale and the rest: `million USD` gives 1,000,000 and `USD`."""
     match = _SCALED.fullmatch(unit or "")
     return (1, unit or "") if match is None else (_TIMES[match[1].lower()], match[2])
+
+
+def may_follow_number(unit: str) -> bool:
+    """Tell whether a unit is short, and cannot be read as a part of the number before it."""
+    is_digit = unicodedata.numeric(unit[:1] or "0", None) is not None and unit[:1] not in "千百万億十"
+    return not (is_digit or unit[:1] in "+-−△▲.,'" or len(unit) > 20 or not unit.isprintable())
 
 
 def is_scaled(unit: str | None) -> bool:

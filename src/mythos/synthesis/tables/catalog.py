@@ -7,7 +7,6 @@ allowed, since other programs write them. A folder without a catalogue gets an i
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, is_dataclass, replace
@@ -21,6 +20,7 @@ from mythos._base import strict_yaml
 from mythos._base.records import MisreadError, Read, Reader, exactly, misread
 from mythos.errors import DataError
 from mythos.synthesis.layout.addresses import row_ranges
+from mythos.synthesis.scales import may_follow_number
 from mythos.synthesis.tables.doubts import with_released_doubts
 from mythos.synthesis.terms import (
     ROW_ID,
@@ -251,9 +251,8 @@ def _column(read: Read, given: dict[str, Any]) -> Column:
     column: Column = read(given)
     if column.unit is None:
         return column
-    unit = fold(column.unit)  # it must not read as a part of the number before it
-    is_digit = unicodedata.numeric(unit[:1] or "0", None) is not None and unit[:1] not in "千百万億十"
-    if is_digit or unit[:1] in "+-−△▲.,'" or len(unit) > 20 or not unit.isprintable():
+    unit = fold(column.unit)
+    if not may_follow_number(unit):
         raise misread("a unit of at most 20 characters that starts with no digit or sign", unit)
     return replace(column, unit=unit)
 

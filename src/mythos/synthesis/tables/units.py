@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from mythos.synthesis.layout.sheets import HUNDREDTHS, THOUSANDS
-from mythos.synthesis.scales import is_scaled, measure_of, split_scale
+from mythos.synthesis.scales import is_scaled, may_follow_number, measure_of, split_scale
 from mythos.synthesis.tables.columns import QUANTITIES, bare, spoken
 from mythos.synthesis.tables.conventions import MONEY
 from mythos.synthesis.tables.doubts import doubted
@@ -118,6 +118,11 @@ def with_caption(table: Table, caption: str) -> Table:
         lost = [words for words in lost if words != stated.said]
         if not is_placed or (stated.unit and not stated.is_whole):
             lost.insert(0, stated.said)
+
+    for name, column in given.items():
+        if column.unit and not may_follow_number(column.unit):  # the catalogue would be refused
+            lost.append(column.unit)
+            given[name] = replace(column, unit=None)
     return _as_printed(replace(table, columns=tuple(given.get(c.name, c) for c in table.columns)), lost)
 
 
