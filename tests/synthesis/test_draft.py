@@ -157,7 +157,7 @@ def test_a_data_package_says_which_mark_is_the_decimal_one(
 
 
 def test_versions_of_a_file_are_not_its_parts(tmp_path: Path) -> None:
-    for name in ("budget_v1.csv", "budget_v2.csv", "nov1.csv", "nov2.csv"):
+    for name in ("budget_v1.csv", "budget_v2.csv", "rev2024.csv", "rev2025.csv"):
         (tmp_path / name).write_text("team,amount\nA,10\n" if "budget" in name else "city\nOsaka\n")
 
     tables = draft(tmp_path, today=TODAY).tables

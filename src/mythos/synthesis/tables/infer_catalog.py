@@ -84,7 +84,9 @@ _PART: Final = re.compile(
     re.IGNORECASE,
 )
 """What the names of monthly or yearly files differ in."""
-_VERSION: Final = re.compile(r"(?i)(?<![a-z])(?:v|ver|version|rev|revision|draft)[ ._-]?\d+(?:\.\d+)*|\d+版")
+_VERSION: Final = re.compile(
+    r"(?i)(?<![a-z])(?:v|ver|version|rev|revision|draft)[ ._-]?\d\d?(?!\d)(?:\.\d+)*|(?<!\d)\d\d?版"
+)
 """Marks the name of a file that replaces another, so that their rows must not be added."""
 DOCUMENTS: Final = frozenset({".md", ".txt", ".html", ".htm", ".docx", ".pdf"})
 _NOT_YAML: Final = re.compile("[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]")
