@@ -15,6 +15,9 @@ pytest.importorskip("docx", reason="extra missing: pip install 'mythos-hub[synth
 pytest.importorskip("selectolax", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 
 import docx
+from docx.enum.style import WD_STYLE_TYPE
+from docx.oxml.parser import parse_xml
+from docx.shared import Pt, RGBColor
 
 from mythos.errors import DataError
 from mythos.synthesis.layout import word
@@ -301,3 +304,29 @@ def test_a_pdf_is_read_unless_opening_it_needs_a_password(tmp_path: Path) -> Non
 def test_a_passage_ends_with_a_sentence_and_not_with_a_line() -> None:
     text = "Net sales of the segment fell during the year\nbecause fewer laptops were sold. " * 30
     assert all(passage.text.endswith(".") for passage in passages(Document("report.pdf"), text))
+
+
+def test_a_word_style_inherits_what_hides_its_text_and_what_shows_it(tmp_path: Path) -> None:
+    made = docx.Document()
+    made.styles["Normal"].font.size = Pt(11)
+
+    def style(name: str, base: str):
+        added = made.styles.add_style(name, WD_STYLE_TYPE.PARAGRAPH)
+        added.base_style = made.styles[base]
+        return added
+
+    style("Concealed", "Normal").font.hidden = True
+    style("Guidance", "Concealed")
+    style("Revealed", "Concealed").font.hidden = False
+    style("Tiny", "Normal").font.size = Pt(1)
+    banner = style("Banner", "Normal")
+    banner.font.color.rgb = RGBColor(255, 255, 255)
+    banner.element.get_or_add_pPr().append(parse_xml(f'<w:shd xmlns:w="{WORD}" w:fill="000080"/>'))
+    style("Subbanner", "Banner")
+    style("Circular", "Circular")
+    for name in ("Guidance", "Revealed", "Tiny", "Subbanner", "Circular"):
+        made.add_paragraph(name, name)
+
+    made.save(buffer := io.BytesIO())
+
+    assert read(tmp_path, "a.docx", buffer.getvalue()).split() == ["Revealed", "Subbanner", "Circular"]

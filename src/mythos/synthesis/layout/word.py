@@ -12,6 +12,8 @@ from mythos.synthesis.layout.pages import HIDDEN, MAX_ELEMENTS, PICTURES, STRUCK
 
 MAX_UNPACKED: Final = 256 << 20
 MAX_XML: Final = 64 << 20
+_MAX_BASES: Final = 12
+"""The longest chain of styles that is followed. A damaged file may have a cycle."""
 _W: Final = "{http://schemas.openxmlformats.org/wordprocessingml/2006/main}"
 _GONE: Final = frozenset({f"{_W}del", f"{_W}moveFrom"})
 _NO_FILL: Final = frozenset({None, "auto", "FFFFFF", "ffffff"})
@@ -133,13 +135,22 @@ class _Reader:
 
     def _property(self, run: Any, paragraph: Any, name: str, attribute: str = "val") -> str | None:
         """Find a property of a run: its own, else its style's, else that of its paragraph's style."""
-        if (own := _value(run, f"rPr/{name}", attribute)) is not None:
-            return own
-        for style_id in (_value(run, "rPr/rStyle"), _value(paragraph, "pPr/pStyle")):
-            style = self._styles.get(style_id or "Normal")
-            if (value := _value(style, f"rPr/{name}", attribute)) is not None:
+        run_styles = self._with_bases(_value(run, "rPr/rStyle"))
+        for element in (run, *run_styles, *self._styles_of(paragraph)):
+            if (value := _value(element, f"rPr/{name}", attribute)) is not None:
                 return value
         return None
+
+    def _styles_of(self, paragraph: Any) -> list[Any]:
+        return self._with_bases(_value(paragraph, "pPr/pStyle") or "Normal")
+
+    def _with_bases(self, style_id: str | None) -> list[Any]:
+        """List a style and those that it inherits from, the nearest first."""
+        styles: list[Any] = []
+        while style_id in self._styles and len(styles) < _MAX_BASES:
+            styles.append(self._styles[style_id])
+            style_id = _value(styles[-1], "basedOn")
+        return styles
 
     def _unseen(self, run: Any, paragraph: Any) -> str | None:
         def on(name: str) -> bool:
@@ -157,7 +168,7 @@ class _Reader:
 
     def _has_background(self, run: Any, paragraph: Any) -> bool:
         cell = next(run.iterancestors(f"{_W}tc"), None)
-        style = self._styles.get(_value(paragraph, "pPr/pStyle"))
-        places = ((run, "rPr"), (paragraph, "pPr"), (style, "pPr"), (cell, "tcPr"))
+        of_styles = [(style, "pPr") for style in self._styles_of(paragraph)]
+        places = ((run, "rPr"), (paragraph, "pPr"), *of_styles, (cell, "tcPr"))
         fills = {_value(element, f"{properties}/shd", "fill") for element, properties in places}
         return bool(fills - _NO_FILL) or _value(run, "rPr/highlight") not in {None, "none", "white"}
