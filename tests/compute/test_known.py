@@ -159,3 +159,29 @@ def test_a_stated_figure_does_not_erase_logged_recomputation():
 def test_what_was_stated_holds_for_a_copy_of_a_copy():
     family = Family().made("gguf", "quantise", "m").made("tokyo", "mark", original="gguf")
     assert known(family, "m", ("tokyo", {"ops": "1000"})).figure.flop == 1000
+
+
+def test_weights_with_a_second_parent_are_no_copy_of_the_first():
+    family = Family().made("m", "quantise", "a").made("m", "merge", "b")
+
+    assert Graph.of(family.envelopes).original(weights("m")) == weights("m")
+    assert known(family, "a", ("m", {"ops": "1000"})).figure.source == "unknown"
+
+
+def test_totals_about_both_parents_cover_both():
+    family = Family().spent("m", 1).made("m", "merge", "a", "b")
+    compute = known(family, "m", ("a", {"ops": "1000"}), ("b", {"ops": "20"}))
+    assert compute.figure == ComputeFigure(1021, "stated", complete=True)
+
+
+def test_of_two_totals_about_one_model_the_larger_counts_in_either_order():
+    small, large = ("m", {"ops": "10"}), ("m", {"ops": "1000"})
+    assert known(Family(), "m", small, large).figure.flop == 1000
+    assert known(Family(), "m", large, small).figure.flop == 1000
+
+
+def test_a_stored_figure_needs_a_known_source_and_is_complete_only_if_it_says_true():
+    stored = ComputeFigure(7, "declared", complete=True).to_dict()
+
+    assert ComputeFigure.from_dict(stored | {"source": "guessed"}) is None
+    assert ComputeFigure.from_dict(stored | {"complete": "no"}) == ComputeFigure(7, "declared", False)

@@ -90,3 +90,42 @@ def test_superwords_make_english_shorter(texts: list[str], superwords: Tokenizer
     assert loaded.digest == Tokenizer.train(iter(texts), 2048, superwords=0.2).digest
     assert loaded.pre_tokenizer == "superbpe"
     assert loaded.encode_documents(["a"])[0][0] == 0
+
+
+PHRASES = ["of the page 2024 of the server\nof the module 12 " * 20]
+
+
+@pytest.mark.parametrize(("share", "name"), [(0, "qwen2"), (0.02, "superbpe")])
+def test_only_superwords_span_words_and_no_token_joins_digits_or_lines(share: float, name: str) -> None:
+    tokenizer = Tokenizer.train(iter(PHRASES), 272, superwords=share)
+    pieces = [tokenizer.decode([token]) for token in range(1, tokenizer.vocab)]
+
+    assert (tokenizer.vocab, tokenizer.pre_tokenizer) == (272, name)
+    assert any(re.search(r"\w \w", piece) for piece in pieces) == bool(share)
+    assert [piece for piece in pieces if re.search(r"\d.|.\d|\n\S", piece, re.ASCII)] == []
+
+
+@pytest.mark.parametrize("share", [0, 0.02])
+def test_a_saved_tokenizer_keeps_every_byte_and_begins_only_documents_with_the_end(
+    tmp_path: Path, share: float
+) -> None:
+    trained = Tokenizer.train(PHRASES, 272, superwords=share)
+    trained.save(tmp_path / "tokenizer.json")
+    loaded = Tokenizer.load(tmp_path / "tokenizer.json")
+    text = "of the ｶﾞ①  page\n"
+
+    tokens = loaded.encode(text).tolist()
+    [document] = loaded.encode_documents([text])
+
+    assert loaded.digest == trained.digest != Tokenizer.train(PHRASES, 271, superwords=share).digest
+    assert 0 not in tokens
+    assert document.tolist() == [0, *tokens]
+    assert loaded.decode(document) == text
+
+
+def test_the_tables_list_tokens_by_id_and_merges_in_their_order() -> None:
+    tokenizer = Tokenizer.train(["ab", "ab", "abc"], 259)
+    tokens, merges = tokenizer.tables()
+
+    assert (tokens[0], tokens[257:], merges) == (END, ["ab", "abc"], ["a b", "ab c"])
+    assert [tokens[token] for token in tokenizer.encode("abcx")] == ["abc", "x"]

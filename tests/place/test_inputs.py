@@ -122,30 +122,15 @@ FAR_APART = {"site": {"lat": 0, "lon": 0}, "region": {"lat": 0, "lon": 90}}
     ("changes", "mistake"),
     [
         ({"server": {"chips": 0}}, "above zero"),
-        ({"server": {"tokens_per_second": 0}}, "above zero"),
-        ({"server": {"chips": 1.5}}, "whole number"),
-        ({"server": {"kw": 10**12 + 1}}, "at most"),
-        ({"server": {"idle_kw": 10.5}}, "more than kw"),
-        ({"server": {"facts": {"tops": 5}}}, "unknown device"),
-        ({"servers": {"a": SERVER, "b": SERVER}}, "no column server"),
-        ({"site": {"server": "other"}}, "column server"),
         ({"site": {"pue": 0.9}}, "column pue"),
-        ({"site": {"lat": 35}}, "longitude"),
         ({"site": {"not_linked": "Yes"}}, "a reason"),
         ({"site": {"site_tpp": 1}}, "derives for each route"),
         ({"sites": [SITE, SITE | {"site": "OSAKA"}]}, "rows 2 and 3"),
-        ({"carbon_price_per_tonne": 1}, "carbon_g_per_kwh"),
         ({"max_carbon_tonnes_per_day": 0}, "carbon_g_per_kwh"),
         ({"facts": {"meti_infrom": True}}, "meti_inform"),
-        ({"facts": {"weights": "ajar"}}, "facts: the fact weights"),
-        ({"licences": [{"site": "Paris", "instrument": "KR:export_models", "reference": "x"}]}, "no site"),
         ({"region": {"in_contry_only": "yes"}}, "expected in_country_only"),
         ({"region": {"tokens_per_second": -1}}, "column tokens_per_second"),
-        ({"region": HOURS | {"23": None}}, "no hour 23"),
-        ({"region": HOURS | {"h5": 1}}, "25 values"),
         ({"demand": [REGION | {"hour": h, "customer_hq": "CN" if h else "SG"} for h in range(24)]}, "as in row 2"),
-        ({"latency": [ROUTE, ROUTE]}, "once for each site"),
-        ({"latency": [ROUTE | {"region": "Mars"}]}, "column region"),
         ({"latency": [ROUTE | {"latency_ms": 0}]}, "more than 0 ms"),
         ({"latency": [ROUTE]} | FAR_APART, "at least 66.1 ms"),
         ({"sites": [SITE | {"site": n} for n in range(71)], "demand": [REGION | {"region": n} for n in range(71)]}, "71 × 71"),
@@ -178,3 +163,38 @@ def test_a_mistake_in_a_plan_is_refused_with_its_place(read, changes, mistake):
 def test_a_mistake_that_would_lift_a_restriction_is_refused(read, changes, mistake):
     with pytest.raises(InputError, match=mistake):
         read(**changes)
+
+
+@pytest.mark.parametrize(
+    ("changes", "mistake"),
+    [
+        ({"server": {"tokens_per_second": 0}}, "above zero"),
+        ({"server": {"chips": 1.5}}, "whole number"),
+        ({"server": {"kw": 10**12 + 1}}, "at most"),
+        ({"server": {"cost_per_day": -1}}, "a number from 0"),
+        ({"server": {"idle_kw": 10.5}}, "more than kw"),
+        ({"server": {"facts": {"tops": 5}}}, "unknown device"),
+        ({"server": {"ships_from": "Atlantis"}}, "ships_from is not a country"),
+        ({"servers": {"a": SERVER, "b": SERVER}}, "no column server"),
+        ({"site": {"server": "other"}}, "column server"),
+        ({"site": {"operator_hq": None}}, "no column operator_hq"),
+        ({"site": {"lat": 35}}, "longitude"),
+        ({"carbon_price_per_tonne": 1}, "carbon_g_per_kwh"),
+        ({"facts": {"weights": "ajar"}}, "facts: the fact weights"),
+        ({"licences": [{"site": "Paris", "instrument": "KR:export_models", "reference": "x"}]}, "no site"),
+        ({"region": HOURS | {"23": None}}, "no hour 23"),
+        ({"region": HOURS | {"h5": 1}}, "25 values"),
+        ({"latency": [ROUTE, ROUTE]}, "once for each site"),
+        ({"latency": [ROUTE | {"region": "Mars"}]}, "column region"),
+    ],
+)
+def test_a_value_that_is_missing_or_impossible_gets_no_default(read, changes, mistake):
+    with pytest.raises(InputError, match=mistake):
+        read(**changes)
+
+
+def test_a_column_that_resembles_a_fact_is_ignored_if_the_fact_has_its_own(read):
+    problem = read(site={"recipient_listed": "yes", "recipient_listed2": "no"})
+
+    assert problem.sites[0].facts == {"recipient_listed": True}
+    assert "recipient_listed2" in problem.notes[0]

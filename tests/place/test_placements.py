@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from datetime import date
 from xml.etree import ElementTree
 
 import numpy as np
@@ -251,6 +252,13 @@ def test_a_plan_that_breaks_its_word_on_restricted_customers_is_noted(
     case = problem([site(country, other_tpp=other_tpp)], regions, facts=FACTS | {"serves_d5": True})
     answer = placed(case, [OPEN], (2,), [[[2000 - restricted_flow], [restricted_flow]]])
     assert [note[:8] for note in notes_on_restricted(answer)] == notes
+
+
+def test_restricted_customers_are_not_noted_before_the_rule_holds():
+    answer = placed(problem([site("JP")], [region("SG", customer_hq="CN")]), [OPEN], (2,), [[[2000]]])
+
+    assert list(notes_on_restricted(answer))
+    assert not list(notes_on_restricted(replace(answer, on=date(2020, 1, 1))))
 
 
 def drawn(answer, tag):

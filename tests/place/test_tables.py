@@ -3,7 +3,7 @@
 import pytest
 
 from mythos.errors import InputError
-from mythos.place.tables import hour_of, read_table
+from mythos.place.tables import hour_of, read_table, sheets_of
 
 
 @pytest.fixture
@@ -93,3 +93,28 @@ def test_an_unknown_country_is_refused(table):
     assert known.country("country") == "JP"
     with pytest.raises(InputError, match="row 3, column country"):
         unknown.country("country")
+
+
+def test_a_sheet_has_to_be_named_only_if_a_workbook_has_several(tmp_path):
+    import openpyxl
+
+    book = openpyxl.Workbook()
+    book.active.title = "old"
+    for row in (["site", "power"], ["Osaka", 1.125]):
+        book.active.append(row)
+    book.save(tmp_path / "one.xlsx")
+
+    newer = book.copy_worksheet(book.active)
+    newer.title = "new #2"
+    newer["B2"] = 2.125
+    book.save(tmp_path / "two.xlsx")
+
+    def power(reference):
+        return read_table(tmp_path, reference, "site", {}, ",").rows[0].number("power", 0, 5000)
+
+    assert (power("one.xlsx"), power("two.xlsx#new #2")) == (1.125, 2.125)
+    assert sheets_of(tmp_path, "two.xlsx#old") == ("two.xlsx", "old", ["old", "new #2"])
+    with pytest.raises(InputError, match="name a sheet"):
+        power("two.xlsx")
+    with pytest.raises(InputError, match=r"three\.xlsx is not a file"):
+        power("three.xlsx#old")

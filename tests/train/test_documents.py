@@ -41,6 +41,28 @@ def test_pages_of_one_twin_stay_on_one_side_whatever_their_ids_are(twins: list[s
     assert {d.twin for d in training}.isdisjoint(d.twin for d in held)
 
 
+def test_the_twin_decides_a_pages_side_and_else_its_id() -> None:
+    def held_out(*documents: Document) -> list[str]:
+        return [document.text for document in Corpus(documents, Digest.of(b"")).split(0.5)[1]]
+
+    keys = [str(number) for number in range(20)]
+    by_id = held_out(*(Document(key, "en", key) for key in keys))
+
+    assert 0 < len(by_id) < len(keys)
+    assert held_out(*(Document(key, "ja", key) for key in keys)) == by_id
+    assert held_out(*(Document(f"page {key}", "ja", key, twin=key) for key in keys)) == by_id
+
+
+def test_a_resumed_feed_gives_the_rows_of_an_uninterrupted_one() -> None:
+    documents = [np.arange(10 * i, 10 * i + 10, dtype=np.uint32) for i in range(4)]
+    feed = Feed(documents, 7, seed=5)
+    whole = feed.rows(0, 15)
+
+    assert np.array_equal(Feed(documents, 7, seed=5).rows(8, 7), whole[8:])
+    assert np.array_equal(feed.rows(2, 5), whole[2:7])
+    assert not np.array_equal(Feed(documents, 7, seed=6).rows(0, 15), whole)
+
+
 def test_a_line_is_one_line_whatever_its_text_holds(tmp_path: Path) -> None:
     path = tmp_path / "d.jsonl"
     row = {"id": "a.en", "language": "en", "text": "one\u2028two\x85three", "twin": "a"}

@@ -222,6 +222,7 @@ def test_a_name_with_an_empty_or_an_outside_part_is_no_repository(name, error):
     ("asked", "files", "chosen"),
     [
         ("", "m-F16.gguf m-Q8_0.gguf", "m-Q8_0.gguf"),
+        ("", "a-Q8_0.gguf m-Q4_K_M.gguf", "m-Q4_K_M.gguf"),
         ("", "a-Q4_K_M.gguf b-Q4_K_M.gguf m.Q8_0.gguf", "m.Q8_0.gguf"),
         ("", "m.gguf MMPROJ.gguf", "m.gguf"),
         ("F16", "m-BF16.gguf m_F16.gguf", "m_F16.gguf"),
