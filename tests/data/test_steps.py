@@ -392,3 +392,10 @@ def test_a_short_word_in_capitals_hides_no_iban_before_it(number, after):
 )
 def test_a_mastercard_number_may_begin_with_2221_to_2720(number, is_card):
     assert pii.find(number) == ([(0, len(number), "card")] if is_card else [])
+
+
+def test_an_ipv4_address_is_personal_just_outside_each_private_range():
+    public = ["172.15.1.1", "172.32.1.1", "192.169.1.1", "11.1.1.1", "223.1.1.255"]
+    others = ["172.16.1.1", "172.31.1.1", "192.168.1.1", "10.1.1.1", "224.1.1.1", "8.8.8.0", "8.8.256.8"]
+
+    assert [address for address in (*public, *others) if pii.find(address)] == public

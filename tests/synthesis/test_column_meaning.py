@@ -4,7 +4,8 @@ import pytest
 
 from mythos.errors import DataError
 from mythos.synthesis.layout.sheets import HUNDREDTHS
-from mythos.synthesis.tables.columns import adds_up
+from mythos.synthesis.scales import are_alike, may_follow_number, may_measure_alike
+from mythos.synthesis.tables.columns import adds_up, counts_population, may_be_amount
 from mythos.synthesis.tables.conventions import decimal_mark, needs_checking, settled
 from mythos.synthesis.tables.periods import of_name
 from mythos.synthesis.tables.units import with_caption, with_formats, without_doubtful_currency
@@ -111,3 +112,38 @@ def test_the_name_of_a_file_gives_one_period_or_none():
     assert of_name("売上2024年4月") == of_name("April 2024") == ("month", "2024-04-01")
     assert of_name("sales 2024") == ("year", "2024")
     assert of_name("2023 to 2024") is None
+
+
+def test_units_are_added_only_if_both_measure_and_scale_agree():
+    assert are_alike("million $", "Millions of dollars")
+    assert are_alike("百万円", "million JPY")
+    assert are_alike("million", "million EUR")
+    assert not are_alike("million USD", "million EUR")
+    assert not are_alike("千円", "円")
+    assert may_measure_alike("千円", "JPY")
+    assert not may_measure_alike("千円", "千人")
+
+
+def test_a_unit_is_short_and_cannot_join_the_number_before_it():
+    assert all(map(may_follow_number, ["千円", "x" * 20]))
+    assert not any(map(may_follow_number, ["000 yen", "一万円", ".5", "-", "x" * 21, "a\u202eb"]))
+
+
+def test_a_price_may_be_an_amount_only_if_it_is_of_no_unit_and_has_no_quantity():
+    def may_add_up(price, *others):
+        return may_be_amount(price, Table("t", "t.csv", "csv", (price, *map(Column, others))))
+
+    assert may_add_up(Column("price", "integer"), "guest")
+    assert not may_add_up(Column("price", "integer"), "guest", "qty")
+    assert not may_add_up(Column("list_price", "integer"))
+    assert not may_add_up(Column("price", "integer", adds_up="no"))
+    assert not may_add_up(Column("rate", "integer"))
+
+
+def test_a_head_count_is_a_level_only_in_a_table_about_a_population():
+    census = Table("census", "t.csv", "csv", ())
+
+    assert counts_population(Column("Male", "integer"), census)
+    assert not counts_population(Column("Births", "integer"), census)
+    assert not counts_population(Column("Male", "integer", adds_up="yes"), census)
+    assert not counts_population(Column("Male", "integer"), Table("visitors", "t.csv", "csv", ()))

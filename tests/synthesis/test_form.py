@@ -8,7 +8,7 @@ import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
 from mythos.synthesis.ask import Asker
-from mythos.synthesis.readers.form import sql_of
+from mythos.synthesis.readers.form import is_only, sql_of
 from mythos.synthesis.tables.catalog import parse_catalog
 from mythos.synthesis.tables.infer_catalog import load_catalog
 from mythos.synthesis.tables.periods import periods
@@ -182,6 +182,7 @@ def test_a_bound_in_yen_is_compared_with_no_other_unit(amount: Column, is_compar
     assert query("10000以上の注文は何件？", amount).endswith(">= 10000")
 
 
+@pytest.mark.slow
 def test_a_period_in_capitals_that_the_data_covers_in_part_says_so(tmp_path: Path) -> None:
     (tmp_path / "orders.csv").write_text("date,amount\n2024-05-01,100\n2025-01-10,20\n")
     text = """
@@ -197,3 +198,34 @@ def test_a_period_in_capitals_that_the_data_covers_in_part_says_so(tmp_path: Pat
 
     assert [part["shown"] for part in partly["parts"] if "cell" in part] == ["120", "2024-04-01 – 2025-01-31"]
     assert wholly["read_by"] == "form"
+
+
+def test_a_metric_answers_only_a_question_that_says_nothing_else() -> None:
+    def is_metric(question: str) -> bool:
+        return is_only(question, ("Net sales", "純売上"), date(2025, 3, 15))
+
+    assert all(map(is_metric, ["What were our net sales?", "純売上はいくらですか？"]))
+    assert not any(map(is_metric, ["net sales in 2024", "average net sales", "net sales in Tokyo", "What?"]))
+
+
+@pytest.mark.parametrize(
+    "question",
+    [
+        "total amount over 100",
+        "how many orders over 100 and under 200",
+        "total amount in 2024 and 2025",
+        "total amount from 2024",
+        "total amount in Tokyo and Osaka",
+        "the highest average amount",
+        "total average amount",
+        "which month has the lowest amount",
+        "amount by quarter in FY2024",
+    ],
+)
+def test_what_could_mean_two_things_is_not_of_the_form(question: str) -> None:
+    assert query(question) is None
+
+
+def test_a_bound_is_not_compared_with_figures_in_a_scale() -> None:
+    assert query("how many orders over 100").endswith('"amount" > 100')
+    assert query("how many orders over 100", Column("amount", "integer", "thousand USD")) is None

@@ -178,6 +178,7 @@ def test_a_number_that_the_query_has_twice_is_no_parameter(tmp_path: Path) -> No
     assert query("Orders over 7") is None
 
 
+@pytest.mark.slow
 def test_a_metric_of_several_values_is_refused(tmp_path: Path) -> None:
     (tmp_path / "orders.csv").write_text("status,amount\nopen,1\ndone,2\n")
     text = """

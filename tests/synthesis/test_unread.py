@@ -39,3 +39,16 @@ def test_other_columns_and_tables_are_not() -> None:
     require_read("SELECT sum(amount) FROM shops", TAKEN)
     assert [one.column for one in touched("SELECT sum(Paid) FROM orders", TAKEN.unread)] == ["paid"]
     assert list(touched("SELECT count(*) FROM orders", TAKEN.unread)) == []
+
+
+def test_an_unreadable_cell_refuses_a_sum_and_an_unreadable_file_a_count() -> None:
+    cell = UnreadPart("cells", "o.csv", "orders", "amount", why="row 3")
+    file = UnreadPart("file", "s.csv", "shops", why="no header")
+    taken = Capture(Digest.of(b""), Path(), (), {}, (cell, file))
+
+    require_read("SELECT COUNT(*) FROM orders", taken)
+    require_read("SELECT amount FROM orders WHERE id = 'A'", taken)
+    with pytest.raises(DataError, match="row 3"):
+        require_read("SELECT SUM(amount) FROM orders", taken)
+    with pytest.raises(DataError, match="no header"):
+        require_read("SELECT COUNT(*) FROM shops", taken)

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from mythos.errors import DataError
 from mythos.synthesis.layout.sheets import cell_text
 from mythos.synthesis.terms import Column
-from mythos.synthesis.values import era_year, fold, read_cell, read_date, read_number
+from mythos.synthesis.values import era_year, fold, in_zone, read_cell, read_date, read_number
 
 NUMBER = Column("n", "decimal", unit="JPY")
 
@@ -148,3 +148,20 @@ def test_cells_are_read_as_spreadsheets_and_ledgers_export_them(
 def test_a_footnote_mark_and_an_impossible_hour_are_refused(text: str, column: Column) -> None:
     with pytest.raises(DataError, match="cannot be read"):
         read_cell(text, column)
+
+
+def test_only_a_time_with_an_offset_is_moved_into_the_catalogues_zone() -> None:
+    assert in_zone("2024/03/31 20:00:00 +00:00", "Asia/Tokyo") == "2024-04-01T05:00:00+09:00"
+    assert in_zone("2024-03-31T20:00:00Z", "Asia/Tokyo") == "2024-04-01T05:00:00+09:00"
+    assert in_zone("2024-03-31 20:00:00", "Asia/Tokyo") == "2024-03-31 20:00:00"
+    assert in_zone("2024-03-31T20:00:00Z", None) == "2024-03-31T20:00:00Z"
+
+
+def test_a_year_of_two_digits_lies_between_1969_and_2068() -> None:
+    assert [read_date(f"1/2/{year}", "dmy").year for year in ("68", "69")] == [2068, 1969]
+
+
+def test_twelve_in_the_morning_is_midnight_and_twelve_in_the_afternoon_is_noon() -> None:
+    times = [f"1 Apr 2024 {clock}" for clock in ("12:30 am", "12:30 pm", "1:30 pm")]
+
+    assert [read_cell(text, Column("t", "timestamp")).hour for text in times] == [0, 12, 13]

@@ -72,3 +72,14 @@ def test_a_documents_tables_need_the_rights_to_retrieve_and_to_quote(uses):
     view = permitted(view_of(CLERK, SHOPS, PRINTED), lambda _, use: use in uses)
 
     assert view.tables == ((SHOPS, PRINTED) if len(uses) == 2 else (SHOPS,))
+
+
+@pytest.mark.parametrize(("primary_key", "widths"), [(("parent", "id"), [2]), (("id",), [1, 1])])
+def test_foreign_keys_are_one_key_only_if_together_they_name_the_primary_key(primary_key, widths):
+    keys = (ForeignKey("id", "shops", "id"), ForeignKey("parent", "shops", "parent"))
+    orders = replace(ORDERS, foreign_keys=keys)
+    view = view_of(CLERK, replace(SHOPS, primary_key=primary_key), orders)
+
+    references = Belonging(view.catalog, view.person).references(orders)
+
+    assert [len(reference.columns) for reference in references] == widths
