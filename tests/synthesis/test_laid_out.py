@@ -329,7 +329,7 @@ def test_currencies_and_units_are_not_added(data):
         ("", "2024 (in millions)|2023", [None, None], "in millions"),
         ("", "Trees (thousands)|Pay $m|Staff '000|Area", ["thousand", "million $", "thousand", None], ""),
         ("", "人口（1,000人） 男|人口（1,000人） 女|世帯", ["千人", "千人", None], ""),
-        ("", "Gas (Dollars per Million Btu)|Use (Million Cubic Feet)", ["Dollars per Million Btu", "Million Cubic Feet"], ""),
+        ("", "Gas (Dollars per Million Btu)|Use (Million Cubic Feet)", [None, "Million Cubic Feet"], "Dollars per Million Btu"),
         ("", "Price per kWh|kWh price|Farms (50 acres or more)|n (column GW)", [None] * 4, ""),
         ("Prices (Dollars per Million Btu)", "Gas", [None], "Dollars per Million Btu"),
         ("Use (Million Cubic Feet)", "Gas", ["million"], "Million Cubic Feet"),
