@@ -13,7 +13,7 @@ from mythos.dossier.build import Capture, Dossier, build, find
 from mythos.errors import InputError, LogError, MalformedError, MythosError
 from mythos.evidence.canonical_json import canonical
 from mythos.evidence.client import LogClient
-from mythos.evidence.note import Checkpoint, Note, encode64
+from mythos.evidence.note import Checkpoint, Note, cosign, encode64
 from mythos.evidence.policy import Policy
 from mythos.evidence.statement import Envelope, Subject, commit
 from mythos.evidence.verify import verify
@@ -109,6 +109,20 @@ def test_a_cosignature_from_the_future_is_a_problem(story: Story) -> None:
     made = build(make_policy(), take(story, at=LATER), WEIGHTS, START.plus(3600))
     assert made.problems
     assert made.passport.witnessed is None
+
+
+def test_a_spare_witness_whose_cosignature_does_not_count_is_not_named(story: Story) -> None:
+    story.live()
+    spare = key("spare", cosigner=True)
+    policy = Policy.parse(f"witness spare {spare.verify_key}\n{POLICY}")
+    note = Note.parse(story.checkpoint())
+    from_the_future = cosign(spare, note.text, LATER.plus(86_400).micros // 1_000_000)
+    checkpoint = note.with_signatures([from_the_future])
+
+    made = build(policy, Capture(story.entries, str(checkpoint)), WEIGHTS, LATER)
+
+    assert not made.problems
+    assert sorted(made.passport.witnessed.names) == ["host-witness", "witness"]
 
 
 def test_a_model_is_found_by_its_name_or_name_and_version(story: Story) -> None:

@@ -28,7 +28,6 @@ from mythos.evidence.canonical_json import (
 )
 from mythos.evidence.client import LogClient
 from mythos.evidence.completeness import IndexProof, keys_about
-from mythos.evidence.grants import WitnessedTime
 from mythos.evidence.index import is_counted
 from mythos.evidence.note import Checkpoint, Note, decode64, encode64
 from mythos.evidence.policy import Policy
@@ -189,10 +188,7 @@ def _passport_of(capture: Capture, weights: Digest, report: Report, policy: Poli
     if any(problem.where in {"checkpoint", "index"} for problem in report.problems):
         return fold(acts, weights, witnessed=None, size=report.size, traffic={})
 
-    quorum = None
-    if report.witnesses:
-        quorum = witnessed(policy, Note.parse(capture.checkpoint), report.cosigned)
-
+    quorum = _witness_quorum(policy, Note.parse(capture.checkpoint), report)
     traffic = _count_frequent_entries(capture, weights)
     return fold(acts, weights, quorum, size=report.size, traffic=traffic, judges=report.judges)
 
@@ -241,19 +237,14 @@ def _sealed_as(name: str, seal: Statement) -> Iterator[Digest]:
             yield subject.digest
 
 
-def witnessed(policy: Policy, note: Note, cosigned: WitnessedTime | None = None) -> WitnessQuorum | None:
-    """Return the policy's witnesses on an already verified checkpoint, and the time that they attest."""
-    names = {key.id: key.name for key in policy.witnesses.values()}
-    time_by_witness = {names[line.id]: line.time for line in note.signatures if line.id in names}
-    if not time_by_witness:
+def _witness_quorum(policy: Policy, note: Note, report: Report) -> WitnessQuorum | None:
+    """Return the policy's witnesses whose cosignatures the verifier counted, with the time that it found."""
+    if report.cosigned is None:
         return None
 
-    witnesses = tuple(time_by_witness)
-    if cosigned is not None:
-        return WitnessQuorum(cosigned.earliest, witnesses, latest=cosigned.latest)
-
-    earliest = Instant(0).plus(min(time_by_witness.values()))
-    return WitnessQuorum(earliest, witnesses)
+    counted = {key.id: key.name for key in policy.witnesses.values() if key.name in report.witnesses}
+    names = dict.fromkeys(counted[line.id] for line in note.signatures if line.id in counted)
+    return WitnessQuorum(report.cosigned.earliest, tuple(names), latest=report.cosigned.latest)
 
 
 def _count_frequent_entries(capture: Capture, weights: Digest) -> dict[str, int]:
