@@ -38,6 +38,7 @@ from mythos.errors import AccessError
         ("Heron Memory Technologies Co., Ltd.", "Heron Memory Tech"),
         ("Blue Heron Foods", "Blue Heron Foods Regional Procurement and Support Office Ltd."),
         ("青鷺精密機械有限公司", "青鷺精密機械販売株式会社"),
+        ("青鷺重工第713研究所", "青鷺重工第７１３研究所附属精密機械販売中心"),
         ("青鷺有限公司", "青鷺日本株式会社"),
     ],
 )
@@ -50,6 +51,7 @@ def test_a_listed_name_inside_another_makes_a_case(name, asked):
     [
         ("Falcon Trading LLC", "Falcon Energy Inc."),
         ("OOO Gas", "Tokyo Gas Co., Ltd."),
+        ("2024株式会社", "青鷺2024精密機械販売株式会社"),
         ("QZX", "QZX Therapeutics Inc."),
         ("Example Works (JAPAN)", "Japan Tokyo K.K."),
         ("Zentrovix", "Maria Zentrovix"),

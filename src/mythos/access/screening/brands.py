@@ -102,7 +102,9 @@ class BrandIndex:
                 for word in name.brand:
                     self._by_brand_word[word].setdefault(entry, field)
 
-        if _EAST_ASIAN.fullmatch(ideographs := _ideographs(text)):
+        # Such a name may hold a number, as many institutes' do. Latin letters are found as words.
+        ideographs = _ideographs(text)
+        if _EAST_ASIAN.fullmatch(re.sub("[0-9]", "", ideographs)):
             self._by_ideographs[ideographs].setdefault(entry, field)
 
     def search(self, text: str) -> Iterator[Contained]:
@@ -210,7 +212,7 @@ def _read(text: str) -> set[_Name]:
 
 
 def _ideographs(text: str) -> str:
-    """Reduce a name to its letters and digits, without its legal form."""
+    """Reduce an East Asian name to its letters and digits, without its legal form; any other to nothing."""
     text = unicodedata.normalize("NFKC", text[:MAX_NAME])
     if not _EAST_ASIAN.search(text):
         return ""
