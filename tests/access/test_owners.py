@@ -113,3 +113,8 @@ def test_a_second_column_of_control_is_refused_because_it_would_hide_the_first()
     text = f"controlled_from,Controlled From,{HEAD}CN,JP,acme,Acme,JP,,register,2026-11-02\n"
     with pytest.raises(AccessError, match="the column 'controlled_from' twice"):
         read_owners(text.encode(), today=TODAY)
+
+
+def test_a_row_that_names_the_owner_does_not_make_up_for_one_that_does_not() -> None:
+    owners = table("acme,Acme Holdings,JP,,register,2026-11-03", "acme,Other,,,a rumour,2026-11-03")
+    assert owners.doubt("acme", TODAY, 365) == "no_owner"

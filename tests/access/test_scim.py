@@ -167,3 +167,10 @@ def test_employers_for_a_table_are_reported_as_unused(
 
     assert result.exit_code == 0
     assert "--employers is not used" in result.stderr
+
+
+@pytest.mark.parametrize("totals", [(3, 2), (2, 3)])
+def test_an_export_must_have_as_many_users_as_any_of_its_pages_announces(totals: tuple[int, int]) -> None:
+    pages = [{"schemas": [LIST], "totalResults": total, "Resources": [ALICE]} for total in totals]
+    with pytest.raises(AccessError, match="only 2 of 3 users"):
+        users_in(pages)

@@ -147,3 +147,8 @@ def test_an_address_may_have_320_characters():
 
     assert isinstance(signal, Signal)
     assert signal.subjects == (f"mailto:{address}",)
+
+
+def test_a_transmitter_may_not_speak_for_an_issuer_whose_name_begins_with_its_own():
+    subject = {"format": "iss_sub", "iss": f"{ISSUER}/other-tenant", "sub": "alice"}
+    assert heard(event(sub_id=subject)) == TokenRejection("issuer")

@@ -14,7 +14,7 @@ from mythos.client.connection import Requirements
 from mythos.custody.approval import Refused
 from mythos.custody.hardware.evidence import front_about
 from mythos.errors import AttestationError, GrantError, InputError
-from mythos.evidence.predicates import Platform
+from mythos.evidence.predicates import Leg, Platform
 from mythos.hub.http.attestation import new_context
 from mythos.units import Digest
 
@@ -178,3 +178,13 @@ def test_only_a_successful_reply_is_evidence_and_a_busy_hub_gives_its_reason(hub
 def test_an_address_without_tls_cannot_be_attested(hub):
     with pytest.raises(InputError, match="https"):
         hub.line("http://hub.example")
+
+
+@pytest.mark.parametrize(
+    ("countries", "expected"), [(("JP", "SG", "DE"), "pinned"), (("JP",), "other_country")]
+)
+def test_a_grant_without_a_country_is_accepted_only_if_every_end_of_its_route_is(hub, countries, expected):
+    legs = (Leg("US", "JP", "transfer"), Leg("US", "SG", "transfer"))
+    hub.request = replace(hub.request, hub=replace(hub.request.hub, country=None), legs=legs)
+
+    assert outcome(hub.line(countries=countries)) == expected

@@ -5,7 +5,7 @@ import json
 import pytest
 from tests.estate import WEIGHTS, WHEN
 
-from mythos.client.response_bytes import Difference, compare_bodies
+from mythos.client.response_bytes import Difference, compare_bodies, compare_streams, read_stream
 from mythos.client.response_facts import compare_facts
 from mythos.client.response_layout import read_as_sent
 from mythos.client.response_parser import ParsedResponse
@@ -143,3 +143,12 @@ def test_a_call_in_a_cut_answer_must_have_its_committed_namespace(namespace, is_
     arrived = ParsedResponse(choices=[Choice("", calls("1", namespace=namespace))])
 
     assert is_beginning_of(committed, arrived) == is_beginning
+
+
+@pytest.mark.parametrize(("kind", "expected"), [("ping", Difference.MEMBERS), ("pong", Difference.VALUES)])
+def test_a_keep_alive_to_which_a_gateway_added_a_member_is_no_changed_value(kind, expected):
+    ping = b'data: {"type": "ping"}\n\n'
+    sent = b'data: {"type": "delta"}\n\n'
+    received = f'data: {{"type": "{kind}", "gateway": 1}}\n\n'.encode() + sent
+
+    assert compare_streams(read_stream(received), read_stream(sent), [ping]) is expected

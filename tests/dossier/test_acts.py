@@ -117,3 +117,16 @@ def test_an_act_that_no_role_may_sign_is_kept_and_not_trusted(story: Story) -> N
     }
     story.add("unopened", "owner", body)
     assert [(act.kind, act.distrust) for act in acts(story)][-1] == ("unopened", "not_trusted")
+
+
+def test_an_approval_by_a_key_that_may_not_approve_adds_no_organisation_to_a_grant() -> None:
+    story = Story()
+    story.trust()
+    request = story.request()
+    approvals = [story.approval(who, request) for who in ("approver-a", "auditor")]
+    body = {"request": request, "approvals": approvals, "shares": [], "keyEpoch": 0, "grantedAt": story.now}
+    story.add("grant", "owner", body)
+
+    *_, approval, grant = acts(story)
+    assert approval.distrust == "not_trusted"
+    assert (grant.distrust, grant.organisations) == ("", ("Example Models Inc.",))

@@ -233,3 +233,18 @@ def test_a_newer_unused_grant_does_not_hide_a_missing_wipe(log):
     log.release(log.grant())
     log.grant(until=9 * DAY)
     assert cited(log.passport(2 * DAY)) == [("not-wiped", "open", (4,))]
+
+
+def test_of_two_revoked_grants_at_one_hub_the_newer_is_cited(log):
+    for _ in range(2):
+        log.revocation(log.grant())
+
+    assert cited(log.passport()) == [("revoked", "bad", (8,))]
+
+
+def test_excess_output_is_blamed_on_its_signer_whichever_hub_the_statement_names(log):
+    for hub in ("hub-host", "hub-other-host"):
+        log.usage()
+        log.amend(hub=hub, bytesOut=101, bytesAllowedPerDay=100)
+
+    assert cited(log.passport()) == [("too-much-output", "bad", (2,))]

@@ -88,3 +88,23 @@ def test_a_marked_copy_lends_its_original_seals_and_determinations_and_nothing_e
     marked = log.passport(weights=copy.digest)
     assert (marked.marking.index, marked.name, marked.parents) == (1, "copy", (WEIGHTS,))
     assert marked.missing == ("no-model-identity", "no-determination", "see-original")
+
+
+@pytest.mark.parametrize(("model", "is_included"), [("grandparent", True), ("sibling", False)])
+def test_an_order_about_an_ancestor_belongs_to_a_model_and_one_about_a_sibling_does_not(model, is_included):
+    log = Verified()
+    log.derivation(digest("parent"), digest("grandparent"))
+    log.derivation(digest("sibling"), digest("parent"))
+    log.derivation(WEIGHTS, digest("parent"))
+
+    log.directive(f'"{digest(model)}"')
+    assert includes_newest(log) == is_included
+
+
+def test_an_acknowledgement_of_an_earlier_order_still_belongs_to_the_model_after_a_later_one():
+    log = Verified()
+    log.directive(f'"{WEIGHTS}"')
+    log.directive(f'"{WEIGHTS}"')
+
+    log.add("directive-acknowledgement", "host", {"index": 1}, ELSEWHERE)
+    assert includes_newest(log)

@@ -201,3 +201,32 @@ def test_the_approvers_of_an_earlier_grant_have_to_be_heard_too(log):
     log.grant(hub="other-host")
     log.amend(approvals=log.acts[-1].predicate["approvals"][:1])
     assert log.passport(judges=BOTH[:1]).unheard == BOTH[1:]
+
+
+def test_an_override_in_one_of_several_grants_leaves_the_approval_open(log):
+    log.grant()
+    assert verdict(log.passport(), "allowed").tone == "plain"
+
+    log.grant(hub="other-host")
+    log.amend(request=log.acts[-1].predicate["request"] | {"override": "a licence is expected"})
+    assert verdict(log.passport(), "allowed").tone == "open"
+
+
+def test_revocations_are_called_binding_only_if_every_one_is(log):
+    log.revocation(log.grant())
+
+    grant = log.grant(hub="other-host")
+    log.amend(request=log.acts[-1].predicate["request"] | {"organisationsRequired": 1})
+    log.revocation(grant)
+
+    assert [status.binding for status in log.passport().grants.values()] == [True, False]
+    assert keys(verdict(log.passport(), "revoked").answer) == ["revoked-advisory", "revoked-yes"]
+
+
+def test_facts_are_missing_while_the_newest_determination_of_any_route_needs_some(log):
+    log.determination(needs=["end_use"])
+    log.determination(needs=[], legs=[{"from": "US", "to": "SG", "act": "access"}])
+    assert "needs-facts" in log.passport().missing
+
+    log.determination(needs=[])
+    assert "needs-facts" not in log.passport().missing

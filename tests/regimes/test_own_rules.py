@@ -10,6 +10,7 @@ from mythos.regimes import Leg, determine
 from mythos.regimes.conditions import Comparison, Either, stops, ways_out
 from mythos.regimes.largest_compute import CountedCompute, larger, with_compute
 from mythos.regimes.own_rules import OwnRules
+from mythos.regimes.pack import with_terms
 from mythos.regimes.truth import ValueRange
 
 OVER_100 = clause("threshold", "operations", "gt", "100")
@@ -145,3 +146,21 @@ def test_every_total_of_compute_is_judged_as_its_rule_counts_it(fact):
 
 def test_a_prohibition_that_needs_a_lawyer_stops_a_request():
     assert stops(judged(own(clause("review", "dest", "eq", "JP"))))
+
+
+def test_a_way_out_that_needs_a_term_and_a_stated_fact_is_listed_with_both():
+    exclusion = clause("exclusion", all_of=[ATTESTED, comparison("end_use", "eq", "civil")])
+    facts = {"ops": "101", "request.attested": False, "end_use": "wmd"}
+    [finding] = determine(facts, ON, with_terms(pack_of(rule(exclusion, OVER_100)))).findings
+
+    assert ways_out(finding) == [
+        (Comparison("request.attested", "eq", True), Comparison("end_use", "eq", "civil"))
+    ]
+
+
+def test_a_special_case_follows_from_its_general_fact_unless_it_is_stated_to_be_unknown():
+    special, general = next(iter(pack_of().part_of.items()))
+    pack = pack_of(rule(clause("scope", special, "eq", True)))
+
+    assert determine({general: False}, ON, pack).findings[0].outcome == "out_of_scope"
+    assert determine({general: False, special: None}, ON, pack).findings[0].outcome == "needs_fact"

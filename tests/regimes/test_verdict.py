@@ -6,10 +6,12 @@ from dataclasses import replace
 from datetime import date
 
 import pytest
+from tests.regimes import small_rules
+from tests.regimes.small_rules import LARGE, pack_of
 
 from mythos.evidence.predicates.regimes import Coverage
 from mythos.regimes import determine_route, shipped
-from mythos.regimes.determine import read_route
+from mythos.regimes.determine import read_route, state_of
 from mythos.regimes.report import act, document
 from mythos.regimes.verdict import CONTRADICTION, KINDS, NOT_APPLYING, Verdict, review_words
 from mythos.units import Digest, Instant
@@ -230,3 +232,19 @@ def test_the_gaps_include_a_warning_about_the_law():
     undated = Verdict(str(DAY), None)
 
     assert undated.gaps("ja") == [undated.law_line("ja")]
+
+
+def test_the_line_on_the_law_names_the_latest_date_that_passed_since_a_rule_was_checked():
+    state = small_rules.state
+    status = [state(None, "transition"), state("2026-12-01", "compliance_pending"), state("2026-12-15")]
+    line = state_of(pack_of(small_rules.rule(LARGE, status=status)), DAY).law_line("en")
+
+    assert "2026-12-15" in line
+    assert "2026-12-01" not in line
+
+
+def test_the_law_of_an_early_determination_is_as_old_as_its_oldest_subject():
+    days = {"embargoes": "2026-11-23", "listed_parties": "2026-10-01", "ai_duties": "2026-12-01"}
+    coverage = tuple(Coverage("US", subject, "examined", day) for subject, day in days.items())
+
+    assert "2026-10-01" in Verdict(str(DAY), coverage).law_line("en")

@@ -20,7 +20,7 @@ from mythos.units import Digest
 from mythos.watch.audit_folder import AuditFolder
 from mythos.watch.drift.check import State
 from mythos.watch.drift.classifier import ELEVATED, SHIPPED, Classifier
-from mythos.watch.drift.detector import ScoredRequest, rank_ratio
+from mythos.watch.drift.detector import Detector, ScoredRequest, rank_ratio
 from mythos.watch.drift.encoder import excerpt, open_encoder
 from mythos.watch.drift.evidence import Alarm, clusters_in
 from mythos.watch.drift.monitor import Monitor, Scorer
@@ -284,3 +284,11 @@ def test_of_too_many_tenants_the_longest_silent_is_forgotten(monkeypatch):
 
 def test_a_text_is_cut_only_above_the_limit():
     assert (excerpt("abcd", 4), excerpt("abcde", 4)) == ("abcd", "ab de")
+
+
+def test_a_tenant_whose_alarm_was_found_harmless_no_longer_counts_for_the_hub():
+    monitor = Monitor({"reviewed": Detector(harmless=[2000])})
+
+    for tenant, seen in (("reviewed", 0), ("another", 1)):
+        monitor.add(ScoredRequest(2000, tenant, "cyber", tenant), "civil")
+        assert monitor.hub.seen == seen
