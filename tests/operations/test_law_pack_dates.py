@@ -1,5 +1,6 @@
 """A pack of rules is not dated in the future, and never takes the law back in time."""
 
+import json
 from datetime import date
 from types import SimpleNamespace
 
@@ -81,3 +82,22 @@ def test_no_pack_is_drafted_built_or_installed_from_nothing(tmp_path):
             law_packs.build(party, folder, "title", tmp_path / "pack")
     with pytest.raises(RegimeError, match="not signed"):
         law_packs.install(party, tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["more.yaml", "more.yml"])
+def test_a_pack_with_a_failing_case_is_not_signed(tmp_path, name):
+    party = SimpleNamespace(home=Home(tmp_path / "home"), key=KEYS["owner"])
+    rule = law_packs.shipped().instruments[0].id
+    law_packs.draft(party.home, tmp_path / "draft", [rule])
+    case = {
+        "id": "early",
+        "date": "1900-01-01",
+        "facts": {},
+        "expect": [{"instrument": rule, "outcome": "applies"}],
+    }
+    (tmp_path / "draft" / "cases").mkdir()
+    (tmp_path / "draft" / "cases" / name).write_text(json.dumps({"cases": [case]}))
+
+    with pytest.raises(RegimeError, match="the case early fails"):
+        law_packs.build(party, tmp_path / "draft", "title", tmp_path / "pack")

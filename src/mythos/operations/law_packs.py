@@ -22,6 +22,7 @@ from mythos.home.party import Party
 from mythos.home.settings import read_settings
 from mythos.regimes import Leg, Pack, shipped
 from mythos.regimes import check as check_cases
+from mythos.regimes.cases import case_paths
 from mythos.regimes.changes import Change, amendments
 from mythos.regimes.deployment import CUSTOMERS, Customer, Deployment, route_legs
 from mythos.regimes.pack import HERE, Edition, load
@@ -109,7 +110,7 @@ def build(
     signed = Signed.of(files, title, now, key, reviewed_to)
     pack, edition = _check_dates(signed.open([key.verify_key]), shipped(), now)
     if folder:
-        for path in sorted(folder.glob("cases/*.yaml")):
+        for path in case_paths(folder):
             for failed in check_cases(load(path), pack, path.name)["failed"]:
                 what = f"{path.name}: the case {failed['case']} fails for {failed['instrument']}"
                 raise RegimeError(what, expected=failed["expected"], found=failed["got"])

@@ -179,6 +179,11 @@ def _answers(name: str, question: Question, pack: Pack) -> tuple[str, ...]:
         return (f"wrong facts: {error}",)
 
 
+def case_paths(folder: Path) -> list[Path]:
+    """List the files of cases that belong to a user's folder of instruments."""
+    return sorted([*folder.glob("cases/*.yaml"), *folder.glob("cases/*.yml")])
+
+
 def lint(folder: Path, pack: Pack) -> list[str]:
     """List the problems in a user's folder of instruments (`*.yaml`) and cases (`cases/*.yaml`).
 
@@ -189,8 +194,7 @@ def lint(folder: Path, pack: Pack) -> list[str]:
         RegimeError: a file is wrong.
     """
     pack = with_terms(pack.with_folder(folder))
-    paths = [*folder.glob("cases/*.yaml"), *folder.glob("cases/*.yml")]
-    case_files = {path.name: load(path) for path in sorted(paths)}
+    case_files = {path.name: load(path) for path in case_paths(folder)}
 
     problems: list[str] = []
     all_questions: list[Question] = []
