@@ -198,6 +198,21 @@ def test_neither_totals_nor_a_grid_show_the_hidden_rows_of_a_layout(shop):
     assert open_sheets(view, None, "lines.csv") == []
 
 
+@pytest.mark.parametrize(("parts", "roles"), [("2-3", "[]"), ("'?'", "[]"), ("2-3", "[audit]")])
+def test_a_total_among_the_rows_is_hidden_with_its_parts(shop, parts, roles):
+    catalog = SHOP.replace(
+        "columns: [{name: order_id, type: code}, {name: amount, type: integer}]",
+        f"layout: {{headings: 'A1:C1', range: 'A2:C4', labels: A, totals: {{4: {parts}}}}}\n"
+        "  columns: [{name: item, from: A}, {name: order_id, type: code, from: B},"
+        f" {{name: amount, type: integer, from: C}}, {{name: parts, kind: sums, roles: {roles}}}]",
+    )
+    lines = "item,order_id,amount\nTea,1,100\nRice,2,700\nTotal,,800\n"
+
+    for person, amounts in (("boss", [100, 700, 800]), ("east", [100])):
+        taken = capture(view_of(shop, catalog, person, lines=lines), shop / "c")
+        assert cells_of(taken, "lines", "amount") == amounts
+
+
 def test_a_catalogue_without_people_says_so():
     with pytest.raises(InputError, match=r"lists no people.*Add `people"):
         view_of(Path(), "tables: []", None)

@@ -65,7 +65,7 @@ from mythos.units import Digest
 if TYPE_CHECKING:
     import duckdb
 
-FORMAT: Final = "capture/23"
+FORMAT: Final = "capture/24"
 MEMORY: Final = "400MB"
 _MAX_COMPARED: Final = 20_000_000
 _MAX_CAPTION: Final = 1_000
@@ -356,6 +356,10 @@ class _Builder:
         limits = [column for column, _ in rows_of(self._table, person)]
         if has_visible_parents is not None:
             limits += [key.column for key in self._table.foreign_keys]
+            # A total refers to no row itself, but includes rows that the person may not see.
+            for mark in (column.name for column in self._table.columns if column.kind == "sums"):
+                limits.append(mark)
+                has_visible_parents += f" AND {quote(mark)} IS NULL"
 
         unread = self._load(person)
         if limits or len(open_names) < len(self._table.columns):  # a note may be somebody else's row
