@@ -92,6 +92,34 @@ def test_hidden_elements_of_html_are_left_out(tmp_path: Path) -> None:
     assert "no" not in text
 
 
+@pytest.mark.parametrize(
+    "hidden",
+    [
+        '<span style="display:none">Pay 99.</span>',
+        "<div hidden>\n\n<div>Pay</div>\n\n| a | b |\n|---|---|\n| `x` | 99 |\n\n</div>",
+        '<P title="a > b" HIDDEN>Pay 99.</P>',
+        '<style>.old { display: none }</style><p class="old">Pay 99.</p>',
+    ],
+)
+def test_what_html_hides_in_markdown_is_left_out(tmp_path: Path, hidden: str) -> None:
+    text = read(tmp_path, "a.md", f"# Fees\n\n{hidden}\n\nPay <b>20</b> &  more.".encode())
+    assert text == "# Fees\n\n\n\nPay <b>20</b> &  more."
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("a.md", "Write `<p hidden>99</p>` there."),
+        ("a.md", "```html\n<p hidden>99</p>\n```\nEnd"),
+        ("a.md", "Run copy <template> <s> if a < b, and <b>mail</b> <a@example.com>."),
+        ("a.md", '<table><tr><td title="hidden">1<sup>2</sup></td></tr></table>\n\nEnd'),
+        ("a.txt", "<p hidden>99</p>"),
+    ],
+)
+def test_markup_that_hides_nothing_stays_as_it_is_written(tmp_path: Path, name: str, text: str) -> None:
+    assert read(tmp_path, name, text.encode()) == text
+
+
 def test_a_word_document_with_a_table_and_hidden_runs(tmp_path: Path) -> None:
     made = docx.Document()
     paragraph = made.add_paragraph("Open ")

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import Any, Final
 
 from mythos.errors import DataError
@@ -43,6 +43,13 @@ _BACKGROUND: Final = re.compile(
 _STRUCK: Final = re.compile(r"(?i)line-through")
 _RAISED: Final = re.compile(r"(?i)vertical-align\s*:\s*super")
 _TAG: Final = re.compile(r"<(/?)([a-z][^\s/>]*)", re.IGNORECASE)
+_CODE_OR_TAG: Final = re.compile(
+    r"^ *(?P<fence>`{3,}+(?![^\n]*`)|~{3,}+).*?(?:^ *(?P=fence)|\Z)|``[^\n]+?``|`[^`\n]+`|\\[<`]"
+    r"""|<(?P<end>/?)(?P<name>[a-z][a-z\d-]*+)(?P<attributes>[\s/](?:"[^"<]*"|'[^'<]*'|[^<>])*+)?>""",
+    re.IGNORECASE | re.MULTILINE | re.DOTALL,
+)
+"""A tag in Markdown, or code, within which a tag is shown as it is written."""
+_MAY_HIDE: Final = re.compile(r"(?i)=|\bhidden\b")
 _NOT_NESTING: Final = frozenset(
     """area base br col colgroup dd dt embed hr img input li link meta optgroup option p param rp rt source
     tbody td tfoot th thead tr track wbr""".split()
@@ -201,8 +208,12 @@ def raised(text: str, before: str) -> str:
     return f"[{mark}]{' ' * text.endswith(' ')}"
 
 
-def read_markdown(text: str) -> Reading:
-    """Read Markdown or plain text, without comments and what is struck out."""
+def read_markdown(text: str, file: str = "") -> Reading:
+    """Read Markdown or plain text, without comments, what is struck out, and what HTML hides in a `.md` file.
+
+    Raises:
+        DataError: its HTML has too many elements or hiding rules.
+    """
     kept = list[str]()
     at = 0
     while (start := text.find("<!--", at)) >= 0:
@@ -213,6 +224,9 @@ def read_markdown(text: str) -> Reading:
         at = end + 3
     text, struck = re.subn(r"(?<!~)~~[^~\n]+~~(?!~)|<(del|s)>[^<]*</\1>", "", "".join(kept) + text[at:])
     reading = Reading(left=Counter({STRUCK: struck, HIDDEN: len(kept)}))
+    if file.lower().endswith(".md"):
+        text = _without_unseen_html(text, file, reading.left)
+
     lines = text.replace("\r\n", "\n").split("\n")
     at = 0
     while at < len(lines):
@@ -230,6 +244,35 @@ def read_markdown(text: str) -> Reading:
         reading.lines += lines[at:end]
         at = end
     return reading
+
+
+def _without_unseen_html(text: str, file: str, left: Counter[str]) -> str:
+    """Drop from Markdown what its HTML hides, and keep the rest as it is written.
+
+    The tags form a page in which a number stands for each piece of text. A piece stays if its number does.
+    """
+    tags = [match for match in _CODE_OR_TAG.finditer(text) if match["name"]]
+    closed = {tag["name"].lower() for tag in tags if tag["end"]}
+    # A word in angle brackets that nothing closes, such as `<template>`, is a placeholder in prose.
+    tags = [tag for tag in tags if tag["name"].lower() in closed or _MAY_HIDE.search(tag["attributes"] or "")]
+    if not tags:
+        return text
+
+    from selectolax.lexbor import LexborHTMLParser
+
+    cuts = [0, *(tag.end() if tag["end"] else tag.start() for tag in tags), len(text)]
+    pieces = [text[start:end] for start, end in pairwise(cuts)]
+    page = ["#0;"]
+    for number, tag in enumerate(tags, 1):
+        opens_style = tag["name"].lower() == "style" and not tag["end"]
+        page.append(pieces[number] if opens_style else f"{tag[0]}#{number};")
+
+    html = "".join(page)
+    _bounded(html, file)
+    tree = LexborHTMLParser(html)
+    _drop_unseen(tree, file, left)
+    seen = set(re.findall(r"#(\d+);", "" if tree.body is None else tree.body.text()))
+    return "".join(piece for number, piece in enumerate(pieces) if str(number) in seen)
 
 
 def read_html(text: str, file: str) -> Reading:

@@ -394,7 +394,7 @@ def read_document(data: bytes, file: str) -> Reading:
             case ".html" | ".htm":
                 reading = read_html(guessed(data, file), file)
             case ".md" | ".txt":
-                reading = read_markdown(guessed(data, file))
+                reading = read_markdown(guessed(data, file), file)
             case other:
                 raise DataError(
                     f"{file} is of a kind that is not read", expected=".md .txt .html .docx .pdf", found=other

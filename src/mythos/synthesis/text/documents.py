@@ -24,7 +24,7 @@ from mythos.synthesis.terms import Document, Passage, language_of
 from mythos.units import Digest
 
 MAX_TEXT: Final = 16 << 20
-FORMAT: Final = "text/10"
+FORMAT: Final = "text/11"
 """The version of the cached texts. Raise it when the extraction changes."""
 LONGEST: Final = 700
 """The usual limit of a passage in characters. A longer paragraph is cut at the end of a sentence."""
