@@ -82,6 +82,17 @@ def test_a_catalogue_lists_questions_too_and_a_metric_may_divide(ask: Callable[.
     assert (shown(found), found["read_as"]) == (["16,250 JPY"], "the metric net sales, reviewed by cfo")
 
 
+def test_a_confirmed_question_keeps_to_the_time_that_the_data_covers(
+    ask: Callable[..., dict[str, Any]],
+) -> None:
+    sql = "SELECT COUNT(*) FROM orders WHERE ordered >= DATE '2024-01-01' AND ordered < DATE '2025-01-01'"
+    listed = f'questions:\n- {{question: "How busy was 2024?", sql: "{sql}", reviewed_by: cfo}}\n'
+
+    assert not ask("How busy was 2024?", more=listed).get("doubts")
+    assert ask("How busy was 2021?", more=listed)["reason"] == "no_data"
+    assert ask("How busy was 2025?", more=listed)["doubts"] == ["The data covers 2023-04-01 to 2025-09-30."]
+
+
 def test_only_the_confirmed_reading_is_reused_and_only_where_every_value_can_follow(tmp_path: Path) -> None:
     tables = [Table("t", "t.csv", "csv", (Column("region"), Column("year", "integer")))]
     sql = "SELECT COUNT(*) FROM t WHERE region = 'Kanto' AND year = 2024"

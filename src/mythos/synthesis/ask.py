@@ -49,6 +49,10 @@ _NO_READING: Final[dict[Language, str]] = {
     "en": "The model gave no reading",
     "ja": "モデルの解釈は使えませんでした（理由は英語）",
 }
+_COVERS: Final[dict[Language, str]] = {
+    "en": "The data covers {} to {}.",
+    "ja": "データの範囲は {} から {} までです。",
+}
 _ADVICE: Final[dict[Language, str]] = {
     "en": "A language model of some billion parameters reads such questions: name one with --hub URL,"
     " or let the hub serve one.",
@@ -278,6 +282,17 @@ class Asker:
             read = run(known.steps, self._cells, self._view.catalog.today)
             if is_empty(read):
                 return refusal("no_data", language)
+
+            covers = self._view.catalog.covers
+            asked = [period for _, period in periods(fold(question).lower(), self._view.catalog.today)]
+            if covers and any(_beyond(period, covers) for period in asked):
+                is_outside = all(period.end <= covers[0] or period.start > covers[1] for period in asked)
+                # Some dates, such as birthdays, do lie outside. So only a count of nothing is refused.
+                has_values = any(any(row.values) for result in read.shown for row in result.rows)
+                if is_outside and not has_values:
+                    return refusal("no_data", language)
+                read = replace(read, doubts=(*read.doubts, _COVERS[language].format(*covers)))
+
             same = (
                 question if question == known.question else ""
             )  # otherwise its column names may mention another year or place
