@@ -21,7 +21,9 @@ MAX_CHAIN: Final = 6
 
 
 def signing_keys(token: str, issuer: Issuer, jwks: Mapping[str, Any], now: Instant) -> Mapping[str, Any]:
-    """The JWKS to verify `token` with: its certificate's key if the issuer has trust anchors, else `jwks`.
+    """The JWKS to verify `token` with: the key of the certificate in its header.
+
+    If the token has no certificate, or the issuer has no trust anchors, the result is `jwks`.
 
     Raises:
         TokenError: the chain does not lead to a trust anchor, or the certificate is another issuer's.
@@ -56,6 +58,7 @@ def signing_keys(token: str, issuer: Issuer, jwks: Mapping[str, Any], now: Insta
 
 
 def _verified_leaf(chain: list[Any], issuer: Issuer, now: Instant) -> x509.Certificate:
+    """Return a chain's first certificate, after verifying that it leads to one of the issuer's anchors."""
     certificates = [x509.load_der_x509_certificate(base64.b64decode(der, validate=True)) for der in chain]
     leaf, *intermediates = certificates
 

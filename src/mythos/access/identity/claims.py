@@ -104,17 +104,21 @@ class ClaimsMapping:
 
     def _facts_in(self, values: Mapping[str, Any]) -> Facts:
         employer = _text_or_none(values.get("entity"))
-        place = _text_or_none(values.get("located_in"))
+        located_in = _text_or_none(values.get("located_in"))
         return Facts(
             citizenships=self._codes(values.get("citizenships")),
             permanent_residencies=self._codes(values.get("permanent_residencies")),
             protected_in=self._codes(values.get("protected_in")),
             entity=None if employer is None else self.entities.get(employer),
-            located_in=place if place in COUNTRIES else None,
+            located_in=located_in if located_in in COUNTRIES else None,
         )
 
     def _codes(self, value: Any) -> tuple[str, ...] | None:
-        """Read one country code or a list of them. If any is not valid, the whole fact is unknown."""
+        """Read one country code or a list of them. If any is not valid, the whole fact is unknown.
+
+        An empty list is unknown too, unless `empty_is_none` is set. `STATELESS` alone means known to have
+        none.
+        """
         if isinstance(value, str):
             value = [value]
         if not isinstance(value, list):
@@ -243,6 +247,7 @@ def read_csv(data: bytes, *, tenant: str, now: Instant, days: float) -> tuple[Pe
 
 
 def _check_header(header: list[str]) -> None:
+    """Reject a known column that is repeated or seems misspelt, and warn of columns that are ignored."""
     if repeated := [name for name in _COLUMNS if header.count(name) > 1]:
         raise AccessError(f"the table has the column {repeated[0]!r} twice")
 

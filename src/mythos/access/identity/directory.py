@@ -185,7 +185,10 @@ class Directory:
         return self._documents(sql, search_term(value), tenant.name, kind, limit)
 
     def save(self, tenant: Tenant, kind: str, document: Document, now: Instant) -> None:
-        """Create or replace a resource.
+        """Create or replace a resource, and index it for `find`.
+
+        A user gets a new revision, so that hubs read it again. Its facts are renewed only if it is new or an
+        attested attribute has changed.
 
         Raises:
             AccessError: a user's facts are invalid, or the tenant has too many resources.
@@ -224,6 +227,7 @@ class Directory:
         self._db.execute(sql, (document["id"], tenant.name, kind, person))
 
     def _unused_id(self, tenant: Tenant, user_name: str) -> str:
+        """Return `TENANT/USERNAME`, with `#2`, `#3`, … if a present or deleted user has that id."""
         sql = "SELECT 1 FROM resources WHERE person=?"
         plain_id = person_id(tenant.name, search_term(user_name))
 
@@ -252,6 +256,7 @@ def _terms(document: Document) -> set[str]:
 
 
 def _member(tenant: Tenant, name: str, user: Document | None, confirmed: Instant) -> Member:
+    """Build the member whose person id is `name`. `user` is `None` once deleted, and then has no facts."""
     if user is None:
         return Member(
             Person(name, UNKNOWN), tenant.name, None, active=False, subjects=(), confirmed=confirmed

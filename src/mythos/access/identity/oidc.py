@@ -93,10 +93,13 @@ def verify_id_token(
 def verified(
     claims: Mapping[str, Any], issuer: Issuer, now: Instant, token: Digest, used: Container[Digest]
 ) -> VerifiedIdentity:
-    """Map checked claims to a person.
+    """Check the issuer and that the token is unused, and map its signed claims to a person.
+
+    The facts are valid for the time that the mapping sets, from their stated verification or else from `now`.
 
     Raises:
-        TokenError: the issuer is wrong, the token was already used, or it has no subject or no facts.
+        TokenError: the issuer is wrong, the token was already used, it has no subject or no facts, or they
+            were verified in the future.
     """
     if claims.get("iss") != issuer.issuer:
         raise reject("issuer")

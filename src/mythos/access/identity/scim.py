@@ -109,7 +109,10 @@ def _resources_in(document: dict[str, Any]) -> list[Any]:
 def person_of(
     user: Mapping[str, Any], identity: str, entities: Mapping[str, str], latest: Instant, at: str = "user"
 ) -> Person:
-    """The person that a user describes, valid until `latest` at most; raises `AccessError`."""
+    """The person that a user describes, valid until `latest` at most; raises `AccessError`.
+
+    All facts are unknown if the user is inactive or has neither extension.
+    """
     extensions = [urn for urn in (PERSON, PERSON_TEXT) if isinstance(user.get(urn), dict)]
     if not _is_active(user.get("active", True), at) or not extensions:
         return Person(identity, UNKNOWN)

@@ -94,6 +94,10 @@ def verify_sd_jwt(
 
 
 def _check_credential(claims: Mapping[str, Any], signed: Mapping[str, Any], issuer: Issuer) -> None:
+    """Reject a credential of a type that is not accepted, or one that hides a claim of `_ALWAYS_VISIBLE`.
+
+    `claims` include what the holder disclosed, and `signed` is the issuer's payload without that.
+    """
     if any(claims.get(name) != signed.get(name) for name in _ALWAYS_VISIBLE):
         raise reject("reserved_name")
 
@@ -131,15 +135,15 @@ def open_sd_jwt(
         raise reject("unbound")
     claims, algorithm = open_disclosed(signed, disclosures, jwks, now, types=types, gaps=gaps)
 
-    bound = open_jws(binding, {"keys": [_holders_key(claims)]}, types=(BINDING_TYPE,))
-    check_nonce(bound, nonce)
-    if bound.get("aud") != audience:
+    binding_claims = open_jws(binding, {"keys": [_holders_key(claims)]}, types=(BINDING_TYPE,))
+    check_nonce(binding_claims, nonce)
+    if binding_claims.get("aud") != audience:
         raise reject("audience")
 
-    age = now.micros / 1e6 - (seconds_of(bound, "iat") or 0)
+    age = now.micros / 1e6 - (seconds_of(binding_claims, "iat") or 0)
     if abs(age) > BINDING_SECONDS + LEEWAY:
         raise reject("binding_time")
-    if bound.get("sd_hash") != _hash(algorithm, presentation.removesuffix(binding)):
+    if binding_claims.get("sd_hash") != _hash(algorithm, presentation.removesuffix(binding)):
         raise reject("binding_hash")
 
     return claims
@@ -227,6 +231,7 @@ class _Disclosures:
         return revealed
 
     def _reveal_list(self, items: list[Any], depth: int) -> list[Any]:
+        """Fill in a list's disclosed items. A withheld one is left out, or becomes `None` with `gaps`."""
         revealed: list[Any] = []
         for item in items:
             if not (isinstance(item, dict) and "..." in item):

@@ -163,6 +163,7 @@ def _object(value: Any) -> dict[str, Any]:
 
 
 def _event(claims: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
+    """Return the type and details of a token's only event; reject any other number, or an unknown type."""
     events = _object(claims.get("events"))
     if len(events) != 1:
         raise reject("events")
@@ -187,7 +188,11 @@ def _withdraws(event: str, details: Mapping[str, Any]) -> bool:
 
 
 def _subjects(claims: Mapping[str, Any], details: Mapping[str, Any]) -> tuple[str, ...]:
-    """The identifiers in `sub_id`; drafts of CAEP put the same object into the event as `subject`."""
+    """Name whom an event is about, by e-mail address or as a subject of the token's own issuer.
+
+    The identifiers are in `sub_id`; drafts of CAEP put the same object into the event as `subject`. A token
+    without a usable one is rejected.
+    """
     subject = _object(claims.get("sub_id") or details.get("subject"))
     subject = _object(subject.get("user", subject))
 

@@ -59,6 +59,7 @@ def _reference_in(status: Any) -> tuple[str, int]:
 
 
 def _check_fresh(claims: Mapping[str, Any], now: Instant) -> None:
+    """Reject a status list that is not valid now, lacks `iat`, or has no `exp` and is too old."""
     check_times(claims, now, needs_end=False)
 
     issued = seconds_of(claims, "iat")
@@ -72,6 +73,7 @@ def _check_fresh(claims: Mapping[str, Any], now: Instant) -> None:
 
 
 def _status_at(status_list: Any, index: int) -> int:
+    """Return a credential's status from a compressed list with `bits` bits for each, the lowest first."""
     match status_list:
         case {"bits": int(bits), "lst": str(packed)} if bits in {1, 2, 4, 8}:
             inflater = zlib.decompressobj()

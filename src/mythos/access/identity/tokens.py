@@ -119,6 +119,7 @@ def open_jws(
 
 
 def _key(header: Mapping[str, Any], jwks: Mapping[str, Any]) -> Any:
+    """Import the one signing key that fits a header. A key without a `kid` or an `alg` fits any."""
     from joserfc.errors import JoseError
     from joserfc.jwk import import_key
 
