@@ -71,7 +71,10 @@ class _Name:
 
     @property
     def is_word_and_town(self) -> bool:
-        """Whether it is one word followed by a place. After a rare word, any other may be a small town."""
+        """Whether it is a company's name of one word followed only by places or towns.
+
+        After a rare word, any single word that is no description may be a small town.
+        """
         first, *rest = self.words
         if not rest or not self.is_company:
             return False
@@ -119,7 +122,11 @@ class BrandIndex:
         yield from self._ideographs_in(_ideographs(text))
 
     def _whole_names_in(self, name: _Name) -> Iterator[Contained]:
-        """Find the listed names that stand unchanged inside a longer one."""
+        """Find the listed names that stand unchanged inside a name.
+
+        One with only places beside it scores highest. Any other counts only in a company's name, and only if
+        it has several words or a rare one.
+        """
         words = name.words
         for start, end in _spans(len(words)):
             run = words[start:end]
@@ -189,7 +196,10 @@ def _spans(length: int, longest: int = MAX_NAME) -> Iterator[tuple[int, int]]:
 
 
 def _read(text: str) -> set[_Name]:
-    """Read a name with its hyphens joining words, and with them parting words."""
+    """Parse a name into its Latin words and its brand, once for each way to spell it.
+
+    The legal form is dropped, and hyphens are read both as joining words and as parting them.
+    """
     text = unicodedata.normalize("NFKC", text[:MAX_NAME])
     bare = without_legal_form(text)
 

@@ -112,6 +112,11 @@ def ofac_cut(text: str, where: str) -> set[str]:
 
 
 def _ofac(cells: list[str], at: str, comments: Mapping[str, str]) -> Record:
+    """Read a row of OFAC's SDN.CSV or ALT.CSV, in which `-0-` stands for an empty cell.
+
+    A row of ALT.CSV adds one alias to a party. In SDN.CSV, weak aliases, countries and dates of birth are
+    taken from the remarks, which may go on in `comments`.
+    """
     values = ["" if cell.strip() == "-0-" else cell for cell in cells]
     identity = clean(values[0])
 

@@ -58,6 +58,7 @@ def consolidated_record(fields: Mapping[str, Any], at: str) -> Record:
 
 
 def _follow_the_money(text: str, where: str) -> Iterator[Record]:
+    """Yield a record for each FollowTheMoney entity that has a name; the others are skipped."""
     for entity, at in json_lines(text.encode(), where=where):
         if not clean(entity.get("id")) or not isinstance(entity.get("properties"), dict):
             raise AccessError(f"{at} is not a FollowTheMoney entity", expected="id, schema and properties")

@@ -96,7 +96,11 @@ class Screen:
         self._sizes = np.sqrt(self._weight_by_form(self._by_piece))
 
     def _add(self, number: int, field: str) -> None:
-        """Index a listed name field. A part that may be only a note is indexed for exact matches alone."""
+        """Index a name field of the entry `number` for similar, exact and contained names.
+
+        A part that may be only a note is indexed for exact matches, and as a brand only if it is in capitals
+        or not in ASCII.
+        """
         aliases, possible_names = aliases_in(field)
         self._forms += [_ListedForm(number, field, form) for form in _forms_of(field)]
 
@@ -170,22 +174,26 @@ class Screen:
         return max(sources.values(), default=0) >= _COMMON
 
     def _similar(self, query: Form) -> Iterator[int]:
-        """Yield the numbers of the forms that share the most pieces with a query, for their size."""
+        """Yield the numbers of the forms that share the most pieces with a query, for their size.
+
+        There are at most `CANDIDATES`, and only a few of one entry. A form needs over a quarter of the
+        highest shared weight to count.
+        """
         shared = self._weight_by_form(sorted(_pieces(query) & self._by_piece.keys()))
         numbers = np.flatnonzero(shared > shared.max(initial=0) / 4)
         similarity = shared[numbers] / self._sizes[numbers]
         ranked = numbers[np.argsort(-similarity, kind="stable")[: CANDIDATES * _SCAN_FACTOR]]
 
         taken_by_entry: defaultdict[int, int] = defaultdict(int)
-        left = CANDIDATES
+        candidates_left = CANDIDATES
         for number in map(int, ranked):
-            if not left:
+            if not candidates_left:
                 return
 
             entry = self._forms[number].entry
             if taken_by_entry[entry] < _MAX_PER_ENTRY:
                 taken_by_entry[entry] += 1
-                left -= 1
+                candidates_left -= 1
                 yield number
 
     def _weight_by_form(self, pieces: Iterable[str]) -> npt.NDArray[np.float64]:

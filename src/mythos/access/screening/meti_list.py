@@ -62,6 +62,7 @@ def workbook_as_csv(data: bytes, where: str) -> str:
 
 
 def _is_small(data: bytes) -> bool:
+    """Whether a workbook can be read in little memory: it unpacks small, and has no filled cell far out."""
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         parts = archive.infolist()
         if sum(part.file_size for part in parts) > _MAX_UNPACKED:

@@ -292,7 +292,11 @@ def skeleton(folded: str) -> str:
 
 
 def _readings(text: str) -> Iterator[str]:
-    """Yield a romanisation of a text for each script that it has."""
+    """Yield the romanisations of a text, by each script that it has.
+
+    Cyrillic or Greek letters among Latin ones may be a disguise, so they are first read as the Latin letters
+    that they look like.
+    """
     scripts = _scripts(text)
     has_lookalikes = "latin" in scripts and not scripts.isdisjoint({"cyrillic", "greek"})
     if has_lookalikes:
@@ -401,7 +405,7 @@ def _korean(text: str) -> Iterator[str]:
 
 
 def _romanised_hangul(word: str) -> str:
-    """Unicode orders the syllables of Hangul by initial, medial and final sound."""
+    """Romanise a word by arithmetic: Unicode orders Hangul syllables by initial, medial and final sound."""
     sounds: list[str] = []
     for letter in word:
         if not "가" <= letter <= "힣":
@@ -416,6 +420,7 @@ def _romanised_hangul(word: str) -> str:
 
 
 def _japanese(text: str) -> Iterator[str]:
+    """Yield the Japanese reading in Latin letters, or nothing if a kanji cannot be read."""
     read_aloud = _sudachi()
     if read_aloud is None:
         if all(_script(letter) == "kana" for letter in text if letter.isalpha()):
@@ -451,6 +456,10 @@ def _sudachi() -> Callable[[str], list[str]] | None:
 
 
 def _chinese(text: str) -> Iterator[str]:
+    """Yield a name in pinyin and then in Wade-Giles, or nothing if `pypinyin` is not installed.
+
+    A name without spaces is taken for a surname followed by a given name.
+    """
     try:
         from pypinyin import lazy_pinyin
     except ImportError:

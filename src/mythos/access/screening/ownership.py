@@ -133,6 +133,9 @@ def reach(
 ) -> OwnershipResult:
     """Determine whether `entity` is restricted through its owners on a date.
 
+    A listed entity always is. For any other, the answer is no while the rule is not in force. It is unknown
+    if no stake in the entity is recorded, or if it depends on a stake of unknown size or an unverified rule.
+
     Args:
         entity: the id to check.
         stakes: all known stakes.
@@ -191,7 +194,10 @@ def _known_share(stakes: Iterable[Stake], restricted: Collection[str]) -> Decima
 def _missing_stakes(
     entity: str, stakes_in: Mapping[str, list[Stake]], certain: Collection[str], possible: Collection[str]
 ) -> list[str]:
-    """The stakes of unknown size that could make an entity restricted, directly or indirectly."""
+    """The stakes of unknown size that could make an entity restricted, directly or indirectly.
+
+    If no stake in it is recorded at all, the only item asks for its owners.
+    """
     if not stakes_in.get(entity):
         return [f"owners of {entity}"]
 

@@ -117,7 +117,10 @@ def _mismatch(short: list[str], long: list[str], method: Method) -> float:
 
 
 def _partial(short: list[str], long: list[str]) -> float:
-    """The score of a name whose words are all in a longer one; 0 if they are not."""
+    """The score of a name whose words each resemble one of a longer name.
+
+    It is 0 if they do not, if the name has one word or too few letters, or if the other has no more words.
+    """
     letters = sum(map(len, short))
     if not 2 <= len(short) < len(long) or letters < _MIN_LETTERS:
         return 0
@@ -131,7 +134,8 @@ def _partial(short: list[str], long: list[str]) -> float:
     if min(scores) < _SAME_WORD:
         return 0
 
-    # Differences weigh less in a long name, where chance agreement is unlikely.
+    # Differences weigh less in a long name, where chance agreement is unlikely. At six letters they count
+    # once, and at twelve half.
     difference = sum(100 - value for value in scores) * 6 / letters
     omitted_words = len(long) - len(short)
     return _PARTIAL - _OMISSION_COST * omitted_words - difference

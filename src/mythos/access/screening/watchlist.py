@@ -75,6 +75,9 @@ class _File(NamedTuple):
 def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
     """Read files, given by name and content, as one list. Each format is recognised by its content.
 
+    Records with the same source and id are merged into one entry. Signs that names may be missing become the
+    `warnings` of the result.
+
     Raises:
         AccessError: a file is too large, empty, damaged, cut short or in no supported format.
     """
@@ -109,6 +112,7 @@ def read_lists(files: Sequence[tuple[str, bytes]]) -> Watchlist:
 
 
 def _ofac_comments_in(files: Sequence[_File]) -> dict[str, str]:
+    """Collect the continuations of OFAC's remarks by id; they are rejected without the file they continue."""
     has_primary = any(file.ofac_part == "primary" for file in files)
 
     comments: dict[str, str] = {}
@@ -149,7 +153,11 @@ def _text_of(data: bytes, where: str) -> str:
 def _add(
     records: Iterable[Record], where: str, versions_by_key: dict[tuple[str, str], dict[Digest, Entry]]
 ) -> Counter[str]:
-    """Add a file's records to `versions_by_key`, and count its entries by source."""
+    """Add a file's records to `versions_by_key`, and count its entries by source.
+
+    It rejects an empty file, a record without an id, and one id for two main names unless the format spreads
+    a party over several records.
+    """
     keys: dict[tuple[str, str], None] = {}
     for number, record in enumerate(records, 1):
         if not record.id:

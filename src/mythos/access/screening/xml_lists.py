@@ -27,6 +27,7 @@ def read_xml(text: str, where: str) -> Iterator[Record]:
 
 
 def _records(text: str, where: str) -> Iterator[Record]:
+    """Yield each entry as it is parsed, and raise at the end if the list announced more than it has."""
     events = iterparse(io.StringIO(text.lstrip()), ("start", "end"))  # noqa: S314 (no DOCTYPE, so no entities)
     _, root = next(events)
     readers = _readers_for(_local_name(root), where)
