@@ -79,7 +79,7 @@ def answer_lines(data: bytes, plan: Plan, hi: Instant, *, where: str, first: int
     """Decide complete lines, numbered from `first`. Return the number of persons and the output lines."""
     # These are looked up once, because the loop runs for millions of lines.
     decide_facts = plan.decide_facts
-    latest = hi.micros
+    hi_micros = hi.micros
 
     tails: dict[int, str] = {}
     decisions: list[Decision] = []  # keeps them alive, so that no id() is reused
@@ -91,7 +91,7 @@ def answer_lines(data: bytes, plan: Plan, hi: Instant, *, where: str, first: int
 
         at = f"{where} line {number}"
         identity, facts, verified_until = person(json_object(line, where=at), where=at)
-        is_verified = verified_until is not None and verified_until.micros > latest
+        is_verified = verified_until is not None and verified_until.micros > hi_micros
         decision = decide_facts(facts) if is_verified else plan.unverified
 
         tail = tails.get(id(decision))
@@ -124,6 +124,7 @@ def _decide_serially(file: IO[bytes], plan: Plan, hi: Instant, where: str) -> It
 def _decide_in_parallel(
     persons: Path, size: int, plan: Plan, hi: Instant, workers: int
 ) -> Iterator[tuple[int, bytes]]:
+    """Yield each chunk's number of persons and output lines, in the file's order, from forked workers."""
     chunks = [(start, min(start + CHUNK_SIZE, size)) for start in range(0, size, CHUNK_SIZE)]
     context = multiprocessing.get_context("fork")
     processes: list[BaseProcess] = []
@@ -161,6 +162,7 @@ def _receive(receiver: Connection) -> bytes:
 
 
 def _work(persons: Path, chunks: list[tuple[int, int]], plan: Plan, hi: Instant, sender: Connection) -> None:
+    """Send each chunk's number of persons, in 8 bytes, and its output; stop with `_FAILED` at a bad line."""
     gc.disable()  # nothing here creates reference cycles
     with persons.open("rb") as file:
         for start, stop in chunks:

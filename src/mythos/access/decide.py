@@ -130,6 +130,7 @@ class Plan:
         """The decision for everyone whose verification is missing or has expired."""
 
     def _compile(self, refusal: Directive, allows: list[Directive], model: Model) -> _Refusal:
+        """Compile a refusal, together with the allows that could lift it for this model."""
         lifters = 0
         conditions = [refusal.who]
         for index, allow in enumerate(allows):
@@ -163,6 +164,11 @@ class Plan:
         return tuple(clauses)
 
     def _evaluate(self, bits: int) -> Decision:
+        """Decide on a person's encoded facts.
+
+        Of the refusals that no allow lifts, the first that certainly applies decides, or else the first that
+        may apply. If all were lifted, the person is exempt under the earliest allow that lifted one.
+        """
         first_uncertain: _Refusal | None = None
         holding_allows: int | None = None
         used_allows = 0
@@ -199,6 +205,7 @@ class Plan:
         return holding
 
     def _refuse(self, refusal: _Refusal, reason: Reason, bits: int) -> Decision:
+        """Return a refusing decision with the unknown facts that bear on it; equal ones share one object."""
         needs = unknown_facts(bits, refusal.read)
         key = (refusal.directive.id, reason, *needs)
         decision = self._shared_refusals.get(key)

@@ -123,6 +123,7 @@ class Directives:
 
 
 def _check_references(directive: Directive, by_id: Mapping[str, Directive]) -> None:
+    """Reject references to unknown or foreign directives, and superseding a wider one without `narrows`."""
     for key, names in (("supersedes", directive.supersedes), ("lifts", directive.lifts)):
         for name in names:
             named = by_id.get(name)
@@ -217,6 +218,7 @@ def read_folder(folder: Path) -> tuple[Directives, tuple[str, ...]]:
 
 
 def _indexes_of(names: list[str], folder: Path) -> list[int]:
+    """Return the log index that begins each file name, or else 0, 1, 2, … if no name has one."""
     matches = filter(None, map(_NUMBERED.fullmatch, names))
     indexes = [int(match[1]) for match in matches]
     if not indexes:

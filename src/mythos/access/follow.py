@@ -117,6 +117,8 @@ class DirectiveSet:
     def apply(self, link: Link, trust: Trust) -> Step:
         """Verify a link and append it if it extends the chain.
 
+        A rightly signed link with an invalid directive is `applied` too, but as void and with a reason.
+
         Args:
             link: the received link.
             trust: the trust root in force at the link's index of the log.
@@ -158,7 +160,7 @@ class DirectiveSet:
 
     @classmethod
     def from_bytes(cls, data: bytes, trust_at: Callable[[int], Trust]) -> DirectiveSet:
-        """Read a state file, link by link.
+        """Read a state file, and verify each link again as if it had just arrived.
 
         Args:
             data: the file.
@@ -166,7 +168,7 @@ class DirectiveSet:
 
         Raises:
             AccessError: a link is missing, changed or signed by the wrong keys; the file is damaged or
-                was tampered with, and the hub starts from an empty set.
+                was tampered with.
         """
         try:
             document: dict[str, Any] = parse_canonical(data, STATE_LIMIT)
@@ -224,8 +226,9 @@ def read_link(link: Link, trust: Trust) -> tuple[DirectivePredicate, bytes]:
     If the trust root has a directive role named after the authority, only that role may sign for it.
 
     Raises:
-        EvidenceError: not a directive's envelope, or the wrong signers.
-        AccessError: the document is missing or is not the one that was signed.
+        EvidenceError: not a directive's envelope, or its signatures do not verify.
+        AccessError: the signers may not speak for the authority, or the document is missing or is not the one
+            that was signed.
     """
     envelope = Envelope.parse(link.leaf)
     signers = envelope.verify(trust.keys.values())

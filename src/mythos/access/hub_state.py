@@ -77,8 +77,10 @@ class Followed:
     def learn(self, entries: Iterable[tuple[int, bytes]]) -> Followed:
         """Verify and add trust roots, identities and derivations, skipping those already stored.
 
+        The new state also has the trust roots in force and the lineage of models that follow from them.
+
         Raises:
-            EvidenceError, AccessError: an entry is invalid.
+            EvidenceError, AccessError: an entry is invalid, or is older than the last stored one.
         """
         stored_indexes = {index for index, _ in self.entries}
         added = sorted((index, data) for index, data in entries if index not in stored_indexes)
@@ -105,7 +107,9 @@ class Followed:
     def take(self, news: News) -> tuple[Followed, str, str]:
         """Apply an update. Return the new state, the outcome and its reason.
 
-        The outcome is `applied`, `nothing`, `gap` or `fork`.
+        The outcome is `applied`, `nothing`, `gap` or `fork`; only the last two have a reason. A refused link
+        is noted in `refused`, and the links after it are not tried. Those before it stay applied, as they do
+        before a gap or a fork.
 
         Raises:
             EvidenceError, FormatError, AccessError: the update is invalid; nothing was applied.

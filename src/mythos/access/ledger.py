@@ -123,18 +123,22 @@ class Ledger:
         self.size += 1
 
     def follow(self, reading: Reading) -> list[tuple[int, bytes]]:
-        """Apply the entries of a monitor's latest reading, and return the valid ones."""
-        valid: list[tuple[int, bytes]] = []
+        """Apply the entries of a monitor's latest reading, and return those that caused no problem."""
+        accepted: list[tuple[int, bytes]] = []
         for index, data in reading.acts:
             problems_before = len(self.problems)
             self._add(index, data)
             if len(self.problems) == problems_before:
-                valid.append((index, data))
+                accepted.append((index, data))
 
         self.size = reading.frontier.size
-        return valid
+        return accepted
 
     def _add(self, index: int, data: bytes) -> None:
+        """Verify an entry, follow a change of the trust root, and apply the entry if it concerns access.
+
+        An invalid entry is noted in `problems` and raises nothing, so that the rest of the log is still read.
+        """
         trust_before = self._trusts[-1][1] if self._trusts else None
         try:
             entry, trust = admit(self.policy, trust_before, index, data)
@@ -155,11 +159,11 @@ class Ledger:
             hub.key = successor(before, after, hub.key) or hub.key
 
     def trust_at(self, index: int) -> Trust:
-        """The trust root in force at an index of the log."""
-        place = bisect_right(self._trusts, index, key=lambda item: item[0])
-        if not place:
+        """The trust root in force at an index of the log; raises `EvidenceError` before the first."""
+        roots_so_far = bisect_right(self._trusts, index, key=lambda item: item[0])
+        if not roots_so_far:
             raise EvidenceError(f"no trust root is in force at index {index}")
-        return self._trusts[place - 1][1]
+        return self._trusts[roots_so_far - 1][1]
 
     def lineage_at(self, size: int) -> Lineage:
         """Model names and parents according to the first `size` entries."""
@@ -199,6 +203,10 @@ class Ledger:
                 hub.grants[act.grant] = end
 
     def _add_from_hub(self, entry: Entry, act: DirectiveAcknowledgement | DecisionRoot) -> None:
+        """Keep a hub's acknowledgement or its roots by minute, or note a problem if its key did not sign.
+
+        A name that the ledger does not know yet belongs to its first signer, until a grant names its key.
+        """
         hub = self.hubs.setdefault(act.hub, Hub(entry.signers[0]))
         if hub.key not in entry.signers:
             self.problems.append(f"entry {entry.index}: not signed by the hub {act.hub!r}")
@@ -208,6 +216,7 @@ class Ledger:
             hub.acknowledged.append(act)
 
     def _add_grant(self, leaf: Digest, act: Grant) -> None:
+        """Register each replica that a grant allows as a hub, with its current key and the grant's expiry."""
         # The hub's key may have been rotated since the request.
         key = VerifyKey.parse(act.request.hub.key).id
         for before, after in pairwise(trust for _, trust in self._trusts):
@@ -224,6 +233,7 @@ class Ledger:
             hub.grants[leaf] = act.request.not_after
 
     def _add_directive(self, entry: Entry, act: Directive, trust: Trust) -> None:
+        """Append a logged directive to the chain, and note a problem if the link is refused or void."""
         document = None
         if act.document is None:
             document = self.documents(entry.statement.subjects[0].digest)
@@ -239,7 +249,7 @@ def status(ledger: Ledger, directive: str, now: Instant) -> dict[str, Any] | Non
     """Report which hubs have acknowledged a directive; `None` if it is not in the log.
 
     An acknowledgement of a later directive counts too, if its head matches the log. A hub without one is
-    `red` until its lease ends, and then `stopped`.
+    `red` until its lease ends, and then `stopped`. One that acknowledged another head stays `red`.
     """
     held = ledger.held
     index = next((index for index, known in held.law.known.items() if known.id == directive), None)
@@ -260,7 +270,11 @@ def status(ledger: Ledger, directive: str, now: Instant) -> dict[str, Any] | Non
 def _status_of_hub(
     name: str, hub: Hub, index: int, heads: Mapping[int, Digest], now: Instant
 ) -> dict[str, Any]:
-    """Report on one hub and the directive at `index`. `heads` are those of the log's chain, by index."""
+    """Report on one hub and the directive at `index`. `heads` are those of the log's chain, by index.
+
+    The hub is `green` if it acknowledged this directive or a later one, and always with the log's head. One
+    other head makes it `red`. Without an acknowledgement it is `red` while it can serve, then `stopped`.
+    """
     signed = [act for act in hub.acknowledged if act.index >= index]
     matching = [act for act in signed if heads.get(act.index) == act.head]
 

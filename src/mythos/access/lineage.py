@@ -65,7 +65,11 @@ def _is_digest(text: str) -> bool:
 
 
 def _lifted(model: Model, refused: frozenset[str], allowed: frozenset[str], results: dict[int, bool]) -> bool:
-    """Do the work of `Model.lifted`. `results` keeps an ancestor of several lines from being judged twice."""
+    """Do the work of `Model.lifted`. `results` keeps an ancestor of several lines from being judged twice.
+
+    A model that `allowed` does not name needs all its refused parents lifted. If it has none, the refusal
+    begins with this model, and an allow for any of its ancestors lifts it.
+    """
     if ANY_MODEL in allowed or not allowed.isdisjoint(model.bears):
         return True
     if id(model) in results:
@@ -128,8 +132,10 @@ class Lineage:
     def model(self, name: str) -> Model:
         """Look up a model by its digest, or by a name that only one digest has.
 
+        A model that no statement mentions has only the given name, and no parents.
+
         Raises:
-            AccessError: several digests have this name, or the parents form a cycle.
+            AccessError: several digests have this name, it is invalid, or the parents form a cycle.
         """
         digests = [digest for digest, names in self.names.items() if name in names]
         if len(digests) > 1:

@@ -95,7 +95,7 @@ class Owners:
         return self.lines[tenant][index - 1] if index else ()
 
     def of_tenant(self, tenant: str, on: date) -> Owner:
-        """A tenant's owner on a day; unknown if two rows name different parents."""
+        """A tenant's owner on a day; unknown before its first row, or if rows differ in parent or country."""
         index = bisect_right(self.days.get(tenant, ()), on)
         return self.owners[tenant][index - 1] if index else _UNKNOWN_OWNER
 

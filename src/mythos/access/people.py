@@ -123,7 +123,10 @@ class Entities:
 
 
 def _path_upwards(start: str, lines: Mapping[str, Entity], chains: Mapping[str, Chain]) -> list[str]:
-    """List an entity and its ancestors, up to the first that is unknown or has its chain already."""
+    """List an entity and its ancestors, ending before the first that is unknown or has its chain already.
+
+    Parents that form a cycle raise `AccessError`.
+    """
     path: dict[str, None] = {}
     entity_id: str | None = start
     while entity_id is not None and entity_id in lines:
@@ -197,16 +200,16 @@ def person(document: Mapping[str, Any], *, where: str = "person") -> Person:
     if entity is not None and (type(entity) is not str or not entity):
         _entity(entity, where=f"{where}: entity")
 
-    place = document.get("located_in")
-    if place is not None and (type(place) is not str or place not in COUNTRIES):
-        country(place, where=f"{where}: located_in")
+    located_in = document.get("located_in")
+    if located_in is not None and (type(located_in) is not str or located_in not in COUNTRIES):
+        country(located_in, where=f"{where}: located_in")
 
     facts = Facts(
         _codes(document.get("citizenships"), "citizenships", where),
         _codes(document.get("permanent_residencies"), "permanent_residencies", where),
         _codes(document.get("protected_in"), "protected_in", where),
         entity,
-        place,
+        located_in,
     )
 
     until = document.get("verified_until")
@@ -215,6 +218,7 @@ def person(document: Mapping[str, Any], *, where: str = "person") -> Person:
 
 
 def _codes(value: Any, name: str, where: str) -> tuple[str, ...] | None:
+    """Validate a list of countries; `None` stays unknown. The slower validator only words the error."""
     if value is None:
         return None
 

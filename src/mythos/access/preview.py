@@ -73,6 +73,7 @@ def _lint_countries(draft: Directive) -> Iterator[Finding]:
 
 
 def _lint_cite(draft: Directive) -> Iterator[Finding]:
+    """Check the draft's legal citation: its absence, who sees it, and US rules that fit the draft badly."""
     cite = draft.cite or ""
 
     tests_citizenship = any(atom.word == "citizen_of" for atom in draft.who.atoms())
@@ -275,7 +276,11 @@ class _Table:
         self._entities: dict[str, Counter[str]] = {}
 
     def count(self, person: Person, facts: Facts, at: Instant, sessions: int) -> None:
-        """Add one person, under every citizenship they are known to hold."""
+        """Count one person's change of decision: in total, by sessions, by each citizenship and by entity.
+
+        `facts` are the person's, or unknown if they are not verified at `at`. The first persons whose
+        decision changes are also listed by id.
+        """
         before = _outcome(self._before.decide(person, at))
         after = _outcome(self._after.decide(person, at))
         change = after if before == after else f"{before} -> {after}"

@@ -36,6 +36,8 @@ def stretches(
 ) -> list[DirectivePeriod]:
     """Split [start, end) wherever a directive was issued, took effect or ended.
 
+    Each period has the plan that decides for `model` and `act` by the directives issued by its start.
+
     Raises:
         AccessError: `end` is not after `start`.
     """
@@ -66,7 +68,10 @@ def _known_since(held: DirectiveSet) -> dict[int, Instant]:
 
 
 def spans(person: Person, times: Sequence[DirectivePeriod]) -> list[dict[str, Any]]:
-    """A person's decisions over time; adjacent periods with the same decision are merged."""
+    """A person's decisions over time; adjacent periods with the same decision are merged.
+
+    A period is split where the person's verification expires, since the facts are unknown from then on.
+    """
     rows: list[dict[str, Any]] = []
     previous: Decision | None = None
 
@@ -109,7 +114,8 @@ def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
 
     Returns:
         `{"records", "same", "different": [{"request", "recorded", "replayed"}], "problems": [str]}`: problems
-        are edited, omitted or moved records, roots that are missing or doubled, and salts used twice.
+        are edited, omitted or moved records, roots that are missing or doubled, and salts used twice. A
+        record that names a directive set which the log never held is a problem too, and is not replayed.
     """
     heads = _heads(ledger)
     by_minute: dict[tuple[str, Instant], list[Record]] = {}
@@ -180,6 +186,7 @@ def _decide_again(ledger: Ledger, record: Record) -> Decision:
 
 
 def _root_problems(ledger: Ledger, minutes: dict[tuple[str, Instant], list[Record]]) -> Iterator[str]:
+    """Say where the records of a hub's minute and the logged roots disagree, or one of them is missing."""
     logged: dict[tuple[str, Instant], DecisionRoot] = {}
     for hub in ledger.hubs.values():
         for root in hub.roots:

@@ -211,7 +211,10 @@ def count(uses: Iterable[Use], owners: Owners) -> Tally:
 
 
 def _summed_where_possible(uses: Iterable[Use], owners: Owners) -> Iterator[Use]:
-    """Merge the days of each tenant whose owner never changed, since looking an owner up takes time."""
+    """Merge the days of each tenant whose owner never changed, since looking an owner up takes time.
+
+    Such a total is dated day 0, because any day gives the same owner. Other uses pass unchanged.
+    """
     unchanged = [tenant for tenant, days in owners.days.items() if days == (date.min,)]
     tokens = dict.fromkeys(unchanged, 0)
     seconds = dict.fromkeys(unchanged, 0.0)
@@ -323,7 +326,10 @@ def _listed_parents(rule: Rule, tally: Tally, flags: Collection[Flag]) -> list[U
 
 
 def _judge_main_user(site: Site, rule: Rule, tally: Tally, parent: UsageTotal) -> Judgement:
-    """Check whether one listed parent uses more than half of the site."""
+    """Check whether one listed parent uses more than half of the site, and warn if it does or is near.
+
+    Its tenants are refused from the site's own `refuse_from`, whether or not that makes it the main user.
+    """
     share = tally.share(parent)
     is_main_user = share > rule.share
 
@@ -342,7 +348,8 @@ def _judge_main_user(site: Site, rule: Rule, tally: Tally, parent: UsageTotal) -
 def _judge_together(site: Site, rule: Rule, tally: Tally, listed: Collection[UsageTotal]) -> Judgement:
     """Check the TPP that listed companies get together, which counts however small their share is.
 
-    Their share of the usage is taken as their share of the TPP, at linked sites too.
+    Their share of the usage is taken as their share of the TPP, at linked sites too. The result warns near
+    or over the threshold and, if the site sets `refuse_from`, may refuse the tenants of all of them.
     """
     share = tally.share(UsageTotal(seconds=sum(parent.seconds for parent in listed)))
     tpp = share * _total_tpp(site)

@@ -101,7 +101,7 @@ def _rows_below(
 
     `titles` are the columns as the file spells them, and `header` has their names in Mythos.
     """
-    width = max(number for number, name in enumerate(header, 1) if name)
+    required_cells = max(number for number, name in enumerate(header, 1) if name)
     is_below_titles = False
 
     for cells, at in lines:
@@ -115,9 +115,9 @@ def _rows_below(
             raise AccessError(
                 f"{at} has more cells than the header", advice="Quote cells that contain the separator."
             )
-        if len(cells) < width and not pad:
+        if len(cells) < required_cells and not pad:
             raise AccessError(
-                f"{at} has the wrong number of cells", expected=str(width), found=str(len(cells))
+                f"{at} has the wrong number of cells", expected=str(required_cells), found=str(len(cells))
             )
 
         padded = cells + [""] * len(header)

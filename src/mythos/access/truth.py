@@ -95,6 +95,7 @@ class FactBits:
             case "all_of" | "any_of" as word:
                 return _joined(tuple(self.holds(part) for part in who.parts), decisive=word == "any_of")
             case "foreign_person_of":
+                # Its bit is set for the opposite: a citizen, permanent resident or protected person.
                 return _negated(_bit_test(self._bits[who], self._unknown_mask(who)))
             case _:
                 return _bit_test(self._bits[who], self._unknown_mask(who))
@@ -132,6 +133,10 @@ class FactBits:
         return sum(bit for values, bit in self._conditions("located_in") if place in values)
 
     def _encode_entity(self, entity: str | None) -> int:
+        """Return the bits of the conditions that a person's entity meets, and of what is unknown about it.
+
+        `headquartered_in` is met by the entity or any ancestor, and is false only if all of them are known.
+        """
         headquarters = self._conditions("headquartered_in")
         if entity is None:
             return _BIT["entity"] + sum(_unknown_headquarters(bit) for _, bit in headquarters)
