@@ -12,6 +12,8 @@ def with_arrivals(route: Sequence[Leg], facts: Mapping[str, object], pack: Pack)
     """Add a leg of weights to each country in which the route allows a hub, unless one leads there already.
 
     A grant is refused if the trust root puts its hub anywhere else, so the hub's country is among them.
+    A new leg starts at the first foreign origin: a sender on the route, or else the US for a US developer.
+    Without one it stays within the country, or has an empty (unknown) origin if that country is restricted.
     """
     transfers = [leg for leg in route if leg.act == "weights"]
     origins = [leg.from_ for leg in transfers]

@@ -114,7 +114,9 @@ def _differing_outcomes(before: Determination, after: Determination) -> Iterator
 
 
 def amendments(legs: Sequence[Leg], first: date, last: date, old: Pack, new: Pack) -> tuple[Change, ...]:
-    """Find the first day, from `first` until `last`, on which each amended instrument matters on some legs.
+    """List how the rules that differ between two packs affect some legs, from `first` until `last`.
+
+    Each distinct change of a rule is listed once, on the first day on which it matters to any leg.
 
     If facts are missing, any instrument whose state or clauses differ may matter. The change then gives
     the old and new state instead of outcomes, and lists the missing facts in `needs`.
@@ -191,7 +193,11 @@ def _logic_of(clause: Condition) -> list[object]:
 
 
 def _change_between(before: _RuleEffect, after: _RuleEffect, rule_id: str, day: date) -> Change | None:
-    """Describe how two versions of a rule differ for a leg. None if the difference cannot matter to it."""
+    """Describe how two versions of a rule differ for a leg. None if the difference cannot matter to it.
+
+    While facts are missing the outcomes prove nothing, so a change of state or of clauses is enough. It is
+    then described by the two states instead of the two outcomes.
+    """
     if not (before.may_apply or after.may_apply):
         return None
 

@@ -84,7 +84,10 @@ def comparisons(way: Way) -> Iterator[Comparison]:
 def _unmet_conditions(
     condition: Condition, label: str, results: Mapping[str, bool | None], *, wanted: bool
 ) -> Way:
-    """Return what keeps a condition from being `wanted`. It is empty if nothing does."""
+    """Return what keeps a condition from being `wanted`. It is empty if nothing does.
+
+    `results` has the result of each comparison, by its label in the trace. An unknown one counts as unmet.
+    """
     if condition.comparator is not None:
         if results[label] is wanted:
             return ()
@@ -95,6 +98,7 @@ def _unmet_conditions(
     parts = enumerate(condition.all_of or condition.any_of, 1)
     ways = [_unmet_conditions(part, f"{label}.{number}", results, wanted=wanted) for number, part in parts]
 
+    # Every part matters if an `all_of` has to hold, or if an `any_of` has to fail.
     needs_every_part = bool(condition.all_of) is wanted
     if needs_every_part or len(ways) == 1:
         return tuple(unmet for way in ways for unmet in way)

@@ -48,6 +48,10 @@ class LawTrigger:
 def presume(facts: Facts, reach: Mapping[str, LawTrigger]) -> tuple[Facts, list[str]]:
     """Infer facts from the route, so that the user is not asked about countries that it does not touch.
 
+    A fact that brings in a country's law is presumed true if serving that country is enough for it. It is
+    presumed false if the leg avoids the countries that ask for it, unless its `asked_if` fact is true. A
+    stated value always stays.
+
     Returns:
         The facts, and a sentence for each stated fact that the route contradicts.
     """

@@ -82,8 +82,9 @@ class Deployment:
         return Leg(origin, self.country, "hardware", {**self._site_facts, "foreign_third_party": False})
 
     def answers(self, customer: Customer) -> Leg:
-        """The leg on which a customer sends prompts and gets answers."""
+        """The leg on which a customer sends prompts and gets answers, with its facts, not the operator's."""
         facts = {**without_party(self._site_facts), **_without_route(customer.facts)}
+        # A customer that names its headquarters has not refused to say who owns it.
         if _names_headquarters(facts):
             facts.setdefault("owner_refused", False)
 
@@ -114,7 +115,11 @@ class Deployment:
 
     @cached_property
     def derived(self) -> Stated:
-        """The facts about the site that follow from its operator and customers, and were not stated."""
+        """Infer `serves_d5` (the site serves a restricted party), unless it is stated or cannot be known.
+
+        A restricted operator makes it true. It is false only if there are customers, and they and the
+        operator are all known to be unrestricted.
+        """
         if "serves_d5" in self.facts:
             return {}
 
@@ -136,6 +141,7 @@ class Deployment:
         facts = {**stated, "operator_hq": self._operator_hq()}
 
         # Serving a customer puts the model on that customer's market, whatever was true before.
+        # The stated value is cleared, so that `presume` sets it to true and reports no contradiction.
         for name, trigger in self.pack.reach.items():
             if trigger.served and country in (trigger.asked_in or ()):
                 facts[name] = None

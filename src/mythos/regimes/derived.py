@@ -37,7 +37,10 @@ class DerivedFact:
 
 
 def operations(facts: Facts, _: RuleParameters) -> ValueRange:
-    """Total training operations: as stated, else the sum of the stages; FLOP give a lower bound."""
+    """Total training operations: as stated, else the sum of the stages.
+
+    If a stage is missing, or the stated FLOP exceed the sum, the larger of the two is only a lower bound.
+    """
     total = facts.number("ops")
     if total is not None:
         return ValueRange.of(total)
@@ -59,7 +62,8 @@ def operations(facts: Facts, _: RuleParameters) -> ValueRange:
 def operations_with_base(facts: Facts, parameters: RuleParameters) -> ValueRange:
     """Training operations, as a range: it is unsettled whether the base model's operations count.
 
-    The base model may be another developer's.
+    The base model may be another developer's. If no training is stated, `mod_ops` (what was spent on
+    modifying the base) stands for it.
     """
     training = operations(facts, parameters)
     added = facts.number("mod_ops")
@@ -80,7 +84,10 @@ def operations_with_base(facts: Facts, parameters: RuleParameters) -> ValueRange
 
 
 def floating_operations(facts: Facts, parameters: RuleParameters) -> ValueRange:
-    """FLOP of training. Integer-only training needs a review, because rules that count FLOP ignore it."""
+    """FLOP of training. Integer-only training needs a review, because rules that count FLOP ignore it.
+
+    If no FLOP are stated, they lie between zero and the total of operations.
+    """
     flop = facts.number("flop")
     total = operations(facts, parameters)
 
@@ -100,7 +107,10 @@ def floating_operations(facts: Facts, parameters: RuleParameters) -> ValueRange:
 
 
 def cumulative_flop(facts: Facts, parameters: RuleParameters) -> ValueRange:
-    """FLOP, and the forward passes that generated synthetic data unless it is public (Guidelines A.1)."""
+    """FLOP, and the forward passes that generated synthetic data unless it is public (Guidelines A.1).
+
+    If nothing is stated about synthetic data, none is assumed.
+    """
     training = floating_operations(facts, parameters)
     share = facts.number("synth_share")
     if share == 0 or facts.flag("synth_published"):
@@ -243,7 +253,7 @@ def memory_bandwidth_density(facts: Facts, _: RuleParameters) -> ValueRange:
 
 
 def _per_area(amount: ValueRange, facts: Facts, area_fact: str) -> ValueRange:
-    """Divide an amount by an area. An area of zero counts as missing."""
+    """Divide an amount by an area. If either is unknown, or the area is zero, the result is unknown."""
     area = facts.number(area_fact)
     if amount.known and area:
         return ValueRange.of(_lower_bound(amount) / area, *amount.terms, (area_fact, text(area)))
@@ -291,7 +301,10 @@ def crosses_border(facts: Facts, _: RuleParameters) -> ValueRange:
 
 
 def primarily_biological(facts: Facts, _: RuleParameters) -> ValueRange:
-    """Whether training used primarily biological sequence data; E.O. 14110 leaves "primarily" open."""
+    """Whether training used primarily biological sequence data; E.O. 14110 leaves "primarily" open.
+
+    A stated answer decides. Without one, a share of 0 or 1 does, and any other share goes to a lawyer.
+    """
     share = facts["bio_share"]
     if facts.flag("primarily_bio") is not None or not share.known:
         return facts["primarily_bio"]

@@ -248,7 +248,10 @@ def _bars_from_incomplete_route(number: int, leg: Leg | None, facts: Facts) -> I
 def _bars_from_unanswered_questions(
     number: int, findings: Sequence[Finding], facts: Facts, on: date, pack: Pack
 ) -> Iterator[Bar]:
-    """Yield a bar for each rule that could prohibit a leg, depending on an expected fact that is missing."""
+    """Yield a bar for each rule that could prohibit a leg, depending on an expected fact that is missing.
+
+    Facts that the finding itself needs are left out, because they block the leg already.
+    """
     expected = pack.expected.union(name for name, cause in pack.expected_if.items() if facts.flag(cause))
     with_required = replace(facts, required=expected)
 
@@ -299,7 +302,7 @@ def without_defaults(finding: Finding, facts: Facts, on: date, pack: Pack) -> Fi
 
 
 def _coverage_of_leg(findings: Sequence[Finding], facts: Facts, on: date, pack: Pack) -> Iterator[Coverage]:
-    """List the subjects that a leg touches, the dates of the law, and owners that were not named."""
+    """List the subjects that a leg touches, the dates of the law, unnamed owners, and outdated rules."""
     rules = {rule.id: rule for rule in pack.instruments}
     applying = {finding.instrument.id for finding in findings if finding.outcome == "applies"}
     yield from covered(facts, on, pack.reach, pack.coverage, rules, pack.reviewed_to, applying)
@@ -363,6 +366,7 @@ def _evaluate_cached(rule: Instrument, facts: Facts, on: date, pack: Pack) -> Fi
     if len(cache) > _MAX_CACHED:
         cache.clear()
 
+    # The same cache keeps the names of the facts that each rule reads, under the rule's id alone.
     fact_names = cache.get(rule.id)
     if fact_names is None:
         fact_names = tuple(sorted(rule.reads()))

@@ -127,7 +127,11 @@ def evaluate(instrument: Instrument, facts: Facts, on: date) -> Finding:
 
 
 def _decide(instrument: Instrument, status: Interval, trace: _Trace, on: date) -> _Decision:
-    """Check the clauses of a rule that is in force, and stop at the first one that exempts the case."""
+    """Check the clauses of a rule that is in force, and stop at the first one that exempts the case.
+
+    If none does, an undecided clause asks for facts or for a lawyer. Otherwise the transition and review
+    clauses that hold, or else the rule's state, give the outcome.
+    """
     undecided: list[tuple[Clause, Truth]] = []
     qualifying: list[Clause] = []
 
@@ -206,6 +210,7 @@ class _Trace:
             connective = "all of" if clause.all_of else "any of"
             self.lines.append(Line(label, "", "", connective, "", words, clause.cite, result.value))
 
+        # The outcome does not rest on a transition or review clause that fails.
         can_exempt = _EFFECTS[clause.kind].outcome in EXEMPT
         if can_exempt or result.value is not False:
             self.confidences.add(clause.confidence)
@@ -255,7 +260,10 @@ class _Trace:
     def _compare(
         self, comparison: Condition, actual: ValueRange, operand: ValueRange | tuple[Scalar, ...]
     ) -> Truth:
-        """Return a comparison's result, or its default if the fact is neither stated nor required."""
+        """Return a comparison's result, or its default if the fact is neither stated nor required.
+
+        A fact for which a default or a presumption stood in is recorded in `unstated`.
+        """
         if comparison.fact in self._facts.presumed:
             self.unstated.add(comparison.fact)
 
@@ -297,7 +305,10 @@ def _may_hold(condition: Condition | None, facts: Facts) -> bool:
 
 
 def _lowest_confidence(status: Interval | None, trace: _Trace) -> str:
-    """Return the lowest confidence among a rule's status and the clauses on which its outcome rests."""
+    """Return the lowest confidence among a rule's status and the clauses on which its outcome rests.
+
+    A rule that has no status on the day gets medium confidence.
+    """
     if status is None:
         return "M"
     return max({status.confidence, *trace.confidences}, key=_CONFIDENCE_ORDER.index)

@@ -77,6 +77,7 @@ class FactType:
         return amount
 
     def _parse_text(self, value: object, name: str) -> str:
+        """Check a text, country, choice or name. Only a name is normalised."""
         if not isinstance(value, str) or not 0 < len(value) <= _MAX_TEXT_LENGTH:
             raise self._invalid_value(value, name)
         if self.type == "country" and value not in COUNTRIES:
@@ -185,7 +186,7 @@ class Facts:
         return tuple(messages)
 
     def _compute_contradictions(self) -> Iterator[str]:
-        """Describe where the total of training operations disagrees with its parts."""
+        """Describe where the total of training operations (compute) disagrees with its stages or its FLOP."""
         total = self.number("ops")
         if total is None:
             return

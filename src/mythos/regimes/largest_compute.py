@@ -118,7 +118,11 @@ def with_comparisons(rule: Instrument, change: Callable[[Condition], Condition])
 
 
 def larger(counted: CountedCompute, stated: ValueRange) -> ValueRange:
-    """Combine a count with a stated figure, so that neither can lower the other."""
+    """Combine a count with a stated figure, so that neither can lower the other.
+
+    Each bound is the higher of the two, and a side that has no figure leaves the other as it is. If the count
+    may exceed the stated figure, the result carries a point for a lawyer.
+    """
     if counted.is_open and not counted.most:
         return stated
 

@@ -71,7 +71,7 @@ class OwnRules:
         has_facts: bool = True,
         added: CountedCompute | None = None,
     ) -> list[Finding]:
-        """Return each rule's finding on the leg where it is strictest.
+        """Return each own rule's finding on the first leg that it stops, or else where it is strictest.
 
         Args:
             legs: the legs, each with all its facts.
@@ -113,6 +113,7 @@ def _with_counted_compute(
             comparison = replace(comparison, unstated=None)
 
         if comparison.fact in TOTALS:
+            # This count includes the stated figures already, so it replaces the stated value.
             total = count(rule.counts).as_range
             return with_adjustment(comparison, lambda _stated: total)
         if comparison.fact in ADDED and added is not None:

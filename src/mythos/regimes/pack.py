@@ -143,7 +143,10 @@ class Pack:
         return self.with_texts([(path.name, path.read_bytes()) for path in sorted(files)], user=user)
 
     def with_texts(self, files: Iterable[tuple[str, bytes]], *, user: bool) -> Pack:
-        """Add the instruments of some files, given by name and content; see `with_files`."""
+        """Return a copy with the instruments of some files, given by name and content; see `with_files`.
+
+        The facts that they describe join the vocabulary, and the digest grows to cover the files.
+        """
         by_id = {instrument.id.casefold(): instrument for instrument in self.instruments}
         vocabulary = dict(self.vocabulary)
         hasher = hashlib.sha256(self.digest.value)

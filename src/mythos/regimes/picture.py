@@ -57,7 +57,10 @@ class _Axis:
 
 
 def draw(rows: Sequence[Row], on: date, title: str, compute: float | None = None) -> str:
-    """Draw the rules that may apply somewhere. `compute` is log10 of the model's training operations."""
+    """Return the SVG of the rules that may apply somewhere, or of all rules if none may.
+
+    Dashed lines mark the day `on` and `compute`, which is log10 of the model's training operations.
+    """
     rows = [row for row in rows if row.alive] or rows
     time_axis = _Axis(rows[0].time[0].low, rows[0].time[-1].high, _TIME_LEFT, _TIME_WIDTH)
     compute_axis = _Axis(rows[0].compute[0].low, rows[0].compute[-1].high, _COMPUTE_LEFT, _COMPUTE_WIDTH)
@@ -114,6 +117,7 @@ def _rule_row(row: Row, y: int, time_axis: _Axis, compute_axis: _Axis) -> Iterat
 
 
 def _outcome_bar(span: Span, y: int, axis: _Axis, row: Row) -> str:
+    """Draw one span as a bar with a tooltip. Prohibitions and permissions have colours of their own."""
     if span.outcome in row.instrument.bars_when:
         colour = BARRED
     elif span.outcome == "applies" and row.instrument.effect == "permission":
@@ -136,6 +140,7 @@ def _legend(bottom: int) -> Iterator[str]:
         label = name.replace("_", " ")
         yield f'<rect x="{x:.0f}" y="{bottom + 42}" width="11" height="11" rx="2" fill="{colour}"/>'
         yield _text(x + 16, bottom + 52, label, size=10, colour=_CAPTION_COLOUR)
+        # The text cannot be measured here, so a character is taken to be 5.2 pixels wide.
         x += 28 + 5.2 * len(label)
 
 

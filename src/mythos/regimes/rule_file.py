@@ -56,7 +56,7 @@ def _check_names(rule: Instrument, where: str) -> None:
 
 
 def _parse_clauses(rule: Instrument, parser: _ConditionParser, where: str) -> tuple[Clause, ...]:
-    """Check and type a rule's clauses. One without a source or a date of its own gets the rule's."""
+    """Check and type a rule's clauses. One without its own `source` or `checked_on` gets the rule's."""
     kinds = [clause.kind for clause in rule.clauses]
     if not kinds or kinds != sorted(kinds, key=ORDER.index):
         raise invalid_field(where, f"clauses in the order {', '.join(ORDER)}", kinds)
@@ -99,7 +99,7 @@ def _parse_obligations(rule: Instrument, parser: _ConditionParser, where: str) -
 
 
 def _closed_intervals(status: tuple[Interval, ...], where: str) -> tuple[Interval, ...]:
-    """End each state that has no `until` where the next begins, and refuse states that overlap."""
+    """End each state that has no `until` where the next begins. Refuse missing, empty or overlapping ones."""
     if not status:
         raise invalid_field(where, "at least one state", "none")
 
@@ -176,7 +176,7 @@ class _ConditionParser:
         return tuple(self.parse(part, f"{where}[{index}]") for index, part in enumerate(parts))
 
     def _check_comparison(self, comparison: Condition, where: str) -> None:
-        """Refuse a fact that does not exist, and "greater" or "less" for values that have no order."""
+        """Refuse an unknown fact, "greater" or "less" for values without an order, and a wrong `with:`."""
         fact = comparison.fact
         if fact.startswith(TERM_PREFIX) and fact not in TERMS:
             raise invalid_field(f"{where}.fact", f"one of {', '.join(TERMS)}", fact)

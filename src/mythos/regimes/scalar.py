@@ -46,6 +46,7 @@ def number(value: object, what: str) -> Fraction:
 
 
 def _parse_decimal(value: object, what: str) -> Fraction:
+    """Parse one non-negative number exactly. A float gets as far as `exact`, which refuses it."""
     if not isinstance(value, str | int | float | Decimal):
         raise InputError(f"{what} is not a number", expected="decimal text", found=repr(value)[:60])
 

@@ -86,6 +86,8 @@ class Signed:
     def edition(self, keys: Iterable[VerifyKey]) -> Edition:
         """Verify the file against its publishers' keys, and return what they signed.
 
+        A review counts only if it was of the very rules that this release ships.
+
         Raises:
             RegimeError: none of the keys signed it, or it was altered.
         """
