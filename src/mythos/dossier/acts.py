@@ -1,7 +1,8 @@
 """Turn log entries into *acts*: parsed statements, with their signers and whether those were authorised.
 
-No entry is dropped. One that is malformed, has an unknown version, has a bad signature, or was signed by keys
-that the trust root did not authorise at the time is kept, with the reason in `distrust`.
+Only an entry that repeats an earlier one is dropped. One that is malformed, has an unknown version, has a bad
+signature, or was signed by keys that the trust root did not authorise at the time is kept, with the reason in
+`distrust`.
 """
 
 from __future__ import annotations
@@ -110,7 +111,10 @@ def _unreadable_act(index: int, data: bytes, reason: str) -> Act:
 
 
 def _act_of_entry(entry: Entry, organisation_of_key: Mapping[str, str], approvals: Mapping[str, Act]) -> Act:
-    """Convert a verified entry. `approvals` has the earlier trusted approvals, by their leaf hashes."""
+    """Convert a verified entry. `approvals` has the earlier trusted approvals, by their leaf hashes.
+
+    A trusted grant also gets the organisations of the approvals that it cites.
+    """
     statement = entry.statement
     kind, distrust = _kind_and_distrust(entry)
 

@@ -248,7 +248,10 @@ def _witness_quorum(policy: Policy, note: Note, report: Report) -> WitnessQuorum
 
 
 def _count_frequent_entries(capture: Capture, weights: Digest) -> dict[str, int]:
-    """Count the log's entries of each frequent kind, of which the dossier includes only the newest."""
+    """Count the log's entries of each frequent kind about a model, as the approvers' signed index has them.
+
+    The dossier itself includes only the newest of these. Without an index, the result is empty.
+    """
     if capture.chosen is None or capture.chosen.index is None:
         return {}
 

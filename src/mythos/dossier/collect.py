@@ -104,7 +104,10 @@ def collect_with_warning(
 def collect_unproven(
     log: LogClient, monitor: Monitor, weights: Digest, documents: Sequence[bytes] = ()
 ) -> Capture:
-    """Collect the same entries as `collect`, but without a proof that none is missing."""
+    """Collect a model's entries without a proof that none is missing.
+
+    Frequent statements, such as batches of receipts, are left out, since only the index locates them.
+    """
     monitor.read(log.checkpoint("witnessed"))
     head, _ = monitor.listed()
 
@@ -117,7 +120,11 @@ def _acts_up_to(checkpoint: Note, monitor: Monitor) -> dict[int, bytes]:
 
 
 def _agreed_index(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
-    """Return the approvers' newest checkpoint, its index, and the signatures that match that index."""
+    """Return the approvers' newest checkpoint, its index, and the signatures that match that index.
+
+    The index is the monitor's own. The approvers are asked again while any of them signed another, and in the
+    last attempt one match is enough. Without any, this raises `LogError`.
+    """
     for attempt in range(_RETRIES + 1):
         fetched = [response for response in map(_fetch_index, addresses) if response is not None]
         responses = _verified_responses(fetched, monitor, policy)
@@ -144,7 +151,10 @@ def _agreed_index(monitor: Monitor, policy: Policy, addresses: Sequence[str]) ->
 def _verified_responses(
     responses: Sequence[_SignedIndex], monitor: Monitor, policy: Policy
 ) -> list[_SignedIndex]:
-    """Read the log up to each response's checkpoint. Leave out any response that does not verify."""
+    """Read the log up to each response's checkpoint. Leave out any response that does not verify.
+
+    A response that stays keeps only its valid signatures by keys of the newest trust root.
+    """
     verified: list[_SignedIndex] = []
 
     for response in responses:
@@ -185,7 +195,10 @@ def _capture_of_model(
     documents: Sequence[bytes],
     signed_index: tuple[Index, Note] | None,
 ) -> Capture:
-    """Pick a model's entries out of `acts`, and prove that the checkpoint `head` includes them."""
+    """Pick a model's entries out of `acts`, and prove that the checkpoint `head` includes them.
+
+    Its ancestors' lineage is included. With `signed_index`, so is the proof that no entry is missing.
+    """
     keys = keys_about(str(weights), acts.values())
     frequent_keys = {key for key in keys if is_counted(key)}
     other_keys = keys - frequent_keys

@@ -42,7 +42,7 @@ class DossierCompute:
 
     @classmethod
     def of(cls, trusted: Sequence[Act], weights: Digest) -> Self:
-        """Add up the logged figures."""
+        """Add up the logged figures, and cite the weights' derivations and their largest figure."""
         graph, unreadable = _lineage_graph(trusted)
         known = KnownCompute.of(graph, weights, unreadable=unreadable)
 
@@ -58,7 +58,7 @@ class DossierCompute:
         return cls(known.figure, tuple(act.index for act in sources))
 
     def with_documents(self, determinations: Iterable[Act], documents: Mapping[str, bytes]) -> Self:
-        """Add the figure that the documents of these determinations name; older documents name none."""
+        """Set `judged` to the largest figure in these determinations' documents; older ones name none."""
         largest: ComputeFigure | None = None
         for act in determinations:
             figure = _figure_in_document(act, documents)
@@ -72,7 +72,10 @@ class DossierCompute:
 
     @property
     def figure(self) -> ComputeFigure:
-        """The larger of the two figures. A document is the owner's word, so it adds only a stated one."""
+        """The larger of the two figures. A document is the owner's word, so it adds only a stated one.
+
+        Of two equal figures the logged one counts, unless only the document's is complete.
+        """
         judged = self.judged
         if judged is None or judged.flop < self.logged.flop:
             return self.logged
@@ -85,14 +88,14 @@ class DossierCompute:
     def sentence(self, determinations: Sequence[Act]) -> Phrase:
         """Say the figure and its source, and what the approvers may have known beyond it."""
         figure = self.figure
-        lacks_facts = bool(determinations) and self.judged is None
+        is_judged_figure_absent = bool(determinations) and self.judged is None
 
         if figure.source == "unknown":
-            if not lacks_facts:
+            if not is_judged_figure_absent:
                 return _sentence("dossier-none")
             return _sentence("dossier-stated" if _rests_on_a_figure(determinations) else "dossier-perhaps")
 
-        if lacks_facts:
+        if is_judged_figure_absent:
             return _sentence("dossier-logged", figure=figure.sentence)
         if 0 < self.logged.flop < figure.flop:
             return _sentence("dossier-differs", figure=figure.sentence, logged=power(self.logged.flop))

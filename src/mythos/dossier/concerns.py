@@ -84,8 +84,8 @@ def _use_after_the_end(passport: Passport, names: PartyNames) -> Iterator[Notice
 
     late_uses: dict[str, list[Act]] = {}
     for act in uses:
-        signers_grants = [reach for reach in passport.reach if _is_signed_by_hub(act, reach)]
-        grants = [reach for reach in signers_grants if act.about({reach.weights})]
+        grants_of_signer = [reach for reach in passport.reach if _is_signed_by_hub(act, reach)]
+        grants = [reach for reach in grants_of_signer if act.about({reach.weights})]
         if grants and not _began_within_a_lease(act, grants, statuses):
             late_uses.setdefault(grants[-1].hub, []).append(act)
 
@@ -102,7 +102,7 @@ def _began_within_a_lease(use: Act, grants: list[Reach], statuses: Mapping[Diges
 
 
 def _too_much_output(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Find hubs that state more output in one window than a whole day allows."""
+    """Find each hub's newest report of more output than a day allows, in a window of at most a day."""
     newest: dict[str, Act] = {}
     for act in of_kind(passport.trusted, "usage"):
         usage = act.predicate
@@ -146,7 +146,7 @@ def _legal_findings(passport: Passport) -> Iterator[Notice]:
 
 
 def _revocations(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Describe the newest revocation at each hub."""
+    """Describe, for each hub, the revocation of its newest revoked grant."""
     revocations = {act.index: act for act in passport.revocations}
 
     newest: dict[str, Act] = {}
@@ -216,7 +216,10 @@ def _caution_quoting_newest(key: str, acts: list[Act]) -> Notice:
 
 
 def _missing_wipes(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Find hubs that got key shares, may no longer hold the weights, and have not stated a wipe."""
+    """Find hubs that got key shares, may no longer hold the weights, and have not stated a wipe.
+
+    Only each hub's newest used grant counts. Without a witnessed time, no lease is known to have ended.
+    """
     if passport.witnessed is None:
         return
 

@@ -1,4 +1,4 @@
-"""Describe the terms of a dossier's grants, in the sentences that their approvers were shown."""
+"""Describe the terms of a dossier's grants, in the wording that is used for requests to approvers."""
 
 from __future__ import annotations
 
@@ -17,18 +17,22 @@ _SHOWN_ELSEWHERE = frozenset({"digest", "seal", "law", "gaps"})
 
 
 def grant_terms(act: Act, acts: Sequence[Act]) -> list[Term]:
-    """Describe the grant in `act`, given all trusted acts of the dossier."""
-    grant = Grant.from_dict(act.predicate)
-    trusts = trust_roots(acts)
+    """List the terms of the grant in `act`, without those that the page shows elsewhere.
 
-    roots = list(_roots_with_signers(acts, trusts))
-    approvals = list(_approved_versions(grant, acts, trusts))
-    platforms = approved_platforms(grant.request.hardware, roots, approvals)
+    `acts` are all trusted acts of the dossier. The platforms are those that both the newest trust root and
+    each approver allow. The veto is the newest trust root's, which the approvers may not have seen.
+    """
+    grant = Grant.from_dict(act.predicate)
+    roots_with_indices = trust_roots(acts)
+
+    roots_with_signers = list(_roots_with_signers(acts, roots_with_indices))
+    approved_versions = list(_approved_versions(grant, acts, roots_with_indices))
+    platforms = approved_platforms(grant.request.hardware, roots_with_signers, approved_versions)
 
     veto = ()
-    if trusts:
-        _, newest_trust = trusts[-1]
-        veto = newest_trust.veto
+    if roots_with_indices:
+        _, newest_root = roots_with_indices[-1]
+        veto = newest_root.veto
 
     context = RequestContext(_seal_of(grant, acts), None, platforms, veto=veto)
     return [term for term in describe_request(grant.request, context) if term.label not in _SHOWN_ELSEWHERE]
@@ -46,7 +50,10 @@ def _roots_with_signers(
 def _approved_versions(
     grant: Grant, acts: Sequence[Act], trusts: Sequence[tuple[int, Trust]]
 ) -> Iterator[tuple[str, int]]:
-    """Pair each organisation that approved a grant with the version of the trust root that it saw."""
+    """Pair each organisation that approved a grant with the version of the trust root that it saw.
+
+    If an approval names no version, the one in force at its index counts. Absent approvals are skipped.
+    """
     approvals = {act.leaf: act for act in of_kind(acts, "approval")}
 
     for cited in grant.approvals:

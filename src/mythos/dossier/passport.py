@@ -171,13 +171,13 @@ def fold(
     family = family_of(weights, trusted)
 
     relevant = relevant_acts(log, family)
-    accepted = [act for act in relevant if not act.distrust]
-    about_model = _about_model_itself(accepted, weights)
+    relevant_trusted = [act for act in relevant if not act.distrust]
+    about_model = _about_model_itself(relevant_trusted, weights)
     name, version = _name_and_version(about_model, weights)
 
     reach, revocation_indices = _grants_and_revocations(trusted, family)
-    revocations = tuple(act for act in accepted if act.index in revocation_indices)
-    all_facts = tuple(fact for act in accepted for fact in facts(act))
+    revocations = tuple(act for act in relevant_trusted if act.index in revocation_indices)
+    all_facts = tuple(fact for act in relevant_trusted for fact in facts(act))
 
     return Passport(
         weights=weights,
@@ -233,7 +233,10 @@ def _sealed_name(acts: Sequence[Act], weights: Digest) -> str:
 def _grants_and_revocations(
     trusted: Sequence[Act], family: Collection[Digest]
 ) -> tuple[tuple[Reach, ...], set[int]]:
-    """Return the reach of each valid grant of these weights, and the indices of their revocations."""
+    """Return the reach of each valid grant of the family, and the log indices of all their revocations.
+
+    Each reach gets the index of its own revocation in `revoked`, if it has one.
+    """
     all_statuses = statuses(trusted, at=None)
 
     grants: list[Reach] = []

@@ -66,6 +66,7 @@ class Reach:
             has_ended = self.revoked is not None or _is_surely_after(at, self.closes)
             return State.UNUSED if has_ended else State.GRANTED
 
+        # Approvers log their releases and the hub its openings, so the higher count is the safe one.
         decryptions = max(len(self.opens), self.opened)
         is_wiped_since_last_lease = self.last > self.live
         if self.wipes >= decryptions and is_wiped_since_last_lease:
@@ -134,7 +135,10 @@ def _is_surely_after(at: Instant | None, end: Instant) -> bool:
 
 
 def _initial_reach(act: Act) -> Reach:
-    """Return the reach of a grant under which nothing has happened yet."""
+    """Return the reach of a grant under which nothing has happened yet.
+
+    If the hub's key cannot be read, `key` is empty and matches no signer.
+    """
     request = act.predicate["request"]
     hub = request["hub"]
     try:
@@ -156,7 +160,12 @@ def _initial_reach(act: Act) -> Reach:
 
 
 def _after_act(reach: Reach, act: Act) -> Reach:
-    """Apply one act to a grant. Any release or lease extends it; only the grant's own hub can wipe."""
+    """Return a grant's reach after one more act.
+
+    A release or a lease can extend `until`, and an opening sets it only if nothing has yet. Releases,
+    openings and wipes are tallied, so that `state` can tell whether every decryption was wiped. Only the
+    grant's own hub can wipe.
+    """
     body = act.predicate
     match act.kind:
         case "release":

@@ -95,7 +95,11 @@ class _ModelScope:
         return cls(family, parents, datasets, hub_by_grant, orders, other_models=identified - family)
 
     def includes(self, act: Act) -> bool:
-        """Whether an act concerns the model, or cannot be read and might."""
+        """Whether an act concerns the model, or cannot be read and might.
+
+        An untrusted revocation might, unless it is about another known model. So might any untrusted act that
+        has no subject.
+        """
         if act.about(self.family) or act.about(self.datasets):
             return True
         if cited_grant(act) in self.hub_by_grant:
@@ -127,6 +131,7 @@ class _ModelScope:
 
 def _names_in_directives(trusted: Sequence[Act], family: Collection[Digest]) -> set[str]:
     """Return the names and digests by which a directive reaches these models: theirs and their ancestors'."""
+    # With each pair reversed, the search for descendants finds the ancestors.
     upwards = [(child, parent) for parent, child in _parents_and_children(trusted)]
     with_ancestors = set(with_descendants(family, upwards))
     acts = [act for act in trusted if act.about(with_ancestors)]

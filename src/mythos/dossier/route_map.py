@@ -57,13 +57,15 @@ def draw(reach: Sequence[Reach], requests: Mapping[Digest, Json], at: Instant | 
 def _path_of_weights(grant: Reach, request: Json) -> Countries:
     """List the countries through which the weights reach a hub. Chips and answers take other ways."""
     transfers = [(origin, destination) for origin, destination, act in grant.legs if act in _MOVES_WEIGHTS]
-    sender_to = {destination: origin for origin, destination in transfers if origin != destination}
+    sender_by_destination = {
+        destination: origin for origin, destination in transfers if origin != destination
+    }
 
     backwards: list[str] = []
     country = request["hub"].get("country") or _hub_country_by_route(grant)
     while country is not None and country not in backwards:
         backwards.append(country)
-        country = sender_to.get(country)
+        country = sender_by_destination.get(country)
 
     return tuple(reversed(backwards))
 

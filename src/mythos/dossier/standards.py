@@ -197,6 +197,7 @@ def _model_card(passport: Passport, architecture: str | None) -> Json:
 
 
 def _model_parameters(passport: Passport, architecture: str | None) -> Json:
+    """Give the architecture and the admitted datasets, which CycloneDX calls a model's parameters."""
     parameters: Json = {}
     if architecture:
         parameters["modelArchitecture"] = architecture

@@ -39,7 +39,7 @@ class Summary:
 
 
 def summary(dossier: Dossier) -> Summary:
-    """Sum up a dossier."""
+    """Sum up a dossier. A failure to verify leads; if nothing warns, a sentence that says so does."""
     passport = dossier.passport
     notices = concerns(passport)
     if dossier.problems:

@@ -93,7 +93,10 @@ def _table_of_acts(passport: Passport) -> Table:
 
 
 def document(dossier: Dossier) -> Json:
-    """Return the passport as JSON, with times, digests and values exactly as logged."""
+    """Return the passport as JSON, with each grant's state, the verdicts and any failures to verify.
+
+    Times, digests and values are exactly as logged.
+    """
     passport = dossier.passport
     content: Json = _as_json(passport)
     if not passport.traffic:

@@ -191,7 +191,11 @@ def _used_or_usable_grants(passport: Passport) -> list[Reach]:
 
 
 def _with_exposure(verdict: Verdict, passport: Passport) -> Verdict:
-    """Add to the verdict on where the weights are readable whether confidential hardware protects them."""
+    """Add to the verdict on where the weights are readable whether confidential hardware protects them.
+
+    A hub without it, or a platform that software alone can attack, makes the tone `open`. If no hub got the
+    weights or still can, the verdict is unchanged.
+    """
     hubs = exposed_hubs(passport)
     if hubs:
         answer = _answer("reach-exposed", answer=verdict.answer, hubs=names_in(passport).hubs(hubs))
@@ -238,7 +242,10 @@ def _current_grants(passport: Passport) -> tuple[list[Act], bool]:
 
 
 def _verdict_on_grants(passport: Passport, question: str, describe: Callable[[Act], Phrase]) -> Verdict:
-    """Answer a question by describing the current grants, newest first. Equal descriptions count once."""
+    """Answer a question by describing the current grants, newest first. Equal descriptions count once.
+
+    If none is in force, the newest that has ended is described. Beyond `_NAMED`, they are only counted.
+    """
     grants, are_in_force = _current_grants(passport)
     if not grants:
         return Verdict(question, "plain", _answer(f"{question}-none"))
@@ -263,7 +270,10 @@ def _describe_place(grant: Act) -> Phrase:
 
 
 def _approval_verdict(passport: Passport) -> Verdict:
-    """Say who approved, from the signed approvals in the log rather than the list in the owner's grant."""
+    """Say who approved, from the signed approvals in the log rather than the list in the owner's grant.
+
+    The tone is `open` if one of these grants overrides a legal finding.
+    """
     signers = {str(act.leaf): act.organisations for act in of_kind(passport.trusted, "approval")}
     verdict = _verdict_on_grants(passport, "allowed", lambda grant: _describe_approval(grant, signers))
 
@@ -288,7 +298,10 @@ def _describe_approval(grant: Act, signers_by_approval: dict[str, tuple[str, ...
 
 
 def _trust_verdict(passport: Passport) -> Verdict:
-    """Say which parties the other verdicts have to trust."""
+    """Say which parties the other verdicts have to trust: the witnesses, and the host or its hardware.
+
+    Without a quorum of witnesses, the verdict says only that, and its tone is `bad`.
+    """
     quorum = passport.witnessed
     if quorum is None:
         return Verdict("basis", "bad", _answer("basis-unwitnessed"))

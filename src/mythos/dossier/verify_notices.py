@@ -45,6 +45,7 @@ def _notices_of_log(report: Report) -> tuple[list[Notice], list[Notice]]:
     names = PartyNames.of(Trust.parse(entry.statement.predicate) for entry in roots)
 
     incidents = incident_notices(report.oversight, names)
+    # Without a grant there is nothing to audit, so the notice that nobody has audited is left out.
     if not report.grants and not report.oversight.audits:
         return incidents, []
 
