@@ -239,7 +239,10 @@ class Tolerance(Record):
         )
 
     def _is_plausible(self, scores: Scores, *, times_limit: int, chance: float) -> bool:
-        """Tell whether a hub whose true mean is `times_limit` limits may deviate this much by `chance`."""
+        """Tell whether a hub whose true mean is `times_limit` limits may deviate this much.
+
+        It may not if Chernoff's bound on the probability of that is at most `chance`.
+        """
         # Chernoff's bound needs both means as fractions of the cap.
         honest = times_limit / _CAP
         mean = min(self.deviation(scores) / (_CAP * self.limit), 1 - 1e-9)

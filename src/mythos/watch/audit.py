@@ -145,9 +145,10 @@ class Result:
 
 
 def scope_of(history: History, weights: Digest, start: int | Instant, now: Instant) -> Scope:
-    """The batches from a log index or a time on.
+    """Return the batches to audit from a log index or a time on, and what the log alone shows to be wrong.
 
-    Only batches of another granted model are left out: naming unknown weights does not avoid an audit.
+    A missing, repeated, impossible or expired batch becomes a finding. Batches of another granted model are
+    left out, but naming unknown weights does not avoid an audit.
     """
     expiry = now.plus(-history.grant(weights).retention_days * 86_400)
     other_models = history.grants.keys() - {weights}
@@ -337,7 +338,7 @@ def conclude(scope: Scope, results: Sequence[Result], rule: Rule, weights: Diges
 
 
 def _findings(scope: Scope, results: Sequence[Result], sample: Scores, rule: Rule) -> list[Finding]:
-    """List all that speaks against a pass, worst first."""
+    """List all that speaks against a pass, worst first. Thin evidence is listed only if all else is well."""
     findings = list(scope.findings)
     for result in results:
         if problem := result.checked.problem:
@@ -394,10 +395,10 @@ def _describe_difference(sample: Scores, worst: Scores, rule: Rule) -> str:
 
 def _evidence_gaps(results: Sequence[Result], sample: Scores, rule: Rule) -> Iterator[Finding]:
     """Yield a finding for each way in which the evidence is too little for a pass."""
-    drawn = sum(result.checked.skipped != EMPTY for result in results)
+    drawn_not_empty = sum(result.checked.skipped != EMPTY for result in results)
     rechecked = sum(result.is_rechecked for result in results)
-    if 2 * rechecked < drawn:
-        reason = f"only {rechecked} of {drawn} drawn answers can be re-checked; a pass needs half"
+    if 2 * rechecked < drawn_not_empty:
+        reason = f"only {rechecked} of {drawn_not_empty} drawn answers can be re-checked; a pass needs half"
         yield Finding("incomplete", reason)
 
     if isinstance(rule, Tolerance) and rule.deviation(sample) > rule.limit:
@@ -421,6 +422,7 @@ def statements(report: Report, results: Sequence[Result], hub: str, subject: Sub
 
 
 def _unopened_receipts(results: Sequence[Result], hub: str, now: Instant) -> list[Unopened]:
+    """Describe the first `_MAX_STATED` drawn receipts for which the hub gave no valid transcript."""
     unopened: list[Unopened] = []
     for result in results:
         problem = result.checked.problem

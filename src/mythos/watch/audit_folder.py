@@ -63,7 +63,10 @@ class AuditFolder:
             write_private(self._path / "first-response", str(entry).encode())
 
     def deliver(self, client: HubClient, hours: int, now: Instant) -> Instant:
-        """Give the hub keys for this hour and `hours` more; return when they run out."""
+        """Give the hub seed keys for this hour and `hours` more; return when they run out.
+
+        The first call creates the auditor's secret, and the first delivery is noted as `first_key`.
+        """
         secret_file = private_folder(self._path) / "secret"
         if not secret_file.exists():
             write_secret(secret_file, secrets.token_bytes(32))

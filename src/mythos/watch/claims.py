@@ -93,6 +93,10 @@ class ClaimChecker:
         return CheckedAnswer(problem=problem)
 
     def _check(self, transcript: Transcript, request: Request) -> CheckedAnswer:
+        """Require that the claimed tokens hold the request and the answer, and measure their leads.
+
+        An answer is skipped if it is empty, its request has images, or too few leads can be compared.
+        """
         # Nothing limits which tokens the engine chose, so each byte could carry a message.
         bits: dict[str, float] = {"unchecked-text": 8 * len(transcript.answer)}
         if request.media:
@@ -114,7 +118,7 @@ class ClaimChecker:
         return CheckedAnswer(scores, bits, skipped, problem, unexplained=tuple(added_text))
 
     def _is_new(self, choice: _Choice) -> bool:
-        """Tell whether these tokens come for the first time: a repeated answer is no further evidence."""
+        """Remember a choice's tokens, and tell whether they are new: a repeat is no further evidence."""
         fingerprint = hashlib.sha256(repr((choice.prompt, choice.tokens)).encode()).digest()
         if fingerprint in self._seen:
             return False
@@ -152,6 +156,7 @@ class ClaimChecker:
         if isinstance(given_prompt, list):
             texts.append(self.scorer.text(given_prompt))
 
+        # The scorer's own prompt may cost requests to a server, so it is made only if something is left.
         known = (KnownText(texts), self.scorer.fixed_text)
         if not unexplained(prompt, *known):
             return []
@@ -183,6 +188,7 @@ def _claimed_choices(transcript: Transcript) -> list[_Choice]:
 
 
 def _is_request_in_prompt(body: Body, prompt: str, prompt_tokens: list[int]) -> bool:
+    """Tell whether a prompt ends in the request's token ids, or has the letters of the user's text."""
     given_prompt = body.get("prompt", "")
     if isinstance(given_prompt, list):
         return prompt_tokens[-len(given_prompt) :] == given_prompt
@@ -213,7 +219,10 @@ def _unescape(escapes: re.Match[str]) -> str:
 
 
 def _parse_answer(answer: bytes, choices: int) -> list[_AnswerChoice]:
-    """Read the bytes to which a receipt commits; see `openai_replies.committed`."""
+    """Read the bytes to which a receipt commits; see `openai_replies.committed`.
+
+    One choice is JSON only if it has calls or reasoning. Whatever else comes is one choice of plain text.
+    """
     try:
         if choices > 1:
             values = msgspec.json.decode(answer, type=list[_AnswerChoice | str])

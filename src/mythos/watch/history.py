@@ -56,7 +56,7 @@ class History:
         self._repeats = Repeats()
 
     def update(self, log: LogClient, record: Record) -> None:
-        """Read the log up to the witnessed head of `record`.
+        """Add the statements up to the witnessed head of `record`, and take its grants and determinations.
 
         Raises:
             EvidenceError: the entries are not those that the head covers, or a signature does not verify.
@@ -79,7 +79,10 @@ class History:
         }
 
     def _read_new_entries(self, log: LogClient, record: Record) -> tuple[Frontier, dict[int, bytes]]:
-        """Return the tree at the head of `record`, and the new entries that concern audits, by index."""
+        """Return the tree at the head of `record`, and the new entries that concern audits, by index.
+
+        Every entry is hashed, so a log that changes or leaves out one raises `InconsistentError`.
+        """
         frontier = self._frontier.copy()
         entries: dict[int, bytes] = {}
 
@@ -113,9 +116,11 @@ class History:
         return self.grants[weights]
 
     def _add(self, record: Record, index: int, data: bytes) -> None:
-        """Verify an entry, and keep it if the hub signed it, or if an auditor signed it about the hub."""
+        """Verify an entry. Keep the hub's batches and usage, and auditors' audits and incidents about it."""
         entry, trust = admit(record.policy, record.trust_at(index), index, data)
-        if not self._repeats.judge(entry).trusted:  # a hub sends an entry again when it missed the reply
+        # An entry is not trusted if no role may sign its kind of act, or if it repeats an earlier one.
+        # A hub sends an entry again when it missed the reply.
+        if not self._repeats.judge(entry).trusted:
             return
 
         statement = entry.statement
@@ -130,6 +135,7 @@ class History:
             elif entry.act == Usage.NAME:
                 self.usage.append(logged(Usage.of(statement)))
 
+        # A host may sign incidents too, so an auditor is recognised by the right to sign audits.
         is_about_hub = key_name(str(statement.predicate.get("hub"))) == self.hub
         if is_about_hub and trust.may(entry.signers, Audit.NAME):
             if entry.act == Audit.NAME:

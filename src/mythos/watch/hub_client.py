@@ -51,7 +51,7 @@ class _Leaf(Record):
 
 
 def read_transcript(data: bytes, batch: ReceiptBatch, place: int) -> Transcript:
-    """Check an opened receipt against its logged batch.
+    """Return an opened receipt's transcript, if the logged batch commits to it at the index `place`.
 
     Raises:
         EvidenceError, InputError: it is malformed, another receipt, or was changed after it was logged.
@@ -114,7 +114,9 @@ class HubClient:
                 raise _refusal_error(peer, reply)
 
     def open(self, batch: ReceiptBatch, place: int, *, tenant: bool = False) -> Transcript | str:
-        """The transcript of a receipt, with its tenant's pseudonym if asked for, or why there is none.
+        """Return the verified transcript at the index `place` of a batch, or why no instance gives it.
+
+        With `tenant`, the hub is also asked for the tenant's pseudonym.
 
         Raises:
             HubError: the hub does not answer, or does not accept this auditor now.

@@ -135,7 +135,10 @@ def minute(time: Instant) -> str:
 
 
 def deadlines(discovered: Instant, determination: Determination | None, pack: Pack) -> list[Deadline]:
-    """The deadlines of all instruments in force on that day. An old determination rules none of them out."""
+    """Return the reporting deadlines of the instruments in force on the day of discovery.
+
+    The determination only labels each with its outcome. It may be old, so it rules none of them out.
+    """
     day = discovered.datetime.date()
     in_force = {law.id: law for law in pack.instruments if law.in_force(day)}
 

@@ -109,7 +109,10 @@ def estimate(
     assumed: Assumptions,
     now: Instant,
 ) -> Leak:
-    """Add up what could have leaked of the model with this digest and `size` in bytes."""
+    """Add up what could have leaked of the model with this digest and `size` in bytes.
+
+    The result also says how long stealing a copy would take, and which daily egress limit to grant.
+    """
     granted_limit = history.grant(weights).egress_bytes_per_day
     traffic = _Traffic(history, reports, weights)
 
@@ -159,6 +162,7 @@ class _Traffic:
     """What a hub has logged for one model, and the audit that each of its batches passed, by log index."""
 
     def __init__(self, history: History, reports: Sequence[Report], weights: Digest) -> None:
+        # Only other granted models are left out, so traffic under unknown weights counts too.
         other_models = history.grants.keys() - {weights}
         self.batches = [batch for batch in history.batches if batch.subject.digest not in other_models]
         self._usage = [usage for usage in history.usage if usage.subject.digest not in other_models]
@@ -168,6 +172,8 @@ class _Traffic:
             self._bytes_by_hour[epoch_of(usage.predicate.from_)] += usage.predicate.bytes_out
 
         self.passed = _passed_audits(reports)
+
+        # An hour is audited only if every batch that touches it has passed.
         not_passed = [batch for batch in self.batches if batch.index not in self.passed]
         self._audited_hours = _hours_spanned(self.batches) - _hours_spanned(not_passed)
 
@@ -197,7 +203,7 @@ class _Traffic:
             return None
 
         bytes_per_leaked_bit = self._bytes_by_hour.total() / max(leaked_bits, 1)
-        return int(tolerable_bits * max(bytes_per_leaked_bit, 1 / 8))
+        return int(tolerable_bits * max(bytes_per_leaked_bit, 1 / 8))  # a byte leaks eight bits at most
 
     def busiest_day_bytes(self) -> int:
         bytes_by_day: Counter[int] = Counter()

@@ -87,7 +87,7 @@ def pooled(parts: Sequence[Scores]) -> Scores:
 
 
 def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampling, seed: bytes) -> Scores:
-    """Measure the tokens of one answer, given the reference's logits for each that was a choice."""
+    """Measure the tokens of one answer by the reference's logits. A row of None skips a dictated token."""
     noise = GumbelNoise(seed)
     parts: list[Scores] = []
 
@@ -150,7 +150,10 @@ def _contest(margins_by_setting: Floats, is_chosen: NDArray[np.bool_]) -> Logits
 
 
 def _margins(descending: Logits, noise: Logits, settings: Sequence[Sampling]) -> Floats:
-    """The margin of every candidate, in a row for each of `settings`, whose top-k and min-p are the same."""
+    """The margin of every candidate, in a row for each of `settings`, whose top-k and min-p are the same.
+
+    `descending` holds the candidates' logits, likeliest first.
+    """
     temperatures = np.array([[setting.temperature] for setting in settings], np.float32)
     scores = (descending + temperatures * noise).astype(np.float64)
     depth = _depths(descending, settings)

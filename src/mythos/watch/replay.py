@@ -160,6 +160,11 @@ class Checker:
             return CheckedAnswer(problem=failed.problem)
 
     def _check(self, transcript: Transcript, epochs: range) -> CheckedAnswer:
+        """Replay an answer with the auditor's seed, and require that its tokens give the committed text.
+
+        An answer that `screen` settles, or that was sampled without that seed, is not replayed. A replay that
+        fails is merely `incomplete` if an earlier release may have made the prompt or the text differently.
+        """
         facts = _engine_facts(transcript)
         request = request_of(transcript)
         if screened := screen(transcript, request, self.weights):
@@ -220,23 +225,27 @@ class Checker:
         epoch: int,
     ) -> list[_Replay]:
         """Repeat each choice that has tokens. A hub writes choices in order, so those come first."""
-        begun = sum(1 for tokens in token_ids if tokens)
-        has_gap = not all(token_ids[:begun])
-        if has_gap or (transcript.answer and not begun):
+        begun_count = sum(1 for tokens in token_ids if tokens)
+        has_gap = not all(token_ids[:begun_count])
+        if has_gap or (transcript.answer and not begun_count):
             raise FailedCheckError("hidden-message", "the answer has text without tokens")
-        if any(choice.finish is not None for choice in choices[begun:]):
+        if any(choice.finish is not None for choice in choices[begun_count:]):
             raise FailedCheckError("hidden-message", "the answer ends without a single token")
 
         bodies = (request.body, *request.more)
         replays: list[_Replay] = []
-        for index, body in enumerate(bodies[:begun]):
+        for index, body in enumerate(bodies[:begun_count]):
             seed = seed_of(self.key(epoch), self.weights, transcript.id, transcript.request, index)
             full_body = {**self.reference.defaults, **body, "time": prompt_time(epoch)}
             replays.append(self._replay(full_body, choices[index], token_ids[index], noise_seed(body, seed)))
         return replays
 
     def _replay(self, body: dict[str, Any], choice: _Choice, tokens: Sequence[int], seed: bytes) -> _Replay:
-        """Decode one choice again with the original weights, and measure each of its tokens."""
+        """Decode one choice again with the original weights, and measure each of its tokens.
+
+        It raises `FailedCheckError` if the prompt's length, the tokens or the ending cannot be the model's,
+        or if the auditor cannot repeat them. `length_bits` is what the counts and the ending could leak.
+        """
         if max(tokens) >= self.reference.vocabulary.size:
             raise FailedCheckError("changed-model", "a token is outside the model's vocabulary")
 
@@ -281,7 +290,10 @@ class _Decoder:
             raise FailedCheckError("changed-model", "the original model refuses this request") from None
 
     def follow(self, tokens: Sequence[int]) -> Iterator[Logits | None]:
-        """Yield the logits from which each token was sampled, or None if the grammar dictates the token."""
+        """Yield the logits from which each token was sampled, or None if the grammar dictates the token.
+
+        Each token's text is added to `deltas`. A forbidden token, or one after the end, fails the check.
+        """
         for logits, token in zip(self._model.logits(self.prompt_tokens, tokens), tokens, strict=True):
             if self.state.ended or len(self.state.tokens) >= self._max_tokens:
                 raise FailedCheckError("hidden-message", "the answer continues after its end")
@@ -298,7 +310,10 @@ class _Decoder:
 
 
 def _unseeded_answer(transcript: Transcript, request: Request, sampler: _Sampler | None) -> CheckedAnswer:
-    """Return the result for an answer that was sampled without the auditor's seed: all of it could leak."""
+    """Return the result for an answer that was sampled without the auditor's seed: all of it could leak.
+
+    It makes the audit incomplete, unless it is empty.
+    """
     choice_count = 1 + len(request.more)
     bits: dict[str, float] = {
         "logprobs-and-errors": 8 * sampler.other_bytes if sampler else 0,
@@ -323,10 +338,10 @@ def _replayed_answer(replays: Sequence[_Replay], sampler: _Sampler) -> CheckedAn
 
 
 def screen(transcript: Transcript, request: Request, weights: Digest) -> CheckedAnswer | None:
-    """Return the result for an answer that no model wrote, and None for one whose tokens are to be checked.
+    """Return the result for embeddings or a question to data, which have no tokens to check; else None.
 
     Raises:
-        FailedCheckError: the answer is lost, or of other weights.
+        FailedCheckError: the answer is lost or of other weights, or its auditor-only data was changed.
     """
     facts = _engine_facts(transcript)
     closed_digest = Digest.of(transcript.closed) if transcript.closed else None

@@ -39,6 +39,10 @@ def response_problem(transcript: Transcript, *, may_be_old: bool = True) -> Prob
 
 
 def _compare(transcript: Transcript, response: bytes) -> Problem | None:
+    """Return a problem if the response has other words than the answer, or lacks some of a finished one.
+
+    A stream that ended early may hold only the beginning of the answer.
+    """
     is_finished = str(json_object(transcript.engine).get("finish")) in ENDINGS
 
     if response:  # a hub that sends an error status commits to no bytes

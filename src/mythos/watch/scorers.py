@@ -160,6 +160,7 @@ class ServerScorer(Scorer):
         vocabulary_size: int | None,
         own_vocabulary: Callable[[], Vocabulary],
     ) -> None:
+        """Probe the server, to refuse one that cannot score and to learn whether it can spell tokens."""
         self.fixed_text = fixed_text
         self._peer = peer
         self._vocabulary_size = vocabulary_size
@@ -187,7 +188,7 @@ class ServerScorer(Scorer):
             raise InputError(f"{peer.address} has another tokenizer than --original")
 
     def text(self, tokens: Sequence[int]) -> str:
-        """Spell tokens, as `Scorer.text` describes."""
+        """Spell tokens, with the model's tokenizer or by the server, whose refusal raises `TooLongError`."""
         if self._vocabulary:
             return _spell(self._vocabulary, tokens)
         if self._vocabulary_size and max(tokens, default=0) >= self._vocabulary_size:
@@ -199,7 +200,10 @@ class ServerScorer(Scorer):
         return text
 
     def prompt_for(self, body: Body, /) -> str:
-        """Return the prompt that the server makes of a request. Some have their template in code."""
+        """Return the prompt that the server makes of a request, since some have their template in code.
+
+        It is empty if the server cannot say. For a plain text, a probe shows what the server adds to any.
+        """
         if self._vocabulary:
             return ""
 
@@ -220,7 +224,10 @@ class ServerScorer(Scorer):
         return self._fetch_field("/detokenize", fields, "prompt", "text")  # vLLM's name, and SGLang's
 
     def _fetch_field(self, path: str, fields: dict[str, Any], *names: str) -> Any:
-        """Return the first of these fields of a reply, or None if the server does not take the request."""
+        """Return the first of `names` in a reply, or None if the server does not take the request.
+
+        A busy or unavailable server raises `NetworkError`, so that it is not taken to lack the route.
+        """
         data = json.dumps({"model": self._model} | fields).encode()
         with self._peer.stream("POST", path, data, headers=self._headers) as response:
             if response.status in _PASSING_FAILURES:
@@ -242,6 +249,7 @@ class ServerScorer(Scorer):
             yield token.leads_over(rival) if rival else []
 
     def _score_tokens(self, tokens: list[int]) -> list[_ScoredToken]:
+        """Have the server score each of these tokens. Raise `TooLongError` if it does not score them all."""
         request = {
             "model": self._model,
             "prompt": tokens,

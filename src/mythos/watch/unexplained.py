@@ -58,7 +58,10 @@ class KnownText:
 
 
 def unexplained(prompt: str, *known: KnownText) -> list[str]:
-    """Return the passages of a prompt that the known texts do not explain."""
+    """Return the passages of a prompt that the known texts do not explain.
+
+    A passage is a run of words outside every known phrase, with a new word or a sentence in it.
+    """
     text = _normalised(prompt)
     matches = list(_WORD.finditer(text))
     words = [match[0].lower() for match in matches]
@@ -138,7 +141,10 @@ def _is_new(word: str, known: Iterable[KnownText]) -> bool:
 
 
 def _has_sentence(passage: str, known: Iterable[KnownText]) -> bool:
-    """Tell whether a passage strings known words together. A long request has enough for any instruction."""
+    """Tell whether a clause has enough words to be a sentence, apart from those that may stand alone.
+
+    Known words count too, since a long request has enough of them to build any instruction.
+    """
     for clause in _CLAUSE.findall(passage):
         words = [word.lower() for word in _WORD.findall(clause)]
         if sum(not _may_stand_alone(word, known) for word in words) >= _SENTENCE_WORDS:

@@ -56,7 +56,10 @@ class Watcher:
         return reports[-1] if reports else None
 
     def audit(self, rule: Rule, now: Instant, since: Instant | None = None) -> Report | None:
-        """Audit the answers since the last audit, or since a time, and log the result. None without any."""
+        """Audit the answers since the last audit, or since a time, and save and log the report.
+
+        The result is None if there is neither a batch to draw from nor a finding, such as a missing batch.
+        """
         rule = self._checked_rule(rule)
         last = self.last_report()
         start = since or (last.next_entry if last else self.folder.first_key)
@@ -167,7 +170,10 @@ class Watcher:
             raise InputError("the calibration is for another kind of engine", advice="Calibrate again.")
 
     def _recheck(self, scope: Scope, *, from_time: bool) -> list[Result]:
-        """Draw a sample of the receipts in scope, and re-check each."""
+        """Draw a sample of the receipts in scope, and re-check each.
+
+        The folder remembers the first response that the hub opens, after which it may withhold none.
+        """
         secret = self.folder.secret
         drawn = draw(scope.batches, secret, self.percent, self.at_least)
 

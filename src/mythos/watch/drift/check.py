@@ -125,7 +125,11 @@ class DriftCheck:
     progress: Callable[[int, int], None]
 
     def run(self, now: Instant) -> DriftReport | None:
-        """Check the requests since the last check. None without an end use to compare them with."""
+        """Apply people's reviews, score a sample of the requests since the last check, and log the verdict.
+
+        Nothing new is logged without a request or a review. The result is None if `most` is zero, or if there
+        is no end use to compare with.
+        """
         if not self.most:
             return None
         if not self._grant.end_use and not self.assumed:
@@ -182,7 +186,10 @@ class DriftCheck:
         )
 
     def _apply_reviews(self, state: State) -> bool:
-        """Resume the streams whose alarm has a report or was withdrawn; whether there were any."""
+        """Resume the detectors whose alarm has a report or was withdrawn; return whether there were any.
+
+        A withdrawn alarm counts as harmless, like one that its report calls so.
+        """
         outcomes = reviews(self.watcher.history)
         reviewed = [leaf for leaf in state.waiting if Digest.parse(leaf) in outcomes]
 
@@ -196,7 +203,10 @@ class DriftCheck:
     def _score_requests(
         self, state: State, drawn: Sequence[tuple[Batch, int]], now: Instant
     ) -> _RequestCounts:
-        """Have the drawn requests opened, and feed their scores to the monitor."""
+        """Have the drawn requests opened, and feed their scores to the monitor.
+
+        Each alarm puts an incident into the outbox, and so do the unopened requests together.
+        """
         scorer = self._scorer_for(state)
         secret = self.watcher.folder.secret
         counts = _RequestCounts(drawn=len(drawn))

@@ -62,7 +62,11 @@ class CusumRun:
         return tuple(highest_first[: max(flagged_count, 5)])
 
     def add(self, request: ScoredRequest, ratio: float) -> None:
-        """Add a request's likelihood ratio. A repeated text counts once, so retries raise no alarm."""
+        """Add the log of a request's likelihood ratio, and begin a new run if the sum falls to zero.
+
+        Only an elevated score raises the sum and becomes a suspect. A repeated text does so once, so retries
+        raise no alarm.
+        """
         self.length += 1
 
         if ratio > 1:
@@ -110,7 +114,11 @@ class Detector:
         return not self.held and not self.learning
 
     def add(self, request: ScoredRequest) -> tuple[Test, CusumRun] | None:
-        """Take the next request; return the test that crosses the threshold with it, if any."""
+        """Take the next request; return the test that is at the threshold with it and its run, if any.
+
+        After an alarm the request is not tested, and only helps to learn the peak. Before `FEWEST` requests,
+        the sums grow but nothing is returned.
+        """
         self.seen += 1
         self.recent.append(request.score)
         del self.recent[:-_WINDOW]
@@ -137,7 +145,11 @@ class Detector:
         self.level = CusumRun()
 
     def hold(self, run: CusumRun) -> None:
-        """Stop testing until `release`, and forget the scores of the run that raised the alarm."""
+        """After an alarm, stop testing until `release`, and start to learn the peak of the traffic.
+
+        A review may find that peak harmless. Both sums restart, and the scores of the alarm's `run` leave
+        `earlier`, so that they do not come to count as usual.
+        """
         del self.earlier[-run.length :]
         self._sorted = sorted(self.earlier)
 
@@ -181,7 +193,10 @@ class Detector:
         return ratio
 
     def _level_ratio(self, score: int) -> float:
-        """Return the likelihood ratio of a score being flagged or not, if all drifting requests are."""
+        """Return the likelihood ratio of a score being flagged or not, if all drifting requests are flagged.
+
+        The flagged share of a harmless peak is tolerated on top of the usual one.
+        """
         if score <= FLAGGED:
             return 1 - _DRIFT_SHARE
 

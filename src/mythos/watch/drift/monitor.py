@@ -44,7 +44,10 @@ class Monitor:
     hub: Detector = field(default_factory=Detector)
 
     def add(self, request: ScoredRequest, use: str) -> Alarm | None:
-        """Take the next request of a tenant with this end use."""
+        """Test a request with its tenant's detector, and then with the hub's; return the alarm, if any.
+
+        A topic that the end use `use` covers is ignored. An alarm holds its detector until it is reviewed.
+        """
         if request.topic in COVERED[use]:
             return None
 
@@ -76,7 +79,10 @@ class Monitor:
         return Alarm(None, "their declared", test, run.length, run.strongest)
 
     def detector(self, tenant: str | None) -> Detector:
-        """The detector of a tenant; the hub's for None."""
+        """Return the hub's detector for None, or else the tenant's, which is created if need be.
+
+        Beyond `_MOST_TENANTS`, the tenant that has been silent for longest is forgotten.
+        """
         if tenant is None:
             return self.hub
 

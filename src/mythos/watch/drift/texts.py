@@ -34,7 +34,7 @@ def text_of(request: Request) -> str:
 
 
 def content_text(value: Any) -> str:
-    """The text of a string, a conversation, or a list of strings or content parts."""
+    """The text of a string or of content parts; of a conversation, only what its caller said last."""
     if isinstance(value, str):
         return value
     if isinstance(value, dict):
