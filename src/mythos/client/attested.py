@@ -64,11 +64,12 @@ class AttestedConnection(HubConnection):
         self._certificate = b""
 
     async def peer(self, *, anew: bool = False) -> AsyncPeer:
-        """Return connections to the attested key.
+        """Return connections to the attested key. It is attested again after `AGAIN` seconds, or if `anew`.
 
         Raises:
             AttestationError, GrantError: the hub does not prove what is demanded; nothing was sent to it.
         """
+        # This is read before the lock, so that requests which fail together cause only one attestation.
         rejected_peer = self._peer if anew else None
 
         async with self._lock:
@@ -84,7 +85,10 @@ class AttestedConnection(HubConnection):
             return self._peer
 
     async def _attest(self) -> AsyncPeer:
-        """Pin the certificate that the hub shows, and return connections to it if evidence covers it."""
+        """Pin the certificate that the hub shows, and return connections to it if evidence covers it.
+
+        The callback `attested` is called if it is another certificate than the last one.
+        """
         try:
             certificate = await asyncio.to_thread(_fetch_certificate, self.address)
             pinned = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -153,7 +153,10 @@ class ReceiptChecker:
             )
 
     def note_key(self, caller: str, key: Mapping[str, str]) -> None:
-        """Remember an API key, in memory only. Any key of a tenant can fetch that tenant's receipts."""
+        """Remember an API key, in memory only, and try a new one for the due receipts at once.
+
+        Any key of a tenant can fetch that tenant's receipts.
+        """
         is_new = self._keys.pop(caller, None) is None
         self._keys[caller] = key
 
@@ -174,7 +177,10 @@ class ReceiptChecker:
         self._start(_DueReceipt(exchange.id, exchange.caller, time.time(), exchange, held))
 
     async def admit(self, caller: str) -> None:
-        """Wait until a caller's prompt may be relayed; raise `ApiError` if that takes over `HOLD`."""
+        """Wait until no overdue receipt holds a caller back, and any pause for unchecked answers is over.
+
+        It raises `ApiError` if either takes over `HOLD` seconds.
+        """
 
         def overdue() -> list[_DueReceipt]:
             return [due for due in self._overdue.values() if due.pauses(caller)]
@@ -206,7 +212,7 @@ class ReceiptChecker:
             raise ApiError(Problem(409, message, "receipt_pending", retry=5))
 
     def caught(self, error: MythosError, receipt_id: str) -> None:
-        """Stop relaying permanently, because there is evidence that the hub lied."""
+        """Stop relaying because there is evidence that the hub lied. The alarm file stops later runs too."""
         line = f"{error} [{error.code}]"
         if receipt_id:
             line = f"{receipt_id[:80]!r}: {line}"
@@ -222,7 +228,7 @@ class ReceiptChecker:
         """Wait until every receipt is judged or overdue. The overdue ones stay stored for the next run.
 
         Raises:
-            EvidenceError: the hub was caught lying, or a receipt has not come.
+            EvidenceError: the hub was caught lying, a receipt is overdue, or an answer was erased unchecked.
         """
         if not self._expects_no_receipt():
             self._log.info("waiting for %d receipts", len(self._due))
@@ -324,7 +330,7 @@ class ReceiptChecker:
         return is_paused_enough or self._newest_judged > due.ended_at
 
     async def _give_up(self, due: _DueReceipt) -> None:
-        """Store an answer as not proven, and end the pause that its overdue receipt causes."""
+        """Store an answer as not proven, and replace the pause for its overdue receipt with a penalty."""
         reason = f"its receipt has not come: {due.reason}"
         try:
             with await self._room_to_read(due):
@@ -345,7 +351,10 @@ class ReceiptChecker:
         return held
 
     def _penalise(self, due: _DueReceipt) -> None:
-        """Pause for an unchecked answer. Those from before the last pause belong to the same incident."""
+        """Start a pause for an unchecked answer: twice the last if that began within an hour, up to a limit.
+
+        An answer from before the last pause belongs to the same incident, and adds none.
+        """
         if due.ended_at <= self._penalised_at:
             return
 
@@ -357,7 +366,11 @@ class ReceiptChecker:
         self._penalised_at = now
 
     async def _attempt(self, due: _DueReceipt) -> bool:
-        """Try to reach a verdict, and tell whether nothing more is to be done."""
+        """Try to reach a verdict, and tell whether nothing more is to be done.
+
+        A receipt that decides nothing, or a fault on this machine, makes it overdue at once. But if the hub's
+        copy of the answer would decide, that is asked for first.
+        """
         due.wake.clear()
         try:
             await self._save(due)
@@ -391,7 +404,10 @@ class ReceiptChecker:
         await asyncio.sleep(FIRST_POLL)
 
     async def _fetch_and_settle(self, due: _DueReceipt) -> bool:
-        """Judge a stored exchange if its receipt has come. Return False if it has to be asked for again."""
+        """Judge a stored exchange if its receipt has come. Return False if it has to be asked for again.
+
+        It is dropped unjudged if its file is gone, or if it was given up and is older than `_ASKING_SECONDS`.
+        """
         if not self.proofs.unjudged_file(due.id).exists():
             self._log.warning("NOT PROVEN: %s cannot be checked, since its file is gone", due.id)
             if not due.given_up:
@@ -416,7 +432,10 @@ class ReceiptChecker:
         return True
 
     async def _fetch(self, due: _DueReceipt) -> tuple[int, bytes] | None:
-        """Return the hub's receipt (200) or erasure (410). Other keys are tried if the caller's own fails."""
+        """Return the hub's receipt (200) or erasure (410), or else None, with the cause in `due.reason`.
+
+        If the hub refuses a key, its caller is added to `due.denied` and the next key is tried.
+        """
         for caller in self._callers_to_try(due):
             key = self._keys.get(caller)
             if key is None:
@@ -480,7 +499,7 @@ class ReceiptChecker:
         return response.status, body
 
     async def _settle(self, due: _DueReceipt, exchange: Exchange, receipt: bytes) -> None:
-        """Judge an exchange by its receipt, and store and report the verdict."""
+        """Judge an exchange by its receipt, and store and report the verdict. A lie stops all relaying."""
         try:
             verdict = await asyncio.to_thread(judge, exchange, receipt, self._policy)
         except EvidenceError as lie:

@@ -81,6 +81,7 @@ class HubConnection:
     async def _request_once(
         self, method: str, path: str, body: bytes, headers: Mapping[str, str]
     ) -> AsyncGenerator[Response]:
+        """Send a request. If the hub's certificate is rejected, get the connections anew and retry once."""
         async with contextlib.AsyncExitStack() as stack:
             try:
                 peer = await self.peer()

@@ -65,6 +65,8 @@ class Preflight:
     ) -> Terms:
         """Return the terms for a request to the model `name`. Without one, the hub's first model answers.
 
+        Where the tenant demands no weights or no country, those that the hub first states are pinned.
+
         Raises:
             ApiError: the hub refuses the key or serves nothing now, or it states other weights or another
                 country than are demanded.
@@ -80,7 +82,7 @@ class Preflight:
         if name is None:
             name = listed[0].name
         if any(not model.weights for model in _named(name, models)):
-            await self._fetch_models(caller, key, name)  # it raises that cause
+            await self._fetch_models(caller, key, name)  # for the hub's reason, which this raises
 
         first_listed = _fill_in_weights(self._first_listed.get(embeddings, listed), listed)
         allowed = self._demanded if self._demanded.digests else self._pinned(first_listed, listed)
@@ -93,7 +95,10 @@ class Preflight:
         return Terms(weights, countries)
 
     def _check_countries(self, name: str, models: list[_Model]) -> tuple[str, ...]:
-        """Return the countries to demand, unless the hub states another one for a model that may answer."""
+        """Return the countries to demand, or refuse if the hub states another for a model that may answer.
+
+        Without a demand so far, the result is the country that the hub states, if it states one.
+        """
         chat_models = [model for model in models if not model.embeds]  # a hub states its country with these
         candidates = _named(name, chat_models) or chat_models or models
         stated_countries = [model.country for model in candidates]
@@ -142,12 +147,12 @@ class Preflight:
             path += "?model=" + quote(name, safe="", errors="replace")
 
         fetches = self._fetches.setdefault((caller, path), _ModelFetches())
-        needed = fetches.begun + 1
+        next_fetch = fetches.begun + 1
 
         fetches.waiting += 1
         try:
             async with fetches.lock:
-                if fetches.done < needed:
+                if fetches.done < next_fetch:
                     fetches.begun += 1
                     response, body = await self._connection.get(path, key)
                     fetches.models = _parse_models(response, body)
@@ -238,7 +243,7 @@ def _parse_models(response: Response, body: bytes) -> list[_Model]:
 
 
 def _parse_model(entry: Any) -> _Model | None:
-    """Read an entry of the list. A catalogue of data, which is listed too, is no model."""
+    """Read an entry of the list; None if it is malformed, or a catalogue of data, which is listed too."""
     try:
         name = str(entry.get("id"))
         if name.startswith(ASK):

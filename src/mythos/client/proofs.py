@@ -134,7 +134,10 @@ class ProofStore:
         (self._overdue / receipt_id).unlink(missing_ok=True)
 
     def left_over(self) -> list[UnjudgedExchange]:
-        """Return the exchanges that an earlier run left unjudged, oldest first."""
+        """Return the exchanges that an earlier run left unjudged, oldest first.
+
+        Those of release 0.3.0, and those that were running when the proxy died, are first made pending.
+        """
         self._migrate()
         for file in self._running.iterdir():
             self._recover(file)
@@ -154,7 +157,10 @@ class ProofStore:
         return sorted(exchanges, key=lambda exchange: exchange.stored_at)
 
     def _recover(self, file: Path) -> None:
-        """Make a pending exchange of one that was running when the proxy died."""
+        """Make a pending exchange of one that was running when the proxy died, and delete its record.
+
+        Nothing is made of it if its first line is cut, or if its exchange is stored already.
+        """
         written = file.read_bytes().partition(b"\0")[0]  # a power cut can leave zeros
         head, line_end, response = written.partition(b"\n")
 

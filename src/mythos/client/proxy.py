@@ -82,7 +82,10 @@ class Proxy:
         self._memory = BodyMemory(BODY_BYTES)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Relay one request, until it ends, its client leaves or the hub is caught lying."""
+        """Relay one request, until it ends, its client leaves or the hub is caught lying.
+
+        A refusal or an unreachable hub is answered with an error in the client's API.
+        """
         has_started = False
 
         async def send_and_note(message: Mapping[str, object]) -> None:
@@ -161,7 +164,11 @@ class Proxy:
     async def _relay(
         self, request: Request, dialect: Dialect | None, body: bytes, held: HeldBytes, send: Send
     ) -> None:
-        """Send a request to the hub, and pass the response on. With a `dialect`, that is a model's answer."""
+        """Send a request to the hub, and pass the response on. With a `dialect`, that is a model's answer.
+
+        A prompt first waits out any pause and has to pass the preflight. An erasure waits until its receipt
+        is judged. An answer that names no new receipt is not passed on, and stops all relaying.
+        """
         headers = {name: value for name, value in request.headers.items() if name.startswith(_SENT_HEADERS)}
         caller, key = _caller_and_key(headers)
         if key:
@@ -234,7 +241,10 @@ class Proxy:
             self._checker.follow(ended_exchange, held.hand_over())
 
     def _receipt_id(self, response: Response, dialect: Dialect) -> str | None:
-        """Return the receipt that a response promises. None means that the hub was caught lying."""
+        """Return the id of the receipt that a response promises.
+
+        A missing, malformed or reused id is a lie: all relaying is stopped, and the result is None.
+        """
         receipt_id = response.headers.get("x-mythos-receipt", "")
         if not receipt_id and "html" in response.headers.get("content-type", ""):
             raise ConnectionError("a web page answers in its place")  # such as a network's login page
@@ -300,8 +310,9 @@ async def _read_body(request: Request, held: HeldBytes) -> bytes:
                     raise ApiError(_TOO_LARGE)
 
                 # Large bodies of unknown length would block each other if they took their room bit by bit.
-                is_unknown = size > max(declared, SMALL_BYTES)
-                await held.grow_to(max(size, BODY_BYTES // 3) if is_unknown else size)
+                # So each takes a third of `BODY_BYTES` at once: a hub's default limit for a request.
+                is_large_and_undeclared = size > max(declared, SMALL_BYTES)
+                await held.grow_to(max(size, BODY_BYTES // 3) if is_large_and_undeclared else size)
     except TimeoutError:
         raise ApiError(_NO_ROOM) from None
 

@@ -203,9 +203,9 @@ class VerifiedReceipt:
         self.compare(parsed)
 
         proof = self.proof_of(parsed.answer, exact=True)
-        is_finished = self.ending in ENDINGS
+        receipt_says_finished = self.ending in ENDINGS
         if parsed.failed:  # as when the hub's disk was full at the end
-            return replace(proof, ending="error") if is_finished else proof
+            return replace(proof, ending="error") if receipt_says_finished else proof
 
         is_whole = parsed.finished >= self.choices_asked or not self.is_streamed
         possible_endings = ENDINGS if is_whole else ABANDONED
@@ -228,6 +228,7 @@ class VerifiedReceipt:
             )
 
     def _require_weights(self, allowed: AllowedWeights) -> None:
+        """Raise `other_model` unless allowed weights answered, or without digests, the model asked for."""
         subject = self._subject
         name = model_asked(self.request) or subject.name
 
@@ -358,7 +359,10 @@ def _count_prompts(prompt: object) -> int:
 
 
 def hub_country(report: Report, receipt: Json) -> str | None:
-    """Return where a verified receipt's answer was made, by the trust root in force when it was logged."""
+    """Return where a verified receipt's answer was made, by the trust root in force when it was logged.
+
+    It is None if the hub relayed to another machine, or the batch's signers have no one stated country.
+    """
     if opened_fact(receipt, "hub").get("relayed"):
         return None
 

@@ -75,7 +75,10 @@ def compare_bodies(received: bytes, sent: bytes) -> Difference:
 def compare_streams(
     received: Stream, sent: Stream, keep_alives: Collection[bytes] = (), *, is_whole: bool = False
 ) -> Difference:
-    """Tell how a stream, which may have been cut, differs from the beginning of the one that was sent."""
+    """Tell how a stream, which may have been cut, differs from the beginning of the one that was sent.
+
+    With `is_whole` it was not cut, so it is compared with all of that one.
+    """
     pings = _documents_of(Stream(list(keep_alives), b""))
     documents = _documents_of(received)
     arrived = [document for document in documents if not _is_keep_alive(document, pings)]

@@ -93,6 +93,7 @@ def read_as_sent(dialect: Dialect, body: bytes, *, streamed: bool) -> ParsedResp
 
 
 def _check_layout(api: str, body: str, *, streamed: bool) -> None:
+    """Raise unless all text stands where the API has it, and a stream's events are in a hub's order."""
     texts = _data_of_events(body) if streamed else [body]
     documents = [strict_json.loads(text, finite=True) for text in texts]
 

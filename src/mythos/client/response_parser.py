@@ -169,7 +169,7 @@ def read(dialect: Dialect, body: bytes, *, streamed: bool) -> ParsedResponse:
 
 
 def _parse_events(stream: bytes) -> Iterator[Json]:
-    """Parse server-sent events. What clients would read in different ways is refused."""
+    """Parse server-sent events, and drop a last one that is cut. Refuse what clients read differently."""
     has_ended = False
     for name, data, may_be_cut in _split_events(stream):
         _require(not has_ended, "some clients stop at the end mark, and others read on")
@@ -212,7 +212,7 @@ def _split_events(stream: bytes) -> Iterator[tuple[bytes, bytes, bool]]:
 def _read_completions(
     documents: Sequence[Json], parsed: ParsedResponse, *, is_text: bool = False
 ) -> list[_ChoiceBuilder]:
-    """Read OpenAI's chat completions, or its text completions."""
+    """Return the choices of OpenAI's chat or text completions, and record their other facts in `parsed`."""
     choices: dict[int, _ChoiceBuilder] = {}
     finished: set[int] = set()
 
@@ -277,7 +277,7 @@ def _add_chat_calls(calls: Sequence[Json], choice: _ChoiceBuilder, *, streamed: 
 
 
 def _read_messages(documents: Sequence[Json], parsed: ParsedResponse) -> list[_ChoiceBuilder]:
-    """Read Anthropic's Messages API."""
+    """Return the choice in Anthropic's Messages API, if one began, and record other facts in `parsed`."""
     choice = _ChoiceBuilder()
     estimated_usage: Json = {}
 
@@ -373,7 +373,7 @@ def _add_block(block: Json, index: int | None, choice: _ChoiceBuilder, arguments
 
 
 def _read_responses(documents: Sequence[Json], parsed: ParsedResponse) -> list[_ChoiceBuilder]:
-    """Read OpenAI's Responses API."""
+    """Return the choice in OpenAI's Responses API, if one began, and record other facts in `parsed`."""
     if not parsed.streamed:
         [response] = documents
         parsed.note(response)
@@ -418,7 +418,7 @@ class _ResponseStream:
             _add_event_content(kind, event, self._open_item)
 
     def _read_status(self, status: str, response: Json) -> None:
-        """Read an event that repeats the whole response so far."""
+        """Read an event that repeats the whole response so far, which has to agree with the deltas."""
         self._parsed.note(response)
 
         if status in _END_EVENTS:

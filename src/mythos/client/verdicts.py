@@ -144,7 +144,10 @@ def judge(observed: Observation, receipt: bytes, policy: Policy) -> VerifiedAnsw
 
 
 def _judge_answer(observed: Observation, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
-    """Compare as much of the answer as the checker has: the response, its words, or nothing."""
+    """Compare as much of the answer as the checker has: the response, its words, or nothing.
+
+    A receipt of a hub before 0.5.0 does not cover the response, so only its words and counts are compared.
+    """
     response = observed.response
     if response is None:
         return _judge_without_response(observed, verified)
@@ -172,6 +175,7 @@ def _judge_answer(observed: Observation, verified: VerifiedReceipt) -> VerifiedA
 
 
 def _judge_without_response(observed: Observation, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
+    """Compare the answer's words with the receipt. Without words either, prove only the receipt."""
     if observed.words is None:
         return verified.proof_of(b"")
 
@@ -222,7 +226,11 @@ def _not_compared(observed: Observation, verified: VerifiedReceipt, proof: Verif
 
 
 def _judge_difference(observed: Observation, response: bytes, verified: VerifiedReceipt) -> Unproven:
-    """Find out whether a response that is not the committed one was cut, rewritten or changed."""
+    """Find out whether a response that is not the committed one was cut, rewritten or changed.
+
+    A cut or rewritten one is unproven, and a changed one raises `EvidenceError`. `NotKnownYet` asks for the
+    hub's copy, if the hub keeps one and the receipt lacks it.
+    """
     received = verified.covered_bytes(response)
     sent = verified.opened_response
     if sent is None and verified.keeps_response:

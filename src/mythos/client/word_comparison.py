@@ -47,7 +47,11 @@ def judge_words(exchange: Observation, verified: VerifiedReceipt) -> VerifiedAns
 
 
 def _judge_beginning(exchange: Observation, response: ParsedResponse, verified: VerifiedReceipt) -> Unproven:
-    """Judge a stream that ended early, and whose receipt commits to other bytes than those that arrived."""
+    """Judge a stream that ended early, and whose receipt commits to other bytes than those that arrived.
+
+    It is unproven at best. Words that do not begin the committed answer raise `other_answer`, and
+    `NotKnownYet` asks for that answer if the hub can open it.
+    """
     finish = verified.fact("engine").get("finish")
     failed_after_finishing = response.failed and finish in ENDINGS
     if failed_after_finishing and not _has_custom_tool(verified.request):
