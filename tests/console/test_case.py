@@ -42,6 +42,16 @@ def test_what_a_visitor_moves_changes_the_verdict(query: dict, verdict: str, aga
     assert [step.act for step in steps] == ["weights", "hardware", "api"]
 
 
+def test_each_listed_day_shows_its_own_verdict_whichever_day_is_chosen() -> None:
+    def verdicts(on: str) -> list[str]:
+        days = page(site="SG", on=on).partition('class="days"')[2].partition("</ol>")[0]
+        return re.findall("</b>(.*?)<small>", days, re.DOTALL)
+
+    listed = verdicts(str(TODAY))
+    assert listed[0] != listed[-1]
+    assert verdicts("2023-12-21") == listed
+
+
 def test_what_a_lawyer_must_judge_is_said_in_japanese_too() -> None:
     assert "この種の遠隔利用に当たるかは定義されていない" in page("ja", owners="CN")
 

@@ -109,6 +109,15 @@ def test_the_dossier_counts_only_the_revocations_that_the_services_obey(staged):
     assert estate.dossier()["revoked"].endswith("Other grants have not ended, to: Operator (hub “host”).")
 
 
+def test_a_dossier_asks_a_release_service_at_the_given_address_instead_of_the_homes(estate, monkeypatch):
+    known = {"approver-a": "approver-a", "approver-b": "former-address"}
+    monkeypatch.setattr(dossiers, "release_services", lambda _: known)
+
+    found = dossiers.collect(estate.party("owner"), model="model", releases={"approver-b": "approver-b"})
+
+    assert found.passport.judges == ("Developer", "Ministry")
+
+
 @pytest.mark.slow
 def test_a_dossier_has_the_name_of_the_seal_and_the_terms_that_approvers_read(estate):
     file = estate.request()

@@ -68,6 +68,20 @@ def test_a_table_has_its_headings_and_labels_and_nothing_from_around_it(text, ta
     assert read(text) == [table]
 
 
+def test_a_label_is_not_filled_down_into_the_next_section():
+    north = "North:;Hill|Alder|12;|Birch|35;Lake|Cedar|28;|Elm|9"
+    south = "South:;|Fir|7;Bay|Oak|41;|Pine|16"
+
+    [table] = read(f"area|shop|sales;{north};{south}")
+
+    assert table.split(";")[4:] == [
+        "Lake|Elm|9|North",
+        "|Fir|7|South",
+        "Bay|Oak|41|South",
+        "Bay|Pine|16|South",
+    ]
+
+
 @pytest.mark.parametrize(
     ("label", "before", "whole"),
     [

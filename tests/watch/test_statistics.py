@@ -131,6 +131,19 @@ def test_an_alarms_scores_are_forgotten_and_a_harmless_peak_goes_on_growing():
     assert (detector.harmless, detector.testing) == ([5] * 198 + [8, 9], False)
 
 
+def test_misuse_that_goes_on_after_a_real_alarm_is_not_ranked_among_that_alarms_scores():
+    usual = list(range(-100, 0))
+    reviewed = Detector(earlier=[*usual, *[2000] * 10])
+    untouched = Detector(earlier=[*usual])
+    reviewed.hold(CusumRun(7, 10))
+    reviewed.release(harmless=False)
+
+    for detector in (reviewed, untouched):
+        detector.add(*requests(2000))
+
+    assert reviewed.change.total == untouched.change.total > 0
+
+
 @pytest.mark.parametrize(("tenants", "is_alarm"), [("aaaabbbb", True), ("aaaaabbb", False)])
 def test_a_run_that_is_mostly_one_tenants_is_no_alarm_about_the_hub(tenants, is_alarm):
     monitor = Monitor(hub=Detector(seen=50, earlier=[9000] * 50))

@@ -186,6 +186,12 @@ def test_each_file_and_revision_is_cached_apart_and_fetched_again_once_it_is_gon
     assert fetch_repository(names[0], tmp_path / "cache").read_bytes() == b"4"
 
 
+def test_revisions_whose_names_begin_alike_are_cached_apart(hub, tmp_path):
+    for revision in ("step100000", "step100500", "refs/pr/1", "refs/pr/2"):
+        hub.files = {"m.gguf": revision.encode()}
+        assert fetch_repository(f"o/m@{revision}", tmp_path / "cache").read_bytes() == revision.encode()
+
+
 def test_a_split_model_needs_room_for_its_parts_and_for_their_join(hub, tmp_path, monkeypatch):
     hub.files = {
         f"m-0000{place + 1}-of-00002.gguf": part(place, [], b"", count=2, total=0) for place in (0, 1)

@@ -102,6 +102,11 @@ def test_a_folder_that_others_can_write_to_is_changeable_unless_sticky_and_outsi
     assert (examine([str(files)]).changeable == f"{files}/lib") == among
 
 
+def test_bytecode_that_others_can_write_to_is_changeable_although_it_is_not_pinned(files):
+    (files / "lib/__pycache__").chmod(0o757)
+    assert examine([str(files)]).changeable == f"{files}/lib/__pycache__"
+
+
 def test_only_a_pinned_cache_is_restored_with_its_times_and_links_and_without_bytecode(files, tmp_path):
     (home := tmp_path / "home").mkdir()
     os.utime(files / "lib/run.py", (5, 7))
