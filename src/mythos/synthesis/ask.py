@@ -259,17 +259,18 @@ class Asker:
             )
             return refusal("cannot_plan", language, why)
 
-        value = result.rows[0].values[0] if result.rows else None
-        if value is None:
+        row = next(iter(result.rows), None)
+        if row is None or row.values[0] is None:
             return refusal("no_data", language)
+
         description = (
             f"指標「{name}」(確認者: {by})" if language == "ja" else f"the metric {name}, reviewed by {by}"
         )
         builder = Answer(language, read_as=description)
         with suppress(ValueError):
             builder.say(f"{name}: ")
-        source = {"sql": result.sql, "capture": str(result.capture), "rows": result.rows[0].rows}
-        shown = rendered(short(value), metric.unit, language)
+        source = {"sql": result.sql, "capture": str(result.capture), "rows": row.rows}
+        shown = rendered(short(row.values[0]), metric.unit, language)
         builder.cell(shown, source | {"metric": metric.name.of("en")})
         return builder.document() | {"read_by": "reviewed"}
 
