@@ -212,15 +212,13 @@ class ServedDeployment:
                 found.append(str(statement.act))
         return found
 
-    def reasons(self, grant: Digest) -> list[str]:
-        """What the `wiped` and `refused` statements under a grant say."""
+    def reasons(self, grant: Digest, acts: tuple[str, ...] = ("wiped", "refused")) -> list[str]:
+        """What the statements of these kinds under a grant say."""
         statements = [
             Envelope.parse(e).statement() for e in self.log.entries(0, self.log.status()["acknowledged"])
         ]
         return [
-            s.predicate["reason"]
-            for s in statements
-            if s.act in {"wiped", "refused"} and s.predicate["grant"] == str(grant)
+            s.predicate["reason"] for s in statements if s.act in acts and s.predicate["grant"] == str(grant)
         ]
 
 

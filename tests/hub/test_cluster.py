@@ -54,7 +54,7 @@ def test_engines_share_the_work_are_replaced_and_end_with_the_grant_or_the_front
         """The reasons of the first `count` wipes, read again only when the log has grown."""
         while True:
             size = estate.log.status()["acknowledged"]
-            if len(reasons := estate.reasons(grant)) >= count:
+            if len(reasons := estate.reasons(grant, ("wiped",))) >= count:
                 return reasons
             with contextlib.suppress(MythosError):
                 estate.log.wait(size + 1, "acknowledged", 10)
