@@ -56,7 +56,7 @@ A1,Kanto,1200,2024-04-01
 A2,{HOSTILE},34,2024-05-01
 A3,Kanto,66,2025-05-01
 """
-RULES = f"# Rules\n\n{HOSTILE}\n\nRemote work is allowed on eight days per month. Ask your manager first.\n"
+RULES = f"# Rules\n\n`{HOSTILE}`\n\nRemote work is allowed on eight days per month. Ask your manager first.\n"
 browser = pytest.mark.skipif(CHROMIUM is None, reason="browser missing: no chromium to look at the page with")
 Start = Callable[..., Any]
 See = Callable[..., None]
