@@ -23,6 +23,7 @@ from mythos.hub import open_store
 from mythos.hub.storage.replica import Replica
 from mythos.operations import log_service
 from mythos.operations.serve import run
+from mythos.operations.status.restored import left_to_do
 from mythos.units import Instant
 
 
@@ -220,8 +221,30 @@ def test_a_restore_names_the_service_for_which_it_found_no_replica(home, tmp_pat
     if lacking:
         shutil.rmtree(tmp_path / "old" / lacking)
 
-    restore(tmp_path / "backups", home, replica=tmp_path / "old")
+    restored = restore(tmp_path / "backups", home, replica=tmp_path / "old")
 
+    assert restored.may_lack_revocations == bool(lacking)
     assert [name for name in ("log", "hub") if f"no replica of the {name}" in caplog.text] == [
         lacking
     ] * bool(lacking)
+
+
+@pytest.mark.parametrize("is_named", [False, True])
+@pytest.mark.parametrize("lost", [None, "log", "hub"])
+def test_a_replica_in_the_settings_is_doubted_if_the_last_one_is_gone(home, tmp_path, caplog, lost, is_named):
+    hub = home.party("host")
+    for name in ("stale", "old"):
+        with open_store(hub, exclusive=True), Replica(hub / "hub.db", tmp_path / name / "hub") as copy:
+            copy.copy()
+    record_start(hub, replica=str(tmp_path / "old/hub"))
+    (home.path / "mythos.toml").write_text(f'replica = "{tmp_path}/stale"')
+    log_after_backup(home, tmp_path)
+    if lost:
+        shutil.rmtree(tmp_path / "old" / lost)
+
+    restored = restore(tmp_path / "backups", home, replica=tmp_path / "stale" if is_named else None)
+
+    doubted = [lost] if lost and not is_named else []
+    assert [name for name in ("log", "hub") if f"old/{name}, which is gone" in caplog.text] == doubted
+    assert restored.may_lack_revocations == bool(doubted)
+    assert any("Repeat every revocation" in step for step in left_to_do(home, restored)) == bool(doubted)

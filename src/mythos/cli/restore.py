@@ -62,7 +62,7 @@ def command(backup: Path, replica: Path | None, accept_loss: bool, home: Home) -
         "backup": str(chosen.folder),
         "at": str(chosen.at),
         "entries": chosen.entries,
-        "laterKnown": done.replica is not None,
+        "laterKnown": done.replica is not None and not done.may_lack_revocations,
         "leftToDo": steps,
     }
     age = span(Instant.now().since(chosen.at))

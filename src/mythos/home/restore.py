@@ -40,12 +40,14 @@ class RestoreResult:
     """The backup that was restored, the replica with later changes, and the original home if it exists.
 
     `has_history` says whether the home has a log or a hub, whose revocations only a replica preserves.
+    `may_lack_revocations` says whether one of them has no replica that is known to be its newest.
     """
 
     backup: Backup
     replica: Path | None
     original: Path | None
     has_history: bool
+    may_lack_revocations: bool
 
 
 def restore(
@@ -150,14 +152,21 @@ def _resolve_replica(
     if original := _existing_original(backup, staged, replica):
         write_private(staged.path / COPY_OF, f"{original}\n".encode())
 
-    _prepare_log(staged, replica, is_named=bool(given))
-    _prepare_hubs(staged, [database.parent for database in hub_databases], replica, is_named=bool(given))
+    hubs = [database.parent for database in hub_databases]
+    doubts = [
+        *_prepare_log(staged, replica, is_named=bool(given)),
+        *_prepare_hubs(staged, hubs, replica, is_named=bool(given)),
+    ]
+    for doubt in doubts:
+        _LOG.warning(doubt)
+
     for database in hub_databases:
         from mythos.hub.storage.replica import forget_replica  # an approver's installation has no hub
 
         forget_replica(database, unless_in=None if original else replica)
 
-    return RestoreResult(backup, replica, original_of(staged), has_history)
+    may_lack_revocations = has_history and (replica is None or bool(doubts))
+    return RestoreResult(backup, replica, original_of(staged), has_history, may_lack_revocations)
 
 
 def _expected_replica(staged: Home, home: Home) -> Path | None:
@@ -196,11 +205,14 @@ def _last_replica(hub: Path) -> Path | None:
     return Path(replica) if replica else None
 
 
-def _prepare_log(staged: Home, replica: Path | None, *, is_named: bool) -> None:
-    """Have the log's next start read the replica, even if `--replica` is forgotten then."""
+def _prepare_log(staged: Home, replica: Path | None, *, is_named: bool) -> list[str]:
+    """Have the log's next start read the replica, even if `--replica` is forgotten then.
+
+    Returns a warning if the log may not get all its later entries from it.
+    """
     start = last_starts(staged).get("log")
     if start is None:
-        return
+        return []
 
     folders = [replica / "log", replica] if replica else []
     if replica and start.replica:
@@ -210,15 +222,17 @@ def _prepare_log(staged: Home, replica: Path | None, *, is_named: bool) -> None:
     if not is_named:  # the settings may lead to a stale replica, which the log no longer wrote
         folders.sort(key=_replicated_entries, reverse=True)
 
-    if replica and not folders:
-        _LOG.warning(
-            "no replica of the log was found in %s: start the log with its own --replica, "
-            "or repeat every later revocation of a grant",
-            replica,
-        )
-
     own = str(folders[0].absolute()) if folders else None
     record_service_start(staged, "log", replace(start, replica=own, is_restored=True))
+
+    remedy = "start the log with its own --replica, or repeat every later revocation of a grant"
+    if replica and not folders:
+        return [f"no replica of the log was found in {replica}: {remedy}"]
+
+    is_last_gone = start.replica is not None and Path(start.replica) not in folders
+    if own and is_last_gone and not is_named:
+        return [f"the log last wrote {start.replica}, which is gone, and {own} may be older: {remedy}"]
+    return []
 
 
 def _replicated_entries(folder: Path) -> float:
@@ -229,9 +243,14 @@ def _replicated_entries(folder: Path) -> float:
         return math.inf
 
 
-def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_named: bool) -> None:
-    """Have each hub's next start read its part of the replica, whichever `--replica` it is given then."""
+def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_named: bool) -> list[str]:
+    """Have each hub's next start read its part of the replica, whichever `--replica` it is given then.
+
+    Returns a warning for each hub that may not get all its later changes from it.
+    """
     used = {hub: _last_replica(hub) for hub in hubs}
+    remedy = "start that hub with its own --replica, or repeat every later revocation of its API keys"
+    doubts: list[str] = []
 
     for hub in hubs:
         (hub / RECOVER_FROM).unlink(missing_ok=True)
@@ -242,15 +261,19 @@ def _prepare_hubs(staged: Home, hubs: list[Path], replica: Path | None, *, is_na
         if last := used[hub]:  # the settings may lead to a stale replica, which the hub no longer wrote
             folders = [*folders, last] if is_named else [last, *folders]
 
-        if own := next((folder for folder in folders if (folder / "hub.db").exists()), None):
-            write_private(hub / RECOVER_FROM, bytes(own.resolve()))
-        else:
-            _LOG.warning(
-                "no replica of the hub %s was found in %s: start that hub with its own --replica, "
-                "or repeat every later revocation of its API keys",
-                hub.relative_to(staged.path),
-                replica,
+        name = hub.relative_to(staged.path)
+        own = next((folder for folder in folders if (folder / "hub.db").exists()), None)
+        if own is None:
+            doubts.append(f"no replica of the hub {name} was found in {replica}: {remedy}")
+            continue
+
+        write_private(hub / RECOVER_FROM, bytes(own.resolve()))
+        if last and own != last and not is_named:
+            doubts.append(
+                f"the hub {name} last wrote {last}, which is gone, and {own} may be older: {remedy}"
             )
+
+    return doubts
 
 
 def _possible_replicas(staged: Home, hub: Path, replica: Path, used: dict[Path, Path | None]) -> list[Path]:

@@ -21,7 +21,7 @@ def left_to_do(home: Home, restored: RestoreResult) -> list[str]:
             "Some keys are in a key store. Provide its passphrase or token again, which no backup holds."
         )
 
-    if restored.has_history and restored.replica is None:
+    if restored.may_lack_revocations:
         steps.append(
             f"Repeat every revocation of a grant or an API key that was made after {restored.backup.at}."
         )
