@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import date
 from fractions import Fraction
+from itertools import permutations
 
 import pytest
 
@@ -64,3 +65,14 @@ def test_a_statement_has_a_row_for_each_country_and_unknown_owners_are_not_one_p
 
     assert rows == [(None, 2, 20, 4000), ("CN", 1, 10, 3000), ("JP", 1, 10, 1500), ("US", 1, 10, 1500)]
     assert counted.main() == ("CN", Fraction(3, 10))
+
+
+@pytest.mark.parametrize("countries", [("CN", "JP", "CN"), ("JP", "CN", "JP"), ("US", "JP", "CN")])
+@pytest.mark.parametrize("days", list(permutations(range(3))))
+def test_a_parent_that_moved_is_of_its_latest_country_in_any_order_of_the_days(countries, days):
+    moves = [Line("Group", code, date(1970, 1, 1 + day), "", None) for day, code in enumerate(countries)]
+    owners = Owners.of(("acme", line) for line in moves)
+
+    counted = count([Use(day, "acme", 10, 1.0) for day in days], owners)
+
+    assert counted.main() == (countries[-1], 1)

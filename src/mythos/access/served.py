@@ -134,10 +134,13 @@ def _config() -> dict[str, Any]:
 
 @dataclass(slots=True)
 class UsageTotal:
-    """A group's total usage: its tenants, their parents' countries, tokens and compute seconds."""
+    """A group's total usage: its tenants, their parents' countries, tokens and compute seconds.
+
+    `countries` has the last day of use for each country.
+    """
 
     tenants: set[str] = field(default_factory=set[str])
-    countries: dict[str | None, None] = field(default_factory=dict[str | None, None])
+    countries: dict[str | None, int] = field(default_factory=dict[str | None, int])
     tokens: int = 0
     seconds: float = 0.0
     control: set[str] = field(default_factory=set[str])
@@ -145,7 +148,7 @@ class UsageTotal:
     def add(self, use: Use, owner: Owner) -> None:
         """Add one tenant's usage for one day."""
         self.tenants.add(use.tenant)
-        self.countries[owner.country] = None
+        self.countries[owner.country] = max(use.day, self.countries.get(owner.country, 0))
         self.control.update(owner.control)
         self.tokens += use.tokens
         self.seconds += use.seconds
@@ -174,7 +177,7 @@ class Tally:
     def main(self) -> tuple[str | None, Fraction]:
         """The country and share of the largest ultimate parent; its latest country if it moved."""
         largest = max(self.parents.values(), key=lambda usage: usage.seconds, default=UsageTotal())
-        latest_country = next(reversed(largest.countries), None)
+        latest_country = max(largest.countries, key=largest.countries.__getitem__, default=None)
         return latest_country, self.share(largest)
 
     def rows(self) -> tuple[ServedCountry, ...]:
