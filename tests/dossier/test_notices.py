@@ -119,6 +119,15 @@ def test_only_the_newest_report_of_a_site_counts_and_missing_hours_make_it_uncle
     assert cited(log.passport()) == [("site-unclear", "open", (index,))] * hours
 
 
+def test_a_late_report_on_an_earlier_month_does_not_hide_the_doubts_of_the_latest(log):
+    log.served()
+    doubted = log.amend(until="2026-11-01T00:00:00Z", doubtful=1)
+    log.served()
+    log.amend(until="2026-10-01T00:00:00Z", doubtful=0, missingHours=0)
+
+    assert cited(log.passport()) == [("site-unclear", "open", (doubted,))]
+
+
 def test_the_summary_is_calm_beside_a_mere_note_and_alarmed_if_the_file_does_not_verify(log):
     log.grant()
     log.directive()

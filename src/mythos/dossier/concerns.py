@@ -254,10 +254,13 @@ def _refusals(passport: Passport) -> Iterator[Notice]:
 
 
 def _unclear_sites(passport: Passport) -> Iterator[Notice]:
-    """Find the sites whose newest report has doubtful tenants, or hours without a record."""
-    newest = {act.predicate["site"]: act for act in of_kind(passport.trusted, "served")}
+    """Find the sites whose report on the latest period has doubtful tenants, or hours without a record."""
+    reports = sorted(
+        of_kind(passport.trusted, "served"), key=lambda act: Instant.parse(act.predicate["until"])
+    )
+    latest = {act.predicate["site"]: act for act in reports}
 
-    for act in newest.values():
+    for act in latest.values():
         doubtful = act.predicate["doubtful"]
         hours = act.predicate["missingHours"]
         if doubtful or hours:
