@@ -3,10 +3,10 @@
 from datetime import date
 
 import pytest
-from tests.regimes.small_rules import LARGE, ON, clause, comparison, rule, state
+from tests.regimes.small_rules import LARGE, ON, clause, comparison, pack_of, rule, state
 
 from mythos.errors import RegimeError
-from mythos.regimes import shipped
+from mythos.regimes import determine, shipped
 from mythos.regimes.evaluation import evaluate
 from mythos.regimes.facts import Facts
 
@@ -92,3 +92,19 @@ def test_a_parameter_with_a_wrong_country_is_refused_because_it_would_match_nobo
 def test_a_key_beside_the_name_of_a_list_is_refused_and_not_ignored():
     with pytest.raises(RegimeError, match=r"clauses\[0\]"):
         rule(clause("scope", "dest", "in", {"list": "us-ear-d5-macau", "and": ["SG"]}))
+
+
+@pytest.mark.parametrize("group", ["all_of", "any_of"])
+@pytest.mark.parametrize(("unstated", "outcome"), [("holds", "applies"), ("fails", "not_examined")])
+def test_unstated_beside_a_group_holds_for_its_nested_parts(group, unstated, outcome):
+    parts = [comparison("eu_market", "eq", True), {group: [comparison("kr_market", "eq", True)]}]
+    grouped = rule(clause("scope", unstated=unstated, **{group: parts}))
+
+    assert determine({}, ON, pack_of(grouped)).findings[0].outcome == outcome
+
+
+def test_a_part_keeps_its_own_unstated():
+    parts = [comparison("eu_market", "eq", True, unstated="holds"), comparison("kr_market", "eq", True)]
+    grouped = rule(clause("scope", any_of=parts, unstated="fails"))
+
+    assert finding(grouped).outcome == "applies"

@@ -159,8 +159,8 @@ class _ConditionParser:
             )
 
         if not condition.fact:
-            all_of = self._parse_parts(condition.all_of, f"{where}.all_of")
-            any_of = self._parse_parts(condition.any_of, f"{where}.any_of")
+            all_of = self._parse_parts(condition.all_of, condition, f"{where}.all_of")
+            any_of = self._parse_parts(condition.any_of, condition, f"{where}.any_of")
             return replace(condition, all_of=all_of, any_of=any_of)
 
         self._check_comparison(condition, where)
@@ -172,8 +172,12 @@ class _ConditionParser:
 
         return replace(condition, with_=parameters, value=value)
 
-    def _parse_parts(self, parts: tuple[Condition, ...], where: str) -> tuple[Condition, ...]:
-        return tuple(self.parse(part, f"{where}[{index}]") for index, part in enumerate(parts))
+    def _parse_parts(
+        self, parts: tuple[Condition, ...], group: Condition, where: str
+    ) -> tuple[Condition, ...]:
+        """Parse the parts of a group. A part without an `unstated` of its own gets that of the group."""
+        inherited = [replace(part, unstated=part.unstated or group.unstated) for part in parts]
+        return tuple(self.parse(part, f"{where}[{index}]") for index, part in enumerate(inherited))
 
     def _check_comparison(self, comparison: Condition, where: str) -> None:
         """Refuse an unknown fact, "greater" or "less" for values without an order, and a wrong `with:`."""
