@@ -97,3 +97,8 @@ def test_a_pattern_counts_wherever_it_stands_among_the_parameters(holding):
 def test_character_classes_count_in_a_list_of_parameters_that_a_reference_makes_a_schema():
     schema = {"properties": {"patternProperties": {"(?i)" + r"[\S]" * 129: {}}}, "$ref": "#/properties"}
     assert "over 128 character classes" in refusal_of(with_response_format(schema))
+
+
+def test_the_patterns_of_property_names_count_with_all_others():
+    schemas = [{"patternProperties": {letter * 40_000: {}}} for letter in "ab"]
+    assert "bounds of 'tools' are over 65536 bytes" in refusal_of(with_tools(*schemas))

@@ -38,7 +38,7 @@ def check_patterns_and_bounds(schemas: Json | list[Json] | None, param: str) -> 
     caseless_classes = 0
 
     for node, keywords in objects_in(schemas):
-        new_trials = trials_of(keywords).keys() - trials
+        new_trials = {*trials_of(keywords), *_property_patterns(keywords)} - trials
         trials |= new_trials
         trial_bytes += sum(map(len, new_trials))
         if trial_bytes > _TRIAL_BYTES:
@@ -73,12 +73,15 @@ def _without_schemas(node: Json) -> Json:
     return {name: value for name, value in node.items() if not isinstance(value, dict | bool)}
 
 
+def _property_patterns(node: Json) -> list[str]:
+    by_pattern = node.get("patternProperties")
+    return list(cast("Json", by_pattern)) if isinstance(by_pattern, dict) else []
+
+
 def _count_caseless_classes(node: Json) -> int:
-    patterns: list[str] = []
+    patterns = _property_patterns(node)
     if isinstance(node.get("pattern"), str):
         patterns.append(node["pattern"])
-    if isinstance(node.get("patternProperties"), dict):
-        patterns += node["patternProperties"]
 
     caseless = filter(_INLINE_FLAGS.search, patterns)
     return sum(len(_CLASS_OR_SET_OPERATION.findall(pattern)) for pattern in caseless)
