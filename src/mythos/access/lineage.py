@@ -67,8 +67,8 @@ def _is_digest(text: str) -> bool:
 def _lifted(model: Model, refused: frozenset[str], allowed: frozenset[str], results: dict[int, bool]) -> bool:
     """Do the work of `Model.lifted`. `results` keeps an ancestor of several lines from being judged twice.
 
-    A model that `allowed` does not name needs all its refused parents lifted. If it has none, the refusal
-    begins with this model, and an allow for any of its ancestors lifts it.
+    A model that `allowed` does not name needs all its refused parents lifted. If no parent is refused, the
+    refusal begins with this model, and an allow for any of its ancestors lifts it.
     """
     if ANY_MODEL in allowed or not allowed.isdisjoint(model.bears):
         return True

@@ -78,7 +78,7 @@ class Proxy:
         self._preflight = preflight
         self._checker = checker
         self._log = log
-        self._running: set[str] = set()
+        self._receipt_ids_in_flight: set[str] = set()
         self._memory = BodyMemory(BODY_BYTES)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -218,7 +218,7 @@ class Proxy:
         received: list[bytes] = []
         ended = "cancelled"
 
-        self._running.add(exchange.id)
+        self._receipt_ids_in_flight.add(exchange.id)
         try:
             with self._checker.proofs.recording(exchange) as append:
 
@@ -236,7 +236,7 @@ class Proxy:
             ended = "broken"
             raise
         finally:
-            self._running.discard(exchange.id)
+            self._receipt_ids_in_flight.discard(exchange.id)
             ended_exchange = replace(exchange, ended=ended, response=b"".join(received))
             self._checker.follow(ended_exchange, held.hand_over())
 
@@ -251,7 +251,7 @@ class Proxy:
 
         if not receipt_id.startswith(dialect.prefix) or not RECEIPT_ID.fullmatch(receipt_id):
             lie = "the hub answered without naming a receipt"
-        elif receipt_id in self._running or self._checker.knows(receipt_id):
+        elif receipt_id in self._receipt_ids_in_flight or self._checker.knows(receipt_id):
             lie = "the hub named an earlier answer's receipt"
         else:
             return receipt_id

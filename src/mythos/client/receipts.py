@@ -106,7 +106,10 @@ class VerifiedReceipt:
         self.request = read_request(request or b"")
 
     def require_openings(self) -> None:
-        """Raise `MalformedError` unless the receipt reveals all that the comparison of a response needs."""
+        """Raise `MalformedError` unless the receipt reveals all that the comparison of a response needs.
+
+        The answer's opening may lack its data, because whoever received the response can supply them.
+        """
         for label in _NEEDED_OPENINGS:
             opening = self._document["openings"].get(label)
             if opening is None or (label != "answer" and opening["data"] is None):

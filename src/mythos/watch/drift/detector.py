@@ -159,7 +159,11 @@ class Detector:
         self.restart()
 
     def release(self, *, harmless: bool) -> None:
-        """Resume after a review. If the alarm was `harmless`, only traffic beyond its peak raises another."""
+        """End the hold after a review. After a real alarm, testing resumes at once.
+
+        After a `harmless` one it resumes when the peak is learnt, and only traffic beyond that peak raises
+        another alarm.
+        """
         self.held = False
         if harmless:
             self.harmless = sorted(self.peak)
