@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import json
 from pathlib import Path
 from types import SimpleNamespace
@@ -169,6 +170,16 @@ def test_the_order_keeps_citizens_the_relief_lets_staff_back_and_the_lifting_eve
     assert report["phases"][0]["hubs"] == [{"hub": "hub", "acknowledged_s": 3, "streams_cut": 7}]
     assert [report[name] for name in ("refused_streams", "p50_s", "p99_s", "max_s")] == [3, 2, 3, 3]
     assert [report[name] for name in ("hubs", "streams", "wrongly_cut", "wrongly_served")] == [1, 4, 0, 0]
+
+
+@pytest.mark.parametrize("people", list(itertools.permutations(["foreign", "staff", "stranger"])))
+def test_the_latencies_do_not_depend_on_the_order_of_the_streams(rehearse, clock, people):
+    hub = Hub(clock)
+    hub.hubs["hub"]["keys"] = {person: person for person in ("citizen", *people)}
+
+    report = rehearse(hub)
+
+    assert [report[name] for name in ("p50_s", "p99_s", "max_s")] == [2, 3, 3]
 
 
 @pytest.mark.parametrize(

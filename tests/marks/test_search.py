@@ -102,6 +102,17 @@ def test_a_matrix_beyond_the_nearest_layers_is_found_by_its_rows(layered, suspec
     assert [pair.original.name for pair in pairs] == ["layer.6", "layer.4"]
 
 
+@pytest.mark.parametrize("signs", [(-1, -1), (1, -1), (-1, 1)])
+def test_a_renamed_matrix_is_found_by_its_rows_whatever_their_signs(layered, suspect, monkeypatch, signs):
+    monkeypatch.setattr(align, "_SEARCHED", 1)
+    flipped = LAYERS["layer.6"] * np.tile(signs, 32)[:, None]
+
+    pairs = list(align.pairs(layered, suspect({"x.0": flipped, "x.3": LAYERS["layer.4"]})))
+
+    assert [pair.original.name for pair in pairs] == ["layer.6", "layer.4"]
+    assert np.allclose(pairs[0].values, LAYERS["layer.6"], atol=1e-4)
+
+
 def test_lookalikes_are_the_wanted_matrices_with_most_of_their_rows_there(layered):
     index = Lookalikes(layered.marked)
     pruned = LAYERS["layer.1"] * (np.arange(128) < 96)

@@ -133,6 +133,20 @@ def test_every_row_of_the_first_race_is_what_its_protocol_asks_and_counts_as_the
     assert not any(bench.closed(replace(row, flop=row.flop + 1)) for row in rows)
 
 
+@pytest.mark.parametrize("base_optimizer", ["muon", "adamw"])
+@pytest.mark.parametrize("optimizer", ["muon", "adamw"])
+def test_the_steps_meet_the_budget_with_the_optimizer_of_the_run(
+    config: Config, base_optimizer: str, optimizer: str
+) -> None:
+    base = replace(config, rates=Rates(optimizer=base_optimizer))
+    candidate = Candidate("candidate", base.model.family, Rates(optimizer=optimizer))
+    step = base.model.shape.step_flop(base.run.rows, base.model.seq_len, muon=optimizer == "muon")
+
+    configured = Bench(base, Path("none"), print).configure(candidate, candidate.rates, 1000 * step, 0)
+
+    assert (configured.rates.optimizer, configured.run.steps) == (optimizer, 1000)
+
+
 def test_candidates_differ_only_as_they_say() -> None:
     bench = Bench(load_config("race"), Path("none"), print)
     made = {c.name: bench.configure(c, c.rates, 1e13, 1) for c in CANDIDATES}

@@ -84,6 +84,24 @@ def test_the_unread_rest_of_a_segment_is_kept_for_a_minute(kernel, seconds, agai
     assert kernel.segment(store, 5, first=255) == again
 
 
+@pytest.mark.parametrize("again", [[0], [1], [3], [0, 2], [1, 2, 3]])
+def test_pieces_read_again_and_the_held_rest_of_their_segment_are_plaintext(kernel, reader, again):
+    store = Pieces(1)
+    _, length = reader.file.layout.plain(5)
+    edges = [*range(0, length, SEGMENT // 4), length]
+
+    def read_pieces(numbers):
+        return [kernel.segment(store, 5, edges[number], edges[number + 1]) for number in numbers]
+
+    read_pieces(again)
+    held = [number for number in range(4) if number not in again]
+
+    first, *others = read_pieces(again + held)
+
+    assert first == [5]
+    assert not any(others)
+
+
 def test_without_room_the_oldest_pieces_go_but_none_that_is_lent(kernel, reader, monkeypatch):
     monkeypatch.setattr(pieces, "free_memory", lambda: 0)
     monkeypatch.setattr(pieces, "_MIN_PIECES", 9)
