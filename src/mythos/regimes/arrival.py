@@ -9,11 +9,12 @@ from mythos.regimes.pack import Pack, restricted_countries, stated_flag
 
 
 def with_arrivals(route: Sequence[Leg], facts: Mapping[str, object], pack: Pack) -> tuple[Leg, ...]:
-    """Add a leg of weights to each country in which the route allows a hub, unless one leads there already.
+    """Return the route, preceded by any leg that is missing to bring the weights to a possible hub's country.
 
-    A grant is refused if the trust root puts its hub anywhere else, so the hub's country is among them.
-    A new leg starts at the first foreign origin: a sender on the route, or else the US for a US developer.
-    Without one it stays within the country, or has an empty (unknown) origin if that country is restricted.
+    A grant is refused if the trust root puts its hub in another country, so the real one is among them.
+    Unless weights arrive there from abroad already, a new leg starts at the first foreign origin: a sender on
+    the route, or else the US for a US developer. Without such an origin, a country that gets no weights gets
+    a leg within itself, or one with an empty (unknown) origin if that country is restricted.
     """
     transfers = [leg for leg in route if leg.act == "weights"]
     origins = [leg.from_ for leg in transfers]

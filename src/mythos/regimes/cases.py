@@ -160,7 +160,8 @@ def unknown_facts(document: Any, pack: Pack, where: str) -> list[str]:
 def _answers(name: str, question: Question, pack: Pack) -> tuple[str, ...]:
     """Return the verdict or an instrument's outcome, followed by any other answer that counts as right.
 
-    An unknown instrument or wrong facts give a description of that instead, so that the case fails.
+    `name` is an instrument's id, or `_VERDICT` for the verdict on the whole case. An unknown instrument or
+    wrong facts give a description of that instead, so that the case fails.
     """
     if name != _VERDICT and all(rule.id != name for rule in pack.instruments):
         return ("unknown instrument",)
@@ -222,7 +223,10 @@ def _problems_in_cases(document: Any, pack: Pack, file_name: str) -> Iterator[st
 
 
 def uncovered(instrument: Instrument, all_questions: list[Question], pack: Pack) -> list[str]:
-    """List the instrument's thresholds and dates that lack a case on one side, or that no case names it."""
+    """Describe the instrument's thresholds and dates that lack a test case on one side.
+
+    Only cases that expect an outcome of it count. Having none is reported if nothing else is.
+    """
     cases = [question for question in all_questions if question.is_about(instrument)]
     problems = [*_untested_dates(instrument, cases), *_untested_thresholds(instrument, cases, pack)]
 

@@ -157,7 +157,10 @@ class _RuleEffect:
 
 
 def _rule_effect(rule: Instrument | None, leg: Leg, on: date, pack: Pack) -> _RuleEffect:
-    """Evaluate one version of a rule on a leg, and keep what two versions are compared by."""
+    """Evaluate one version of a rule on a leg, and keep what two versions are compared by.
+
+    `rule` is None if the pack lacks it. A rule that has no state on the day counts as absent too.
+    """
     status = rule.at(on) if rule else None
     if rule is None or status is None:
         return _RuleEffect()

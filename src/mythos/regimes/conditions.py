@@ -50,7 +50,11 @@ def stops(finding: Finding) -> bool:
 
 
 def ways_out(finding: Finding) -> list[Way]:
-    """List the ways in which other terms would lift a rule that `stops` a request, the exclusions first."""
+    """List the ways in which other terms would exempt a request from a rule that `stops` it.
+
+    Each way has the unmet conditions of one clause, and at least one of them is on a term of the request.
+    Exclusions come first, then thresholds, then scopes.
+    """
     results = {line.clause: line.held for line in finding.trace}
 
     ways: list[Way] = []
@@ -60,7 +64,7 @@ def ways_out(finding: Finding) -> list[Way]:
             if label not in results:  # the clause is of another kind, or not in force
                 continue
 
-            # A scope of one comparison says whom the rule is for. It is no safeguard that it asks for.
+            # A scope of one comparison only says whom the rule is for, so it is offered as a last resort.
             if kind == "scope" and clause.fact and ways:
                 continue
 

@@ -83,7 +83,10 @@ def _route_in(facts: Facts) -> list[str]:
 
 
 def _touched_areas(facts: Facts, reach: Mapping[str, LawTrigger]) -> list[tuple[str, str]]:
-    """List the areas of law that a leg touches, as pairs of a country and a subject."""
+    """List the areas of law that a leg touches, as pairs of a country and a subject.
+
+    Some follow from the leg's ends and from what moves on it. Each fact in `reach` that is true adds more.
+    """
     origin, destination, transfer = _route_in(facts)
     export_subject = _EXPORT_SUBJECTS.get(transfer, "")
 
@@ -121,6 +124,8 @@ def covered(
     Chips and unpublished weights need an override to leave a country whose export law was not examined,
     unless the EU's export rules cover the leg; `applying` has the ids of the instruments that apply to it.
     Answers and published weights need none: docs/design/regimes.md gives the sources.
+
+    Counsel's review of all rules (`reviewed_to`) dates an examined area if it is later than the sources.
     """
 
     def examined_area(country: str, subject: str) -> Coverage:

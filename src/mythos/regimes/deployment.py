@@ -93,8 +93,10 @@ class Deployment:
     def own_serving(self) -> Leg:
         """The leg of a hub whose customers are not known: it serves its operator, in its own country.
 
-        An operator without ties to a restricted country need not describe the site. Once the facts name the
-        site's size, they also have to say whom it serves, and whether all of those name their owners.
+        While the site's size (`site_tpp`) is not given, the operator's facts answer two questions about
+        customers: naming its headquarters means that nobody hides an owner (`owner_refused`), and having no
+        tie to a restricted country means that no restricted party is served (`serves_d5`). With a size,
+        neither is presumed.
         """
         facts = dict(self._site_facts)
         if "site_tpp" not in facts:
@@ -137,7 +139,10 @@ class Deployment:
         return {**self.derived, **_without_route(self.facts)}
 
     def _leg_of_answers(self, country: str, stated: Stated, unknown: tuple[str, ...] = ()) -> Leg:
-        """Build a leg of answers from this site to a country, with the facts that follow from serving it."""
+        """Build a leg of answers from this site to a country, with the facts that follow from serving it.
+
+        `unknown` names what is open about the customer. Each name counts as a missing fact on the leg.
+        """
         facts = {**stated, "operator_hq": self._operator_hq()}
 
         # Serving a customer puts the model on that customer's market, whatever was true before.
@@ -230,10 +235,11 @@ def route_of(typed: Sequence[Leg], facts: Stated) -> tuple[Leg, ...]:
 
 
 def route_legs(route: Sequence[Leg], stated: Stated, pack: Pack) -> tuple[Leg, ...]:
-    """Give each leg of a route the facts of its recipient, and add the serving that the weights are sent for.
+    """Give each leg of a route the facts of its recipient, with one leg of answers for each customer.
 
     The facts about a recipient describe the operator, and `customers` describes those who get answers. On a
     route that has nothing but answers, the recipient is the customer wherever `customers` describes none.
+    A hub from which the route sends no answers gets a further leg, on which it serves its own operator.
 
     Raises:
         InputError: a fact is wrong, or a customer is in a country to which the route sends no answers.

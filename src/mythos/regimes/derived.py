@@ -268,7 +268,10 @@ def _lower_bound(amount: ValueRange) -> Fraction:
 
 
 def headquartered_in(facts: Facts, parameters: RuleParameters) -> ValueRange:
-    """Whether the recipient's ultimate parent is in Macau or Country Group D:5 (under a US arms embargo)."""
+    """Whether the recipient's ultimate parent is in Macau or Country Group D:5 (under a US arms embargo).
+
+    A stated yes or no decides. Without that, the parent's country is looked up in the rule's list.
+    """
     country = facts["recipient_hq"]
     if facts.flag("recipient_hq_d5") is not None or not country.known:
         return facts["recipient_hq_d5"]

@@ -66,7 +66,10 @@ class Determination:
         return gaps(chain.from_iterable(self.coverage))
 
     def verdict(self, legs: Collection[int] | None = None) -> Verdict:
-        """Give the verdict on the whole route, or on the legs with these numbers, counted from 0."""
+        """Give the verdict on the whole route, or on the legs with these numbers, counted from 0.
+
+        A contradiction among the facts of any leg counts, whichever legs are chosen.
+        """
         numbers = range(len(self.legs)) if legs is None else sorted(legs)
         coverage = chain.from_iterable(self.coverage[number] for number in numbers)
 
@@ -75,13 +78,13 @@ class Determination:
         prohibitions = [finding.instrument for finding in findings if finding.bars]
         embargoes = [rule.id for rule in prohibitions if rule.embargo]
 
-        review: set[str] = {CONTRADICTION} if self.contradictions else set()
+        for_review: set[str] = {CONTRADICTION} if self.contradictions else set()
         needs: set[str] = set()
         for bar in bars(self):
             if bar.leg in numbers:
                 needs.update(bar.needs)
                 if bar.reason == "needs_review":
-                    review.add(bar.instrument)
+                    for_review.add(bar.instrument)
 
         return Verdict(
             on=str(self.on),
@@ -89,7 +92,7 @@ class Determination:
             barred=bool(prohibitions),
             outcomes=tuple(sorted(outcomes)),
             embargoes=_sorted_unique(embargoes),
-            review=_sorted_unique(review),
+            review=_sorted_unique(for_review),
             needs=_sorted_unique(needs),
         )
 
@@ -189,7 +192,11 @@ def determine_route(legs: Sequence[Leg], facts: Mapping[str, object], on: date, 
 def _evaluate_legs(
     legs_with_facts: Sequence[tuple[Leg | None, Mapping[str, object]]], on: date, pack: Pack
 ) -> Determination:
-    """Evaluate every rule on every leg, and collect what is missing, contradictory or not examined."""
+    """Evaluate every rule on every leg, and collect what is missing, contradictory or not examined.
+
+    A leg is None if the facts were given without a route. A question that stays open is recorded twice: in
+    `unanswered`, where it blocks the route, and in the leg's coverage as `not_stated`.
+    """
     legs: list[tuple[Leg | None, tuple[Finding, ...]]] = []
     coverage: list[tuple[Coverage, ...]] = []
     unanswered: list[Bar] = []
@@ -250,6 +257,7 @@ def _bars_from_unanswered_questions(
 ) -> Iterator[Bar]:
     """Yield a bar for each rule that could prohibit a leg, depending on an expected fact that is missing.
 
+    A bar is a reason to refuse the route, and an expected fact is one that every deal must state.
     Facts that the finding itself needs are left out, because they block the leg already.
     """
     expected = pack.expected.union(name for name, cause in pack.expected_if.items() if facts.flag(cause))
@@ -268,7 +276,11 @@ def _bars_from_unanswered_questions(
 
 
 def _implied_facts(facts: Facts, stated: Collection[str], pack: Pack) -> dict[str, Scalar]:
-    """Return the values that follow from other facts. A `part_of` fact stated as null stays unknown."""
+    """Return the values that follow from other facts.
+
+    A special case (`part_of`) is false if its general fact is, unless it is stated, even as null. The country
+    that controls the recipient says whether that control is from a restricted country.
+    """
     implied: dict[str, Scalar] = {}
     for special_case, general_fact in pack.part_of.items():
         if facts.flag(general_fact) is False and special_case not in stated:
@@ -284,7 +296,8 @@ def _implied_facts(facts: Facts, stated: Collection[str], pack: Pack) -> dict[st
 def without_defaults(finding: Finding, facts: Facts, on: date, pack: Pack) -> Finding:
     """Change the outcome to `not_examined` if a rule was set aside only because a fact was not stated.
 
-    A clause's `unstated` default does not show that the rule does not apply.
+    A clause's `unstated` default does not show that the rule does not apply. So the rule is evaluated again
+    without defaults, and if it then lacks facts, that second finding is returned, with those in `needs`.
     """
     is_set_aside = finding.outcome in EXEMPT and not finding.bars
     if not is_set_aside or not finding.unstated:
@@ -424,7 +437,10 @@ def _bars_from_unexamined_law(leg_number: int, coverage: Iterable[Coverage]) -> 
 
 
 def excusing(determination: Determination, facts: Collection[str]) -> Determination:
-    """Stop some unanswered questions from blocking the route. The verdict still names them as missing."""
+    """Stop the unanswered questions about `facts` from blocking the route.
+
+    The verdict still names those facts as missing, because the coverage keeps its `not_stated` entries.
+    """
     remaining: list[Bar] = []
     for bar in determination.unanswered:
         needs = tuple(fact for fact in bar.needs if fact not in facts)

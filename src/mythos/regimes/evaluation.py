@@ -153,6 +153,7 @@ def _decide(instrument: Instrument, status: Interval, trace: _Trace, on: date) -
             return _Decision(effect.outcome, clause.cite)
 
     decision = _open_decision(undecided) if undecided else _how_it_applies(instrument, status, qualifying)
+    # If no clause gives the lawyer a reason, as when the state is itself `needs_review`, the status does.
     if decision.outcome == "needs_review" and not decision.review:
         return decision._replace(review=(status.note or status.cite,))
     return decision
@@ -175,7 +176,10 @@ def _open_decision(undecided: list[tuple[Clause, Truth]]) -> _Decision:
 
 
 def _how_it_applies(instrument: Instrument, status: Interval, qualifying: list[Clause]) -> _Decision:
-    """Decide a case that nothing exempts. `qualifying` has the transition and review clauses that hold."""
+    """Decide a case that nothing exempts. `qualifying` has the transition and review clauses that hold.
+
+    The last of them decides, so a review prevails over a transition. Without any, the rule's state decides.
+    """
     if qualifying:
         last_clause = qualifying[-1]
         points = tuple(clause.words or clause.reading for clause in qualifying if clause.kind == "review")
@@ -326,7 +330,11 @@ def _notes(instrument: Instrument, status: Interval | None, on: date) -> tuple[s
 
 
 def _status_line(instrument: Instrument, status: Interval | None, on: date) -> Line:
-    """Build the first line of a trace, which says whether the rule is in force on the date."""
+    """Build the first line of a trace, which says whether the rule is in force on the date.
+
+    `status` is None before the rule's first state and after one that nothing follows at once. The line then
+    cites the state that ended last, or else the first to come.
+    """
     if status is not None:
         period = f"{status.from_ or 'before'} to {status.until or 'open'}"
         is_in_force = status.state != "not_in_force"

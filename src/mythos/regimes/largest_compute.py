@@ -123,7 +123,7 @@ def larger(counted: CountedCompute, stated: ValueRange) -> ValueRange:
     Each bound is the higher of the two, and a side that has no figure leaves the other as it is. If the count
     may exceed the stated figure, the result carries a point for a lawyer.
     """
-    if counted.is_open and not counted.most:
+    if counted.is_open and not counted.most:  # the log has no figure at all
         return stated
 
     terms = (*stated.terms, ("stated", str(stated)), ("known from the log", str(counted.as_range)))

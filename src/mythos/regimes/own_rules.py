@@ -106,7 +106,11 @@ def _with_counted_compute(
     *,
     has_facts: bool,
 ) -> Instrument:
-    """Make a rule judge the counted compute, and drop the defaults that would let the unknown pass."""
+    """Make a rule judge the counted compute, and drop the defaults that would let the unknown pass.
+
+    A default for an unstated fact is dropped where Mythos supplies the fact, and everywhere if the owner sent
+    no facts (`has_facts`). `added` is what was spent on modifying another model, if any.
+    """
 
     def adjusted(comparison: Condition) -> Condition:
         if comparison.fact in _COMPUTED or not has_facts:

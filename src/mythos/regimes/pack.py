@@ -241,19 +241,20 @@ def _shipped_file(instrument_id: str) -> Path:
 
 
 def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
-    """Apply a signed pack's records, `places.yaml` and `coverage.yaml` to the shipped law.
+    """Apply a signed pack's rules (records), `places.yaml` and `coverage.yaml` to the shipped law.
 
     A record supersedes the shipped one with its id, unless the shipped one was verified more recently.
+    The result's `edition` lists every record, also those that were passed over for that reason.
 
     Raises:
         RegimeError: a file is wrong, or the coverage names an unknown country, subject or instrument.
     """
-    records = dict(sorted(files.items()))
-    places = _read_places(records.pop("places.yaml", b"{}"))
-    coverage = _parse_yaml(records.pop("coverage.yaml", b"{}"), "coverage.yaml")
+    rule_files = dict(sorted(files.items()))
+    places = _read_places(rule_files.pop("places.yaml", b"{}"))
+    coverage = _parse_yaml(rule_files.pop("coverage.yaml", b"{}"), "coverage.yaml")
 
     pack = replace(shipped(), places={**shipped().places, **places})
-    rules = {file: _read_amendment(pack, file, data) for file, data in records.items()}
+    rules = {file: _read_amendment(pack, file, data) for file, data in rule_files.items()}
     accepted = {file: rule for file, rule in rules.items() if not _is_older_than_shipped(rule)}
 
     pack = _without_rules(pack, {rule.id for rule in accepted.values()})
@@ -267,7 +268,7 @@ def amended(files: Mapping[str, bytes], edition: Edition) -> Pack:
         paths = [_shipped_file(rule.id) for rule in pack.instruments]
         pack = replace(pack, instruments=()).with_files(paths, user=False)
 
-    pack = pack.with_texts([(file, records[file]) for file in accepted], user=False)
+    pack = pack.with_texts([(file, rule_files[file]) for file in accepted], user=False)
     return _with_coverage(pack, coverage)
 
 
@@ -320,7 +321,11 @@ def _without_rules(pack: Pack, ids: set[str]) -> Pack:
 
 
 def _with_coverage(pack: Pack, document: Any) -> Pack:
-    """Add the areas of law that a signed pack's `coverage.yaml` declares as examined."""
+    """Add the areas of law that a signed pack's `coverage.yaml` declares as examined.
+
+    An area replaces the earlier one of its country and subject. An unknown country, subject or rule is
+    refused.
+    """
     jurisdictions = COUNTRIES | {trigger.law for trigger in pack.reach.values()}
     coverage = dict(pack.coverage)
 

@@ -21,7 +21,11 @@ ACTS: Final = {"weights": "transfer", "api": "access"}
 
 
 def document(determination: Determination, facts: Digest) -> dict[str, Any]:
-    """Return the result with its traces. `instruments` has each rule's strictest finding over all legs."""
+    """Return the result with its traces. `instruments` has each rule's strictest finding over all legs.
+
+    `facts` is the digest of the stated facts. `clear` is stricter than the verdict of that name: it is also
+    false if any of the law is out of date.
+    """
     blockers = bars(determination)
     verdict = determination.verdict()
 

@@ -102,7 +102,11 @@ def _samples_over_time(facts: Mapping[str, object], first: date, last: date, pac
 def _samples_over_compute(
     facts: Mapping[str, object], on: date, pack: Pack, powers: tuple[int, int]
 ) -> list[_Sample]:
-    """Evaluate the rules exactly at each threshold of training compute, and halfway to the next."""
+    """Evaluate the rules exactly at each threshold of training compute, and halfway to the next.
+
+    The stated training compute is replaced. A threshold gets a sample of no width, because some rules apply
+    from it and others only above it. Positions are powers of ten.
+    """
     other_facts = {name: value for name, value in facts.items() if name not in TRAINING}
 
     def findings_at(compute: Fraction) -> tuple[Finding, ...]:

@@ -212,7 +212,7 @@ class Verdict:
 
 
 def at_stake(referred: Sequence[Instrument], language: str) -> list[str]:
-    """Say what the rules that go to a lawyer may require, and by when."""
+    """Say what the rules that go to a lawyer may require, and by when, or else that they may prohibit."""
     sentences: list[str] = []
     for rule in referred:
         for duty in rule.obligations:
