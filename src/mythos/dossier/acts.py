@@ -72,7 +72,11 @@ def unversioned_kind(act: Act) -> str:
 
 
 def read(entries: Sequence[bytes], report: Report, places: Sequence[int] | None = None) -> tuple[Act, ...]:
-    """Convert entries to acts using the verifier's report. `places` gives their indices in a partial log."""
+    """Convert entries to acts using the verifier's report. `places` gives their indices in a partial log.
+
+    An entry that the verifier could not read becomes an untrusted act of the kind `?`, and a repeated one is
+    dropped. Signers get their organisations from the trust roots up to their entry.
+    """
     verified = {entry.index: entry for entry in report.entries}
     problem_codes = {problem.where: problem.code for problem in report.problems}
 

@@ -146,7 +146,9 @@ class Dossier:
 
 
 def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Dossier:
-    """The dossier of one model.
+    """Verify a capture of the log, and build the dossier of one model from it.
+
+    A failure to verify is not raised, but listed in the dossier's `problems`.
 
     Args:
         policy: the policy of whoever builds it; a reader uses their own.
@@ -163,6 +165,7 @@ def build(policy: Policy, capture: Capture, weights: Digest, now: Instant) -> Do
     report = verify(evidence, policy, now=now.micros // 1_000_000)
 
     passport = _passport_of(capture, weights, report, policy)
+    # Frequent statements, such as batches of receipts, are not enough for a dossier.
     if not any(act.about({weights}) and not is_counted(act.kind) for act in passport.trusted):
         raise InputError(
             "no trusted act in this log is about these weights",

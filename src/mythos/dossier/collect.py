@@ -122,8 +122,9 @@ def _acts_up_to(checkpoint: Note, monitor: Monitor) -> dict[int, bytes]:
 def _agreed_index(monitor: Monitor, policy: Policy, addresses: Sequence[str]) -> tuple[Note, Index, Note]:
     """Return the approvers' newest checkpoint, its index, and the signatures that match that index.
 
-    The index is the monitor's own. The approvers are asked again while any of them signed another, and in the
-    last attempt one match is enough. Without any, this raises `LogError`.
+    The index, which lists the entries by what they are about, is the monitor's own. The approvers are asked
+    again while any of them signed a different index, and in the last attempt one match is enough. Without a
+    match, or as soon as no approver gives a valid response, this raises `LogError`.
     """
     for attempt in range(_RETRIES + 1):
         fetched = [response for response in map(_fetch_index, addresses) if response is not None]

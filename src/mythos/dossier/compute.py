@@ -86,7 +86,11 @@ class DossierCompute:
         return self.logged
 
     def sentence(self, determinations: Sequence[Act]) -> Phrase:
-        """Say the figure and its source, and what the approvers may have known beyond it."""
+        """Say the figure and its source, and what the approvers may have known beyond it.
+
+        If there are determinations, but no attached document gives their figure, the sentence warns that the
+        approvers may have seen one that this dossier lacks. If the log has a lower figure, both are given.
+        """
         figure = self.figure
         is_judged_figure_absent = bool(determinations) and self.judged is None
 
@@ -132,7 +136,11 @@ def _figure_in_document(determination: Act, documents: Mapping[str, bytes]) -> C
 
 
 def about_ancestors(acts: Mapping[int, bytes], weights: Digest) -> dict[int, bytes]:
-    """Select the derivations, figures, names and takedowns of the ancestors of some weights."""
+    """Select the derivations, figures, names and takedowns of the ancestors of some weights.
+
+    `acts` and the result have raw entries by their index in the log. A takedown withdraws a document of
+    training data, and names the models that were trained on it.
+    """
     statements = dict(_lineage_statements(acts))
     ancestors = _ancestors_of(weights, statements.values()) - {weights}
 

@@ -160,7 +160,7 @@ def _revocations(passport: Passport, names: PartyNames) -> Iterator[Notice]:
 
 
 def _orders(passport: Passport, names: PartyNames) -> Iterator[Notice]:
-    """Name the newest order about the model, and the hubs that may be serving without having confirmed it."""
+    """Name the newest directive on who may use the model, and hubs that may serve without confirming it."""
     orders = of_kind(passport.trusted, "directive")
     if not orders:
         return

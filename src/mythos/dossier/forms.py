@@ -48,7 +48,7 @@ def shown_to(field: Form, audience: str) -> bool:
 
 
 def answer(passport: Passport, field: Form) -> list[Answer]:
-    """Return the values that the acts give for a field, if any."""
+    """Return the values that the log gives for a field of a form, from each of the field's sources."""
     answers: list[Answer] = []
     for source in field["from"]:
         kind, _, name = source.removeprefix("each ").partition(".")

@@ -293,7 +293,11 @@ def _field_value(act: Act, field: str) -> Any:
 
 
 def level(act: Act, field: str) -> Level:
-    """Return a field's level of evidence. `@` fields (subject and signer) count as at least signed."""
+    """Return a field's level of evidence. `@` fields (subject and signer) count as at least signed.
+
+    A field that is merely signed counts as `WITNESSED` if two or more organisations signed. That level has
+    nothing to do with the log's witnesses.
+    """
     evidence = Level.SIGNED if field.startswith("@") else _level_of_kind(act)
 
     if evidence is Level.SIGNED and len(act.organisations) > 1:
@@ -330,7 +334,11 @@ def when(act: Act) -> str:
 def _missing_evidence(
     acts: Sequence[Act], grants: Sequence[Reach], witnessed: WitnessQuorum | None
 ) -> Iterator[str]:
-    """Name the expected evidence that is missing, by keys of the texts `dossier.missing`."""
+    """Name the expected evidence that is missing, by keys of the texts `dossier.missing`.
+
+    `acts` are those about the model itself, so a marking among them means that it is a watermarked copy.
+    `no-wiped` means that a lease has ended and its hub has not stated that it wiped the weights.
+    """
     is_copy = bool(markings(acts))
     present = {act.kind for act in acts}
     if is_copy:  # these are in the original's dossier

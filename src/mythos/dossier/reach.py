@@ -61,10 +61,14 @@ class Reach:
     revoked: int | None = None
 
     def state(self, at: Instant | None) -> State:
-        """Return the state at a witnessed time. Without one, nothing is assumed to have expired."""
+        """Return the state at a witnessed time. Without one, nothing is assumed to have expired.
+
+        `WIPED` needs a wipe for every decryption, and no release, opening or lease after the last wipe.
+        Otherwise weights that were released count as `READABLE` until the lease has surely ended.
+        """
         if self.until is None:
-            has_ended = self.revoked is not None or _is_surely_after(at, self.closes)
-            return State.UNUSED if has_ended else State.GRANTED
+            has_grant_ended = self.revoked is not None or _is_surely_after(at, self.closes)
+            return State.UNUSED if has_grant_ended else State.GRANTED
 
         # Approvers log their releases and the hub its openings, so the higher count is the safe one.
         decryptions = max(len(self.opens), self.opened)

@@ -125,7 +125,7 @@ class _ModelScope:
                 return body["hub"] in self.hub_by_grant.values()
             case "takedown":  # it cannot name a model that was derived after it
                 return not (self.family | self.parents).isdisjoint(map(Digest.parse, body["models"]))
-            case _:
+            case _:  # these two kinds name no model, so they count for every one
                 return act.kind in {"trust-root", "screening-disposition"}
 
 

@@ -31,7 +31,10 @@ Countries = tuple[str, ...]
 
 
 def draw(reach: Sequence[Reach], requests: Mapping[Digest, Json], at: Instant | None) -> Markup:
-    """Draw some grants, at least one, as of a witnessed time. `requests` has the request of each."""
+    """Draw the newest `SHOWN` grants as of a witnessed time: each hub, and the weights' way to it.
+
+    `reach` must have at least one grant, and `requests` has the request of each.
+    """
     path_of = {grant: _path_of_weights(grant, requests[grant.grant]) for grant in reach[-SHOWN:]}
     grants = sorted(path_of, key=lambda grant: path_of[grant])
     paths = [path_of[grant] for grant in grants]
@@ -55,7 +58,10 @@ def draw(reach: Sequence[Reach], requests: Mapping[Digest, Json], at: Instant | 
 
 
 def _path_of_weights(grant: Reach, request: Json) -> Countries:
-    """List the countries through which the weights reach a hub. Chips and answers take other ways."""
+    """List the countries through which the weights reach a hub, ending with the hub's own.
+
+    Legs of chips and answers are ignored. Where several legs send weights to a country, the last counts.
+    """
     transfers = [(origin, destination) for origin, destination, act in grant.legs if act in _MOVES_WEIGHTS]
     sender_by_destination = {
         destination: origin for origin, destination in transfers if origin != destination

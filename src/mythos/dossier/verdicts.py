@@ -123,7 +123,11 @@ class _LegalAnswer(Phrase):
 
 
 def _reach_verdict(passport: Passport) -> Verdict:
-    """Say where the weights are readable now, where they may still be, or else where they could become so."""
+    """Say where the weights are readable now, where they may still be, or else where they could become so.
+
+    A hub that has wiped the weights or let its lease end is *unconfirmed* while its grant still allows a
+    lease, which makes the tone `open`. Hubs that got no key share yet are named only if no others are.
+    """
     if not passport.reach:
         return Verdict("reach", "plain", _answer("reach-none"))
 
@@ -320,20 +324,24 @@ def _trust_verdict(passport: Passport) -> Verdict:
 
 
 def _audit_verdict(passport: Passport) -> Verdict:
-    """Give the latest audits, with the tone of the worst."""
-    notices = audits(passport)
-    answer = notices[0].sentence
-    for notice in notices[1:_NAMED]:
+    """Quote the worst few of the latest audits and count the rest, with the tone of the worst."""
+    worst_first = audits(passport)
+    answer = worst_first[0].sentence
+    for notice in worst_first[1:_NAMED]:
         answer = _answer("audit-next", answer=answer, next=notice.sentence)
-    if len(notices) > _NAMED:
-        answer = _answer("audit-more", answer=answer, n=str(len(notices) - _NAMED))
+    if len(worst_first) > _NAMED:
+        answer = _answer("audit-more", answer=answer, n=str(len(worst_first) - _NAMED))
 
-    acts = tuple(index for notice in notices for index in notice.acts)
-    return Verdict("audit", notices[0].tone, answer, acts)
+    acts = tuple(index for notice in worst_first for index in notice.acts)
+    return Verdict("audit", worst_first[0].tone, answer, acts)
 
 
 def _revocation_verdict(passport: Passport) -> Verdict:
-    """Say whether a grant was revoked, or up to when and how surely the log shows that none was."""
+    """Say whether a grant was revoked, or up to when and how surely the log shows that none was.
+
+    The tone is `good` only if every organisation that approved a grant has confirmed that it holds no
+    revocation that has yet to reach the log. `passport.unheard` names those that have not.
+    """
     if passport.revocations:
         indices = tuple(act.index for act in passport.revocations)
         return Verdict("revoked", "bad", _describe_revocations(passport), indices)

@@ -19,7 +19,7 @@ _LABELS: Final = {"bad": "ALARM", "open": "caution", "plain": "note"}
 
 
 def standing_lines(report: Report, path: Path) -> tuple[list[str], list[str]]:
-    """Describe a verified dossier or log: its alarms, and then its lesser concerns and its audits."""
+    """Return two lists of lines on a verified dossier or log: its alarms, and all else, audits included."""
     if report.kind == "dossier":
         warnings, latest_audits = _notices_of_dossier(_passport(report, path))
     else:
@@ -49,8 +49,8 @@ def _notices_of_log(report: Report) -> tuple[list[Notice], list[Notice]]:
     if not report.grants and not report.oversight.audits:
         return incidents, []
 
-    hubs = {status.terms.hub: status.terms.hub for status in report.grants if status.last_lease_end}
-    return incidents, audit_notices(report.oversight, names, hubs)
+    leased_hubs = {status.terms.hub: status.terms.hub for status in report.grants if status.last_lease_end}
+    return incidents, audit_notices(report.oversight, names, leased_hubs)
 
 
 def _passport(report: Report, path: Path) -> Passport:
