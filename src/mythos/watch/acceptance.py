@@ -119,7 +119,11 @@ class Calibration(Record):
         return self._mean_margin * float(bounds.min())
 
     def log_likelihood(self, contests: Logits, wider: float = 1) -> Floats:
-        """Return each token's log likelihood, if rounding favours candidates with smaller margins."""
+        """Return each token's log likelihood, if rounding favours candidates with smaller margins.
+
+        A contest holds the chosen token's margin, and then those of its nearest rivals. `wider` multiplies
+        the size of the rounding errors that are assumed.
+        """
         scale = _TAIL_EXPONENT * _SCALE * wider * self._mean_margin
         candidate_odds = (1 + contests.astype(np.float64) / scale) ** -_TAIL_EXPONENT
 
@@ -141,7 +145,7 @@ class Calibration(Record):
         return np.cumsum(dishonest - honest, axis=0)
 
     def evidence(self, scores: Scores) -> Floats:
-        """The log of the mean likelihood ratio, up to each token."""
+        """Return the evidence against the hub up to each token: the log of the mean likelihood ratio."""
         ratios = self.log_ratios(scores)
         return np.logaddexp.reduce(ratios, axis=1) - math.log(ratios.shape[1])
 

@@ -186,6 +186,7 @@ def _is_before(batch: Batch, start: int | Instant) -> bool:
 
 
 def _why_not_auditable(batch: ReceiptBatch, seen_roots: set[Digest], expiry: Instant) -> Finding | None:
+    """Return a finding if a batch is a repeat, has an impossible size, or may have expired at the hub."""
     if batch.root in seen_roots or not 0 < batch.count <= _MAX_BATCH_SIZE:
         reason = "the batch repeats another or has an impossible size"
         return Finding("missing-transcript", reason, batch.batch)
@@ -234,7 +235,8 @@ def recheck(
     """Open and check receipts one at a time, in the order of the log.
 
     Batches begun before `first_key` may hold unseeded answers. `first_response` is the log index of a batch
-    for which the hub has opened a response. After one, it cannot claim to be a release that opens none.
+    for which the hub has opened a response, the bytes that it sent to the tenant. Once it has opened one,
+    then or in this audit, a withheld response is no longer excused as that of an old release.
     """
     has_opened_response = False
     seen_ids: set[str] = set()
@@ -274,7 +276,7 @@ def _missing_transcript(reason: str) -> CheckedAnswer:
 
 
 def judge(answers: Sequence[Scores], rule: Rule) -> Verdict:
-    """The verdict on tokens alone.
+    """Return the verdict on tokens alone: a pass if the rule accepts them, or else the likelier cause.
 
     Another model that follows the seed still picks tokens whose Gumbel noise is above the mean (Euler's
     constant). Wrong tokens with less noise ignored the seed. They could carry a message, unless the hub
@@ -452,7 +454,8 @@ def _incident_of(report: Report, results: Sequence[Result], hub: str) -> Inciden
 
 
 def _audit_of(report: Report, results: Sequence[Result], hub: str) -> Audit:
-    suite = STOCK_SUITE if report.limit else CONTRACT
+    """Describe an audit for the log: its counts, its verdict and the digest of the auditor's report."""
+    suite = STOCK_SUITE if report.limit else CONTRACT  # only the report on a stock engine has a limit
     batch_numbers = sorted({result.batch_number for result in results})
 
     return Audit(

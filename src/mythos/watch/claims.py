@@ -95,7 +95,8 @@ class ClaimChecker:
     def _check(self, transcript: Transcript, request: Request) -> CheckedAnswer:
         """Require that the claimed tokens hold the request and the answer, and measure their leads.
 
-        An answer is skipped if it is empty, its request has images, or too few leads can be compared.
+        An answer is skipped if it is empty, its request has images, or too few leads can be compared. Text in
+        the prompt that nothing explains makes it `incomplete`. A choice seen earlier is not measured again.
         """
         # Nothing limits which tokens the engine chose, so each byte could carry a message.
         bits: dict[str, float] = {"unchecked-text": 8 * len(transcript.answer)}
@@ -163,7 +164,10 @@ class ClaimChecker:
         return unexplained(prompt, *known, KnownText([self.scorer.prompt_for(body)]))
 
     def _deviations(self, choice: _Choice) -> Scores:
-        """Measure how far each claimed lead is from the original model's, where that has the rival."""
+        """Return, as margins, how far each claimed lead is from the original model's, in nats.
+
+        A token is left out if the scorer gives no lead over its rival.
+        """
         rivals = [spelling(claim.rival or "") for claim in choice.claims]
         original_leads = self.scorer.leads(choice.prompt, choice.tokens, rivals)
 
@@ -198,6 +202,7 @@ def _is_request_in_prompt(body: Body, prompt: str, prompt_tokens: list[int]) -> 
 
 
 def _require_text_in(generated: str, delivered: _AnswerChoice, echoed: str) -> None:
+    """Require the delivered words in the generated text. The content may begin with an `echoed` prompt."""
     has_content = _has_letters_of(echoed + generated, delivered.content or "")
     has_reasoning = _has_letters_of(generated, delivered.reasoning)
     if not has_content or not has_reasoning:
@@ -205,7 +210,7 @@ def _require_text_in(generated: str, delivered: _AnswerChoice, echoed: str) -> N
 
 
 def _require_calls_in(generated: str, calls: list[_Call]) -> None:
-    """Look for the calls in the generated text. Parsers rewrite them, so a miss raises no alarm."""
+    """Require the calls in the generated text. Parsers rewrite them, so a miss is only `incomplete`."""
     unescaped = _JSON_ESCAPES.sub(_unescape, generated)
 
     for call in calls:
@@ -245,7 +250,7 @@ def _parts_of_call(call: _Call) -> Iterator[str]:
     except ValueError:  # it was cut
         values = [call.arguments]
 
-    for value in values:
+    for value in values:  # nested values are appended, so this loop reaches them too
         if isinstance(value, dict):
             values += cast("dict[str, Any]", value).values()
         elif isinstance(value, list):

@@ -51,8 +51,8 @@ class History:
         self.audits: list[Logged[Audit]] = []
         self.incidents: list[Logged[Incident]] = []  # those of auditors
         self.determinations: dict[Digest, Determination] = {}  # the latest, by weights
-        self.grants: dict[Digest, GrantRequest] = {}
-        self._frontier = Frontier()
+        self.grants: dict[Digest, GrantRequest] = {}  # the latest to this hub, by weights
+        self._frontier = Frontier()  # the Merkle tree of the entries that have been read
         self._repeats = Repeats()
 
     def update(self, log: LogClient, record: Record) -> None:

@@ -106,7 +106,7 @@ class HubClient:
     decryption: HpkePrivateKey
 
     def deliver(self, epoch: int, keys: Sequence[bytes]) -> None:
-        """Hand over the seed keys for the hours from `epoch` on."""
+        """Give every instance the seed keys for the hours from `epoch` on, or raise `HubError`."""
         encoded_keys = tuple(encode64(key) for key in keys)
         for peer in self.peers:
             reply = self._post(peer, AuditRequest(self.hub, Instant.now(), epoch, encoded_keys))

@@ -171,7 +171,7 @@ class _Traffic:
         for usage in self._usage:
             self._bytes_by_hour[epoch_of(usage.predicate.from_)] += usage.predicate.bytes_out
 
-        self.passed = _passed_audits(reports)
+        self.passed = _passed_audits(reports)  # by the batch's log index
 
         # An hour is audited only if every batch that touches it has passed.
         not_passed = [batch for batch in self.batches if batch.index not in self.passed]
@@ -221,7 +221,10 @@ class _Traffic:
         return [batch for batch in self.batches if hours_with_usage.isdisjoint(_hours_spanned([batch]))]
 
     def covered_share(self) -> float:
-        """Average the hours' shares of re-checkable bytes, weighted by the bytes sent in each."""
+        """Return the share of the bytes sent that were re-checkable answers in batches that passed.
+
+        Bytes are logged only by the hour, so each hour's are divided evenly among its answers.
+        """
         answers: Counter[int] = Counter()
         covered_answers: defaultdict[int, float] = defaultdict(float)
         for batch in self.batches:
@@ -292,7 +295,11 @@ def _passed_audits(reports: Sequence[Report]) -> dict[int, Report]:
 def _audited_bits(
     batches: Sequence[Batch], passed: dict[int, Report], assumed: Assumptions
 ) -> dict[str, int]:
-    """Scale what the sampled answers could leak to all answers of the batches that passed."""
+    """Scale what the sampled answers could leak to all answers of the batches that passed.
+
+    The result has each of `CHANNELS`. Two are added to what the reports measured: a thief's `retries` for
+    each re-checked answer, and altered answers that were `not-drawn`.
+    """
     totals = dict.fromkeys(CHANNELS, 0.0)
     answers_not_drawn = 0.0
     lowest_rate = 1.0

@@ -99,7 +99,10 @@ def score(rows: Iterable[Logits | None], tokens: Sequence[int], sampling: Sampli
 
 
 def score_token(logits: Logits, token: int, sampling: Sampling, noise: GumbelNoise) -> Scores:
-    """Measure one token at the noise's current position."""
+    """Measure how far a token is from the one that these logits and the noise's current position prescribe.
+
+    It is also measured under each of `ALTERNATIVES`, so that an audit can recognise a changed setting.
+    """
     candidates = _candidates(logits, token, sampling.top_k)
     is_chosen = candidates == token
     gumbel = noise.at(candidates)
@@ -172,7 +175,10 @@ def _margins(descending: Logits, noise: Logits, settings: Sequence[Sampling]) ->
 
 
 def _depths(descending: Logits, settings: Sequence[Sampling]) -> Floats:
-    """How far each candidate is inside the filters (positive) or outside them (negative)."""
+    """Return how far each candidate is inside top-k, min-p and top-p, in a row for each of `settings`.
+
+    The filter that is tightest for a candidate counts. A negative depth means that it is outside.
+    """
     logits = descending.astype(np.float64)
     top_k = settings[0].top_k
     min_p = settings[0].min_p

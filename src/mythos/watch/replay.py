@@ -192,7 +192,11 @@ class Checker:
         return _replayed_answer(replays, sampler)
 
     def _require_same_prompting(self, transcript: Transcript, request: Request, sampler: _Sampler) -> None:
-        """Require that the hub made its prompt under conditions that the auditor can repeat."""
+        """Require that the hub made its prompt under conditions that the auditor can repeat.
+
+        A hub fits each request to its engine's abilities, such as reasoning, and names them in the receipt.
+        They must be the original model's. Receipts under `FIRST_CONTRACT` name none.
+        """
         is_first_contract = sampler.name == FIRST_CONTRACT
         possible_fittings = [None] if is_first_contract else self._possible_fittings()
         if _fitted_abilities(transcript) not in possible_fittings:
@@ -203,7 +207,10 @@ class Checker:
             raise FailedCheckError("incomplete", _EARLIER_RELEASE)  # its template saw the hub's local time
 
     def _possible_fittings(self) -> list[tuple[str, ...]]:
-        """List what `fitted` may be for this model. It names `late_system` only if there is such a turn."""
+        """List the abilities that an honest receipt of this model may name as `fitted`.
+
+        It names `late_system` only if the request has such a turn, so both forms are possible.
+        """
         template = self.reference.template
         usual = ("reasoning",) if template.reasons else ()
         return [usual, (*usual, "late_system")] if template.takes_late_system else [usual]
@@ -373,6 +380,11 @@ def _token_ids(transcript: Transcript, facts: _EngineFacts) -> tuple[tuple[int, 
 
 
 def _require_committed_text(transcript: Transcript, request: Request, replays: Sequence[_Replay]) -> None:
+    """Fail the check unless the replayed tokens spell exactly the answer that the receipt commits to.
+
+    A transcript has auditor-only data (`closed`) if the client did not get the reasoning. The answer is then
+    rebuilt without it.
+    """
     # An answer can be cut just before or just after the engine has sent what it had held back.
     for flushed in (False, True):
         answer = _rebuild_answer(request, replays, flushed=flushed, shows_reasoning=not transcript.closed)

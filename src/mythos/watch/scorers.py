@@ -160,7 +160,11 @@ class ServerScorer(Scorer):
         vocabulary_size: int | None,
         own_vocabulary: Callable[[], Vocabulary],
     ) -> None:
-        """Probe the server, to refuse one that cannot score and to learn whether it can spell tokens."""
+        """Probe the server, to refuse one that cannot score and to learn whether it can spell tokens.
+
+        If it cannot, the model's own tokenizer is loaded as `_vocabulary`, and has to agree with the
+        server's. Otherwise `_vocabulary` is None.
+        """
         self.fixed_text = fixed_text
         self._peer = peer
         self._vocabulary_size = vocabulary_size
@@ -269,6 +273,7 @@ class ServerScorer(Scorer):
         return scores[: len(tokens)]  # without the one that it generated
 
     def _fetch_json(self, method: str, path: str, body: dict[str, Any] | None) -> Any:
+        """Return the JSON of a reply. HTTP 400 raises `TooLongError`, and any other fault `NetworkError`."""
         data = b"" if body is None else json.dumps(body).encode()
 
         with self._peer.stream(method, path, data, headers=self._headers) as response:
@@ -298,7 +303,11 @@ def open_scorer(
     threads: int = 0,
     command: Sequence[str] = (),
 ) -> Generator[Scorer]:
-    """Load a model's files, or connect to a `server` that has them. `command` is that of the hub's recipe."""
+    """Yield a scorer that computes with a model's files here, or asks a `server` that has them.
+
+    `command` is that of the hub's recipe. It selects among GGUF files, and its words may appear in any
+    prompt, as those of the model's templates may.
+    """
     files = dict(model_files(original))
     gguf = original if original.is_file() else _served_gguf(files, command)
     if gguf is not None:

@@ -81,7 +81,8 @@ class Watcher:
     ) -> Iterator[MythosError | None]:
         """Renew the seed keys and call `work`, each time the caller asks for the next result.
 
-        A hub or log that is down is yielded as an error. A hub that stays down is logged as one incident.
+        A round yields None, or the error of a hub, log or machine that failed. After `_FAILED_ROUNDS`
+        failures of the hub with no good round between them, one incident is logged for that outage.
         """
         failures: list[Instant] = []
         is_logged = False
@@ -144,7 +145,10 @@ class Watcher:
         self.log.wait(appended[-1].index + 1)
 
     def _checked_rule(self, rule: Rule) -> Rule:
-        """Check that a rule suits this hub. A stock engine without a calibration gets the default rule."""
+        """Return the rule to audit by, or raise `InputError` if `rule` does not suit the weights or engine.
+
+        `Exact` stands for having no calibration, so a stock engine gets the default `Tolerance` in its place.
+        """
         if not isinstance(rule, Exact):
             self._check_calibration(rule)
             return rule
@@ -172,7 +176,8 @@ class Watcher:
     def _recheck(self, scope: Scope, *, from_time: bool) -> list[Result]:
         """Draw a sample of the receipts in scope, and re-check each.
 
-        The folder remembers the first response that the hub opens, after which it may withhold none.
+        `from_time` says that the scope starts at a time, and not where the last audit ended. The folder
+        remembers the first response that the hub opens, after which the hub may withhold none.
         """
         secret = self.folder.secret
         drawn = draw(scope.batches, secret, self.percent, self.at_least)

@@ -159,6 +159,7 @@ class DriftCheck:
         return self.watcher.history.grant(self.watcher.weights)
 
     def _log_verdict(self, state: State, counts: _RequestCounts, now: Instant) -> None:
+        """Save the state, and log its verdict as an audit, after the incidents that wait in the outbox."""
         hub, _ = self.watcher.names()
         opened = counts.scored + counts.without_text
         self._add_to_outbox(
@@ -247,6 +248,7 @@ class DriftCheck:
         return scorer
 
     def _raise_alarm(self, state: State, alarm: Alarm, now: Instant) -> None:
+        """Put an alarm's incident into the outbox, and keep the alarm as waiting for a person's review."""
         entries = {suspect.entry for suspect in alarm.suspects}
         leaf = self._add_to_outbox(state, self._incident(DRIFT, alarm.description, entries, now))
 
@@ -254,6 +256,7 @@ class DriftCheck:
         state.waiting += (leaf,)
 
     def _end_use_of(self, tenant: str) -> str:
+        """Return the end use to judge a tenant by: its own in the grant, else the grant's, else `assumed`."""
         tenant_uses = self._grant.tenant_uses or {}
         default_use = self._grant.end_use or self.assumed
 
@@ -280,7 +283,7 @@ class DriftCheck:
         return str(Digest(leaf_hash(entry)))
 
     def _flush_outbox(self, state: State) -> None:
-        """Log what is in the outbox, and read the log to its end."""
+        """Log what is in the outbox and save the state without it. Then read the log to its end."""
         watcher = self.watcher
         if state.outbox:
             appended = [watcher.log.append([entry.encode()])[0] for entry in state.outbox]

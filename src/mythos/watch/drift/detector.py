@@ -106,7 +106,7 @@ class Detector:
     harmless: list[int] = field(default_factory=list[int])
 
     def __post_init__(self) -> None:
-        self._sorted = sorted(self.earlier)
+        self._sorted = sorted(self.earlier)  # for ranking; it is no field, so it is not saved
 
     @property
     def testing(self) -> bool:
@@ -114,7 +114,7 @@ class Detector:
         return not self.held and not self.learning
 
     def add(self, request: ScoredRequest) -> tuple[Test, CusumRun] | None:
-        """Take the next request; return the test that is at the threshold with it and its run, if any.
+        """Take the next request. If a sum is at `THRESHOLD` with it, return the name and run of that test.
 
         After an alarm the request is not tested, and only helps to learn the peak. Before `FEWEST` requests,
         the sums grow but nothing is returned.

@@ -85,6 +85,7 @@ def _start_server(model: Path, socket: str, threads: int) -> Any:
 
 
 def _embed(server: Any, text: str, model: Path) -> Floats:
+    """Return the vector of a text's excerpt. If the model refuses it, a shorter excerpt is tried."""
     # Some tokenizers need up to four tokens for a character.
     for limit in (_CHARACTERS, _CHARACTERS // 4):
         reply = server.handle_embeddings({"input": [excerpt(text, limit) or "."]})

@@ -26,7 +26,7 @@ class Scorer:
         self._topics = Topics(encoder)
 
     def score(self, text: str, key: bytes = b"") -> ScoredRequest:
-        """Score a text. Without `key`, nobody can test a guess at the text against its fingerprint."""
+        """Score a text. Its fingerprint is keyed, so only a holder of `key` can test a guess at the text."""
         vector = self._encoder.embed(text)
         score = self.classifier.score(vector, self._topics)
         topic = self._topics.nearest(vector)
@@ -46,7 +46,8 @@ class Monitor:
     def add(self, request: ScoredRequest, use: str) -> Alarm | None:
         """Test a request with its tenant's detector, and then with the hub's; return the alarm, if any.
 
-        A topic that the end use `use` covers is ignored. An alarm holds its detector until it is reviewed.
+        A topic that the end use `use` covers is ignored. After an alarm, its detector tests nothing until a
+        person has reviewed it. A tenant's alarm also resets the hub's sums, to which its requests had added.
         """
         if request.topic in COVERED[use]:
             return None

@@ -53,7 +53,10 @@ def content_text(value: Any) -> str:
 
 
 def _last_turn(turns: Sequence[dict[str, Any]]) -> str:
-    """Return the caller's last turn, with earlier ones only if it is as short as "go on"."""
+    """Return the caller's last turn, with earlier ones only if it is as short as "go on".
+
+    Turns of the assistant and the results of tools are left out, also those that come as a user's turn.
+    """
     text = ""
     for turn in reversed(turns):
         content = content_text(turn)

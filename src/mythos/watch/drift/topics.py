@@ -67,7 +67,8 @@ class Topics:
     """Assigns a request to the topic with the nearest description, so evidence needs none of its words."""
 
     def __init__(self, encoder: Encoder) -> None:
-        self._names = [name for name, texts in TOPICS.items() for _ in texts]
+        """Embed each description of a topic as one row. Those of the sensitive topics come first."""
+        self._topic_by_row = [name for name, texts in TOPICS.items() for _ in texts]
         self._vectors = np.array([encoder.embed(text) for texts in TOPICS.values() for text in texts])
 
         sensitive_count = sum(len(texts) for texts in SENSITIVE.values())
@@ -83,4 +84,4 @@ class Topics:
     def nearest(self, vector: Floats) -> str:
         """The topic of an embedded request; `OTHER` if none is near."""
         cosines = self._vectors @ vector
-        return self._names[int(cosines.argmax())] if cosines.max() >= _LEAST_COSINE else OTHER
+        return self._topic_by_row[int(cosines.argmax())] if cosines.max() >= _LEAST_COSINE else OTHER
