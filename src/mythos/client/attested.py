@@ -60,8 +60,8 @@ class AttestedConnection(HubConnection):
         self._makers = makers
 
         self._lock = asyncio.Lock()
-        self._valid_until = 0.0
-        self._certificate = b""
+        self._valid_until = 0.0  # in seconds of CLOCK_BOOTTIME; zero while no key is attested
+        self._certificate = b""  # the last one that was attested
 
     async def peer(self, *, anew: bool = False) -> AsyncPeer:
         """Return connections to the attested key. It is attested again after `AGAIN` seconds, or if `anew`.
@@ -114,7 +114,11 @@ class AttestedConnection(HubConnection):
     def _judge(
         self, grant: Digest, evidence: bytes, certificate: bytes, nonce: str
     ) -> tuple[Proven, Platform]:
-        """Verify that the certificate's key is on a platform that an acceptable grant names."""
+        """Verify that the certificate's key is on a platform that an acceptable grant names.
+
+        The grant must be in force, and for weights and countries that the tenant accepts. The evidence must
+        answer `nonce`. The result is what it proves, with the trust root's entry for that platform.
+        """
         record = self._follower.update()
         now = Instant.now()
 

@@ -85,7 +85,7 @@ class _PollGate:
     def __init__(self) -> None:
         self._lock = asyncio.Lock()
         self._slots = asyncio.Semaphore(_MAX_POLLS)
-        self._closed_until: float | None = 0.0
+        self._closed_until: float | None = 0.0  # in the loop's time; None while the gate is open
 
     @contextlib.asynccontextmanager
     async def turn(self) -> AsyncGenerator[None]:
@@ -116,8 +116,9 @@ class ReceiptChecker:
         verified: Callable[[VerifiedAnswer], None],
         log: logging.Logger,
     ) -> None:
+        """Set up the checker, and start to check the answers that an earlier run left unjudged."""
         self.proofs = proofs
-        self.failure: MythosError | None = None
+        self.failure: MythosError | None = None  # the first evidence that the hub lied
         self.stopped = asyncio.Event()
 
         self._connection = connection
@@ -127,18 +128,18 @@ class ReceiptChecker:
         self._log = log
 
         self._keys: dict[str, Mapping[str, str]] = {}  # by caller, with the most recently used last
-        self._due: dict[str, _DueReceipt] = {}
-        self._overdue: dict[str, _DueReceipt] = {}
-        self._changed = asyncio.Event()
+        self._due: dict[str, _DueReceipt] = {}  # by receipt id
+        self._overdue: dict[str, _DueReceipt] = {}  # those of them that pause the relay
+        self._changed = asyncio.Event()  # wakes `_wait_until`
 
         self._tasks: set[asyncio.Task[None]] = set()
-        self._gates: defaultdict[str, _PollGate] = defaultdict(_PollGate)
-        self._judging = BodyMemory(_JUDGED_BYTES)
+        self._gates: defaultdict[str, _PollGate] = defaultdict(_PollGate)  # by the hub's replica
+        self._judging_memory = BodyMemory(_JUDGED_BYTES)
 
-        self._penalty = 0.0
+        self._penalty_seconds = 0.0  # the length of the latest pause after an unchecked answer
         self._penalised_at = 0.0
-        self._erased_unchecked = 0
-        self._newest_judged = 0.0  # when the newest answer ended whose receipt has come
+        self._erased_unchecked = 0  # answers erased at the hub or here before they were judged
+        self._newest_judged_ended_at = 0.0  # of the answers whose receipt has come
 
         self._resume_earlier_run()
 
@@ -196,7 +197,7 @@ class ReceiptChecker:
                 retry=5,
             )
 
-        penalty_left = self._penalised_at + self._penalty - time.time()
+        penalty_left = self._penalised_at + self._penalty_seconds - time.time()
         if penalty_left > HOLD:
             reason = "The hub has repeatedly left answers that cannot be checked."
             raise _pause_error(reason, retry=int(penalty_left))
@@ -250,6 +251,7 @@ class ReceiptChecker:
             )
 
     def _expects_no_receipt(self) -> bool:
+        """Tell whether nothing is worth waiting for: no key is known, or all are overdue or given up."""
         if not self._keys:  # none can be asked for
             return True
         return all(due.given_up or due.id in self._overdue for due in self._due.values())
@@ -297,6 +299,10 @@ class ReceiptChecker:
         self._changed.set()
 
     async def _attempt_until_settled(self, due: _DueReceipt) -> None:
+        """Ask for a receipt, at growing intervals or when woken, until nothing more is to be done.
+
+        Giving it up only ends its pause of the relay: it is still asked for.
+        """
         pause = FIRST_POLL
         while not await self._attempt(due):
             if self._should_give_up(due):
@@ -327,10 +333,13 @@ class ReceiptChecker:
             return False
 
         is_paused_enough = time.time() - due.overdue_since >= self._requirements.patience
-        return is_paused_enough or self._newest_judged > due.ended_at
+        return is_paused_enough or self._newest_judged_ended_at > due.ended_at
 
     async def _give_up(self, due: _DueReceipt) -> None:
-        """Store an answer as not proven, and replace the pause for its overdue receipt with a penalty."""
+        """Store an answer as not proven, and replace the pause for its overdue receipt with a penalty.
+
+        The penalty is a pause of all prompts for a set time. The receipt is still asked for afterwards.
+        """
         reason = f"its receipt has not come: {due.reason}"
         try:
             with await self._room_to_read(due):
@@ -346,7 +355,7 @@ class ReceiptChecker:
 
     async def _room_to_read(self, due: _DueReceipt) -> HeldBytes:
         """Wait until a stored exchange may be read. The receipts of many arrive in one batch."""
-        held = HeldBytes(self._judging)
+        held = HeldBytes(self._judging_memory)
         await held.grow_to(self.proofs.unjudged_file(due.id).stat().st_size)
         return held
 
@@ -360,9 +369,9 @@ class ReceiptChecker:
 
         now = time.time()
         is_repeated = now - self._penalised_at < 3600
-        penalty = 2 * self._penalty if is_repeated else PENALTY
+        penalty = 2 * self._penalty_seconds if is_repeated else PENALTY
 
-        self._penalty = min(penalty, self._requirements.patience)
+        self._penalty_seconds = min(penalty, self._requirements.patience)
         self._penalised_at = now
 
     async def _attempt(self, due: _DueReceipt) -> bool:
@@ -474,7 +483,11 @@ class ReceiptChecker:
         return [due.caller, *others]
 
     async def _poll(self, due: _DueReceipt, key: Mapping[str, str]) -> tuple[int, bytes]:
-        """Ask for a receipt. Many arrive in one batch, so one request polls while the others wait."""
+        """Ask for a receipt, and return the reply's status and body.
+
+        Many receipts become ready in one batch. So while a replica says that one is not ready, or cannot be
+        reached, its gate lets one request poll while the others wait.
+        """
         path = f"/v1/receipts/{due.id}"
         if due.needs_answer:
             path += "?answer=true"
@@ -513,7 +526,7 @@ class ReceiptChecker:
             await asyncio.to_thread(self.proofs.settle, exchange, "proven", receipt)
             self._on_verified(verdict)
 
-        self._newest_judged = max(self._newest_judged, due.ended_at)
+        self._newest_judged_ended_at = max(self._newest_judged_ended_at, due.ended_at)
 
     async def _settle_erased(self, due: _DueReceipt, exchange: Exchange, erasure: bytes) -> None:
         verdict = Unproven("the hub says that it was erased before its receipt was fetched", unchecked=True)
@@ -523,6 +536,10 @@ class ReceiptChecker:
     async def _settle_unproven(
         self, due: _DueReceipt, exchange: Exchange, verdict: Unproven, reply: bytes
     ) -> None:
+        """Store and report an answer as not proven. If its words went unchecked, further prompts pause.
+
+        An answer that was given up has had that penalty already.
+        """
         await asyncio.to_thread(self.proofs.settle, exchange, f"not proven: {verdict.reason}", reply)
 
         if verdict.unchecked and not due.given_up:

@@ -44,6 +44,7 @@ class HeldBytes:
         self.add(size - self._size)
 
     def _has_room(self, size: int) -> bool:
+        """Tell whether this holder may grow to `size` bytes in all, beside what the others hold."""
         limit = self._memory.limit
         others = self._memory.total - self._size
 

@@ -54,11 +54,11 @@ class Preflight:
         self._connection = connection
         self._log = log
         self._demanded = AllowedWeights.parse(requirements.weights)
-        self._countries = requirements.countries
+        self._countries = requirements.countries  # if empty, the first that the hub states is pinned here
         self._first_listed: dict[bool, list[_Model]] = {}  # by whether they make embeddings
         self._had_several: dict[bool, bool] = {}  # whether it ever listed a second model of that kind
         self._fetches: dict[tuple[str, str], _ModelFetches] = {}  # by caller and path
-        self._warnings: set[str] = set()
+        self._warned_causes: set[str] = set()
 
     async def check(
         self, caller: str, key: Mapping[str, str], name: str | None, *, embeddings: bool
@@ -115,7 +115,11 @@ class Preflight:
         return self._countries
 
     def _pinned(self, first_listed: list[_Model], listed: list[_Model]) -> AllowedWeights:
-        """Bind each name to the weights that the hub first stated for it."""
+        """Return the weights to allow if the tenant demands none: under each name, those first stated.
+
+        Other names may use the first model's weights only while the hub has never listed a second model of
+        that kind. This call remembers if it has.
+        """
         weights_by_name = {model.name: model.weights for model in reversed(first_listed) if model.weights}
 
         first = first_listed[0]
@@ -136,8 +140,8 @@ class Preflight:
         else:
             return
 
-        if cause not in self._warnings:
-            self._warnings.add(cause)
+        if cause not in self._warned_causes:
+            self._warned_causes.add(cause)
             self._log.warning("WEAKER: %s. Bind each name to its weights with --weights NAME=DIGEST.", cause)
 
     async def _fetch_models(self, caller: str, key: Mapping[str, str], name: str | None) -> list[_Model]:
@@ -169,9 +173,9 @@ class _ModelFetches:
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
-        self.begun = 0
-        self.done = 0
-        self.waiting = 0
+        self.begun = 0  # the number of the latest fetch
+        self.done = 0  # the number of the latest that succeeded, whose result is `models`
+        self.waiting = 0  # the requests that hold the lock or wait for it
         self.models: list[_Model] = []
 
 

@@ -57,7 +57,7 @@ class ProofStore:
         self._pending = private_folder(self.folder / "pending")
         self._running = private_folder(self.folder / "running")
         self._overdue = private_folder(self.folder / "overdue")
-        self._sharing = threading.Lock()
+        self._shared_files_lock = threading.Lock()
 
     def has(self, receipt_id: str) -> bool:
         """Tell whether an exchange is stored under this id, by this release or by 0.3.0."""
@@ -170,7 +170,10 @@ class ProofStore:
         file.unlink(missing_ok=True)
 
     def settle(self, exchange: Exchange, verdict: str, reply: bytes) -> None:
-        """Store an exchange with its verdict and what the hub gave for it: a receipt, or an erasure."""
+        """Store an exchange with its verdict and what the hub gave for it: a receipt, or an erasure.
+
+        Large parts of a receipt go to shared files. The exchange is then no longer pending or overdue.
+        """
         document = _document_of(exchange)
         document["verdict"] = verdict
 
@@ -184,7 +187,10 @@ class ProofStore:
         self.stop_asking(exchange.id)
 
     def _share(self, part: Any) -> Any:
-        """Store a large part of a receipt once, and return the reference that takes its place."""
+        """Store a large part of a receipt once, and return the reference that takes its place.
+
+        A small part is returned as it is. An existing file is touched, so that pruning by age keeps it.
+        """
         if not isinstance(part, str) or len(part) < _SHARED_FROM:
             return part
 
@@ -192,7 +198,7 @@ class ProofStore:
         digest = Digest.of(data)
         file = private_folder(self.folder / "shared") / f"{digest.hex}.json"
 
-        with self._sharing:  # two threads would write the same temporary file
+        with self._shared_files_lock:  # two threads would write the same temporary file
             try:
                 os.utime(file)
             except FileNotFoundError:

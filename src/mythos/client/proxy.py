@@ -118,7 +118,7 @@ class Proxy:
         return Problem(502, message, "hub_unreachable", kind="server_error")
 
     def _error_reply(self, problem: Problem, path: str) -> Reply:
-        """Write a problem as an error of the API at `path`."""
+        """Write a problem as an error of the API at `path`. After a lie, it tells clients not to retry."""
         headers: dict[str, str] = {}
         if problem.retry:
             headers["retry-after"] = str(problem.retry)
@@ -129,6 +129,7 @@ class Proxy:
         return Reply(body, problem.status, headers, "application/json")
 
     async def _handle(self, request: Request, send: Send) -> None:
+        """Read a request and relay it. Raise `ApiError` if the hub is caught lying before or meanwhile."""
         dialect = _dialect_of(request)
         self._refuse_if_stopped()
 
@@ -159,7 +160,7 @@ class Proxy:
             await asyncio.wait([relay])
 
         if not relay.cancelled():
-            relay.result()
+            relay.result()  # raises the relay's error, if it had one
 
     async def _relay(
         self, request: Request, dialect: Dialect | None, body: bytes, held: HeldBytes, send: Send

@@ -101,6 +101,7 @@ class VerifiedReceipt:
             raise EvidenceError("the receipt's batch names several models", code="other_model")
 
         self._document = json_object(data)
+        # What the hub promises about its commitment to the response. Hubs before 0.5.0 make none.
         self._response_terms: Json | None = self.fact("hub").get(RESPONSE)
         self.id: str = self._document["id"]
         self.request = read_request(request or b"")
@@ -275,7 +276,10 @@ class VerifiedReceipt:
         compare_facts(response, self._subject.digest, self.fact("engine"), self.fact("clocks"))
 
     def proof_of(self, answer: bytes, *, exact: bool = False) -> VerifiedAnswer:
-        """Summarise the receipt, for an answer that was compared with it."""
+        """Summarise the receipt, for an answer that was compared with it.
+
+        `exact` records that the whole response was compared as the hub sent it, not only its words.
+        """
         lease = self.fact("lease")
         return VerifiedAnswer(
             id=self.id,
@@ -369,7 +373,7 @@ def hub_country(report: Report, receipt: Json) -> str | None:
     if opened_fact(receipt, "hub").get("relayed"):
         return None
 
-    keys: Json = {}
+    keys: Json = {}  # those of the latest trust root before the batch
     for entry in report.entries:
         if entry.act == "receipt-batch":
             countries = {keys.get(signer, {}).get("country") for signer in entry.signers}
@@ -394,7 +398,10 @@ def read_request(request: bytes) -> Json:
 
 
 def _raise_problem(report: Report) -> None:
-    """Raise the first problem that the verifier has found, if there is one."""
+    """Raise the first problem that the verifier has found, if there is one.
+
+    A readable file of another kind, such as a dossier, is reported as not being a receipt instead.
+    """
     if report.problems and report.kind != "receipt":
         is_readable = report.problems[0].where != "file"
         if is_readable:

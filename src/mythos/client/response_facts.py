@@ -33,7 +33,7 @@ def compare_facts(response: ParsedResponse, weights: Digest, engine: Json, clock
     for stated in response.fingerprints:
         _require_same("system fingerprint", stated, fingerprint(weights, engine.get("build", "")))
 
-    if "document" in engine:
+    if "document" in engine:  # the digest of the structured answer to a question about data
         for document in response.documents:
             _require_same("document", str(Digest.of(canonical(document))), engine["document"])
 
@@ -64,7 +64,7 @@ def _compare_times(response: ParsedResponse, clocks: Json) -> None:
 
     for created in response.times:
         if type(created) is not int or not earliest <= created <= latest:
-            _require_same("time", created, began)
+            _require_same("time", created, began)  # for its error, which shows when the hub began
 
 
 def _token_counts(engine: Json) -> dict[str, int]:

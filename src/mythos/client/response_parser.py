@@ -256,6 +256,7 @@ def _message_of(part: Json, *, is_text: bool, streamed: bool) -> Json:
 
 
 def _add_chat_message(message: Json, choice: _ChoiceBuilder, *, streamed: bool) -> None:
+    """Add the words and calls of a chat message or delta. An unknown member with a value is a `KeyError`."""
     for member, value in message.items():
         if not value or member == "role":
             continue
@@ -267,6 +268,7 @@ def _add_chat_message(message: Json, choice: _ChoiceBuilder, *, streamed: bool) 
 
 
 def _add_chat_calls(calls: Sequence[Json], choice: _ChoiceBuilder, *, streamed: bool) -> None:
+    """Add tool calls to a choice. In a stream, a piece continues the call that has its `index`."""
     for position, call in enumerate(calls):
         [kind] = call.keys() & {"function", "custom"}
         tool = call[kind]
@@ -325,6 +327,7 @@ def _start_block(event: Json, choice: _ChoiceBuilder) -> None:
 
 
 def _add_block_delta(event: Json, choice: _ChoiceBuilder) -> None:
+    """Add a delta of Anthropic's API to the words or to its call. A signature is no part of the answer."""
     delta = event["delta"]
     if delta["type"] == "input_json_delta":
         choice.add_to_call(event["index"], arguments=delta["partial_json"])
@@ -392,12 +395,16 @@ class _ResponseStream:
 
     def __init__(self, parsed: ParsedResponse) -> None:
         self._parsed = parsed
-        self.all_items = _ChoiceBuilder()
-        self._closed_items = _ChoiceBuilder()
-        self._open_item = _ChoiceBuilder()
+        self.all_items = _ChoiceBuilder()  # all that was streamed so far
+        self._closed_items = _ChoiceBuilder()  # the items that `output_item.done` has repeated
+        self._open_item = _ChoiceBuilder()  # what was streamed since the last `output_item.added`
 
     def add(self, event: Json) -> None:
-        """Read an event, whose type is `response.KIND` or `response.KIND.STEP`."""
+        """Read an event, whose type is `response.KIND` or `response.KIND.STEP`.
+
+        New content is collected. An event that repeats content has to agree with it, and only a failure may
+        follow the end. Otherwise it raises `ValueError`.
+        """
         kind, _, step = event["type"].removeprefix("response.").partition(".")
         if kind in _FAILURE_EVENTS:
             self._parsed.failed = True
@@ -418,7 +425,11 @@ class _ResponseStream:
             _add_event_content(kind, event, self._open_item)
 
     def _read_status(self, status: str, response: Json) -> None:
-        """Read an event that repeats the whole response so far, which has to agree with the deltas."""
+        """Read an event that repeats the whole response so far, which has to agree with the deltas.
+
+        A final one repeats all items, and gives the usage and the ending. Any other repeats no items, or just
+        those that are closed.
+        """
         self._parsed.note(response)
 
         if status in _END_EVENTS:

@@ -146,7 +146,8 @@ def judge(observed: Observation, receipt: bytes, policy: Policy) -> VerifiedAnsw
 def _judge_answer(observed: Observation, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
     """Compare as much of the answer as the checker has: the response, its words, or nothing.
 
-    A receipt of a hub before 0.5.0 does not cover the response, so only its words and counts are compared.
+    A receipt of a hub before 0.5.0 does not cover the response, so only its words and counts are compared. A
+    response that the hub did send is unproven, and no lie, if the rest of its receipt contradicts it.
     """
     response = observed.response
     if response is None:
@@ -268,7 +269,10 @@ def _require_same_words(observed: Observation, verified: VerifiedReceipt) -> Non
 
 
 def _judge_without_transcript(observed: Observation, verified: VerifiedReceipt) -> Unproven:
-    """Look for a change with the weaker comparison, which can show a lie here but cannot prove an answer."""
+    """Judge a response that is not the committed one, when the hub keeps no copy to compare it with.
+
+    The weaker comparison of words raises if it shows a lie. Otherwise the answer stays unproven.
+    """
     reason = "it ended early, and the hub keeps no transcript to compare the part that arrived with"
     try:
         verdict = judge_words(observed, verified)

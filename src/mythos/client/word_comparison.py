@@ -20,7 +20,12 @@ from mythos.hub.protocol.openai_replies import Call, Choice
 
 
 def judge_words(exchange: Observation, verified: VerifiedReceipt) -> VerifiedAnswer | Unproven:
-    """Compare the words and counts of a response with its receipt. It raises as `verdicts.judge` does."""
+    """Compare the words and counts of a response with its receipt. It raises as `verdicts.judge` does.
+
+    Matching words prove the answer, unless its stream broke off without the hub's error or the client's
+    leaving, or failed although the receipt says that it finished. Other words in a whole response are a lie,
+    and those of a cut stream are compared with the beginning of the answer.
+    """
     body = exchange.response or b""
     is_cut_document = exchange.is_cut and not verified.is_streamed
     if is_cut_document and not json_object(body):
