@@ -136,6 +136,7 @@ def _text_or_none(value: Any) -> str | None:
 
 
 def _is_valid_mapping(settings: Mapping[str, Any]) -> bool:
+    """Whether a claims mapping has exactly the known settings, each valid, and maps at least one fact."""
     if set(settings) != {"paths", "entities", "assurances", "days", "empty_is_none"}:
         return False
 
@@ -263,6 +264,7 @@ def _check_header(header: list[str]) -> None:
 
 
 def _cell(name: str, cell: str) -> Any:
+    """Convert a cell of the column `name`: `None` if its fact is unknown, and a list for a list of codes."""
     # An id or an employer can really be called "unknown".
     is_name = name in {"id", "entity"}
     if not cell or (is_cleared(cell) and not is_name):

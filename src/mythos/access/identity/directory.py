@@ -111,7 +111,10 @@ class Directory:
         return {name: Tenant(**strict_json.loads(settings)) for name, settings in rows}
 
     def connect(self, tenant: Tenant) -> str:
-        """Save a tenant's settings and return its new bearer token, of which only a hash is kept."""
+        """Save a tenant's settings and return its new bearer token, of which only a hash is kept.
+
+        A token that the tenant had before stops working.
+        """
         # Both raise for invalid settings.
         person_id(tenant.name, "")
         latest_of(Instant(0), tenant.days)
@@ -212,13 +215,17 @@ class Directory:
             self._db.execute("UPDATE resources SET confirmed=? WHERE id=?", (now.micros, resource))
 
     def delete(self, resource: str) -> None:
-        """Erase a resource. A user's person id is kept, so that its keys stay refused."""
+        """Erase a resource. A user's person id is kept, so that its keys stay refused.
+
+        The user's emptied row gets a new revision, from which hubs learn of the deletion.
+        """
         self._db.execute("DELETE FROM terms WHERE id=?", (resource,))
         self._db.execute("DELETE FROM resources WHERE id=? AND kind='Group'", (resource,))
         sql = "UPDATE resources SET kind=NULL, document=NULL, revision=? WHERE id=?"
         self._db.execute(sql, (self.revision() + 1, resource))
 
     def _insert(self, tenant: Tenant, kind: str, document: Document) -> None:
+        """Add the row of a new resource, with a person id if it is a user. The caller stores the document."""
         [(total,)] = self._db.execute("SELECT count(*) FROM resources WHERE tenant=?", (tenant.name,))
         if total >= MAX_RESOURCES:
             raise AccessError(f"a tenant can have at most {MAX_RESOURCES} users and groups")
@@ -256,7 +263,10 @@ def _terms(document: Document) -> set[str]:
 
 
 def _member(tenant: Tenant, name: str, user: Document | None, confirmed: Instant) -> Member:
-    """Build the member whose person id is `name`. `user` is `None` once deleted, and then has no facts."""
+    """Build the member whose person id is `name`. `user` is `None` once deleted, and then has no facts.
+
+    Otherwise the facts are valid for at most the tenant's `days` after `confirmed`.
+    """
     if user is None:
         return Member(
             Person(name, UNKNOWN), tenant.name, None, active=False, subjects=(), confirmed=confirmed

@@ -69,7 +69,7 @@ def verify_id_token(
     nonce: str,
     used: Container[Digest],
 ) -> VerifiedIdentity | TokenRejection:
-    """Check an ID token.
+    """Verify an ID token, and return the person that it proves, or the reason for its rejection.
 
     Args:
         token: as the provider sent it.

@@ -59,7 +59,7 @@ def verify_sd_jwt(
     types: Collection[str] = TYPES,
     status_lists: StatusLists | None = None,
 ) -> VerifiedIdentity | TokenRejection:
-    """Check a presentation.
+    """Verify a presentation, and return the person that it proves, or the reason for its rejection.
 
     Args:
         presentation: as the holder sent it.
@@ -76,6 +76,8 @@ def verify_sd_jwt(
 
     try:
         keys = signing_keys(presentation, issuer, jwks, now) if issuer.anchors else jwks
+
+        # `gaps` marks withheld list items, so that a partial list of citizenships counts as unknown.
         claims = open_sd_jwt(
             presentation, keys, now, audience=issuer.audience, nonce=nonce, types=types, gaps=True
         )
@@ -168,7 +170,11 @@ def open_disclosed(
     types: Collection[str],
     gaps: bool = False,
 ) -> tuple[dict[str, Any], str]:
-    """Return the disclosed claims and the hash algorithm, without checking key binding (section 7.1)."""
+    """Verify the issuer's JWT and its times, and return the disclosed claims and the hash algorithm.
+
+    Key binding is not checked (section 7.1). With `gaps`, a withheld list item becomes `None` instead of
+    being left out.
+    """
     payload = open_jws(signed, jwks, types=types)
     algorithm = payload.pop("_sd_alg", "sha-256")
     if not isinstance(algorithm, str) or algorithm not in _HASHES:
@@ -189,9 +195,9 @@ class _Disclosures:
     """The disclosures by digest; each must be referenced exactly once."""
 
     def __init__(self, algorithm: str, disclosures: list[str], gaps: bool) -> None:
-        self._gaps = gaps
+        self._marks_withheld_items = gaps
         self._by_digest: dict[str, list[Any]] = {}
-        self._seen: set[str] = set()
+        self._referenced_digests: set[str] = set()
         for disclosure in disclosures:
             digest = _hash(algorithm, disclosure)
             if digest in self._by_digest:
@@ -210,6 +216,7 @@ class _Disclosures:
         return value
 
     def _reveal_object(self, document: dict[str, Any], depth: int) -> dict[str, Any]:
+        """Replace an object's `_sd` digests with the disclosed claims. Withheld ones are left out."""
         if "..." in document or "_sd_alg" in document:
             raise reject("reserved_name")
         revealed = {name: self.reveal(child, depth + 1) for name, child in document.items() if name != "_sd"}
@@ -231,7 +238,7 @@ class _Disclosures:
         return revealed
 
     def _reveal_list(self, items: list[Any], depth: int) -> list[Any]:
-        """Fill in a list's disclosed items. A withheld one is left out, or becomes `None` with `gaps`."""
+        """Fill in a list's disclosed items. A withheld one is left out, or marked by `None`."""
         revealed: list[Any] = []
         for item in items:
             if not (isinstance(item, dict) and "..." in item):
@@ -246,18 +253,21 @@ class _Disclosures:
             if disclosed is not None:
                 _salt, value = disclosed
                 revealed.append(self.reveal(value, depth + 1))
-            elif self._gaps:
+            elif self._marks_withheld_items:
                 revealed.append(None)
 
         return revealed
 
     def _consume(self, digest: Any, parts: int) -> list[Any] | None:
-        """Return the disclosure that a digest refers to, or None if the holder withheld it."""
+        """Mark a digest as referenced, and return its disclosure, or None if the holder withheld that.
+
+        A digest may be referenced only once, and its disclosure must have `parts` items.
+        """
         if not isinstance(digest, str):
             raise reject("digests")
-        if digest in self._seen:
+        if digest in self._referenced_digests:
             raise reject("digest_twice")
-        self._seen.add(digest)
+        self._referenced_digests.add(digest)
 
         disclosed = self._by_digest.get(digest)
         if disclosed is not None and len(disclosed) != parts:
@@ -266,7 +276,7 @@ class _Disclosures:
 
     def check_all_used(self) -> None:
         """Reject disclosures that no digest refers to."""
-        if not self._by_digest.keys() <= self._seen:
+        if not self._by_digest.keys() <= self._referenced_digests:
             raise reject("disclosure_unused")
 
 

@@ -102,7 +102,9 @@ def email_subject(address: str) -> str:
 def read_signal(
     token: str, transmitter: Transmitter, jwks: Mapping[str, Any], now: Instant, *, heard: Container[Digest]
 ) -> Signal | TokenRejection:
-    """Check a security event token.
+    """Verify a security event token, and return its signal or the reason for its rejection.
+
+    The caller withdraws the facts of the signal's subjects. A harmless event has no subjects.
 
     Args:
         token: as it was pushed (RFC 8935).
@@ -138,7 +140,10 @@ def _check_parties(claims: Mapping[str, Any], transmitter: Transmitter) -> None:
 
 
 def _identify(claims: Mapping[str, Any], transmitter: Transmitter, now: Instant) -> tuple[Instant, Digest]:
-    """Return when a token that has not expired was issued, and the digest by which a replay is known."""
+    """Return when a token was issued, and the digest by which a replay is known.
+
+    A token that has expired, or that lacks `jti` or `iat`, is rejected.
+    """
     end = seconds_of(claims, "exp")
     issued = seconds_of(claims, "iat")
     if end is not None and now.micros / 1e6 >= end + LEEWAY:
@@ -181,6 +186,7 @@ def _event(claims: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
 
 
 def _withdraws(event: str, details: Mapping[str, Any]) -> bool:
+    """Whether an event withdraws a person's facts. A change to low risk or a compliant device does not."""
     if event in _HARMLESS:
         name, harmless = _HARMLESS[event]
         return str(details.get(name)).lower() != harmless
