@@ -88,6 +88,8 @@ class BrandIndex:
     """The names of a list, by their words and by their brands."""
 
     def __init__(self) -> None:
+        # Each index maps its key to the numbers of the entries that have it, and those to the listed field.
+        # A brand is what is left of a name without its legal form, places and descriptions.
         self._by_words = defaultdict[Words, dict[int, str]](dict)
         self._by_brand = defaultdict[Words, dict[int, str]](dict)
         self._by_brand_word = defaultdict[str, dict[int, str]](dict)
@@ -95,7 +97,10 @@ class BrandIndex:
         self._by_ideographs = defaultdict[str, dict[int, str]](dict)
 
     def add(self, entry: int, field: str, text: str) -> None:
-        """Index one name, `text`, that a field of an entry holds."""
+        """Index one name, `text`, that a field of an entry holds. A hit reports the whole `field`.
+
+        Only a name that looks like a company's is also indexed by every word of its brand.
+        """
         for name in _read(text):
             self._by_words[name.words].setdefault(entry, field)
             self._by_brand[name.brand].setdefault(entry, field)

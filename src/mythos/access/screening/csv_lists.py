@@ -138,6 +138,7 @@ def _ofac(cells: list[str], at: str, comments: Mapping[str, str]) -> Record:
 
 
 def _consolidated(row: Row, at: str) -> Record:
+    """Read a row of the US Consolidated Screening List, splitting the cells that hold lists."""
     fields: dict[str, Any] = dict(row)
     for name in ("alt_names", "citizenships", "nationalities", "dates_of_birth"):
         fields[name] = [part for part in row.get(name, "").split(";") if part.strip()]

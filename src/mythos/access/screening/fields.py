@@ -73,7 +73,10 @@ def _without_remarks(texts: list[str], field: str) -> list[str]:
 
 
 def parties_in(field: str) -> list[str]:
-    """Split a customer's name at "c/o" and mail addresses, and cut a postal address off each part."""
+    """Return the further names in a customer's field, without the whole field itself.
+
+    These are its parts around "c/o" and mail or web addresses, each also without its postal address.
+    """
     parts = [part.strip(_PUNCTUATION) for part in _ON_BEHALF.split(field[:_MAX_FIELD])]
 
     # A single Latin word before an address is too little to be a name.

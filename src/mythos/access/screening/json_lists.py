@@ -26,6 +26,7 @@ def read_json(text: str, where: str) -> Iterator[Record]:
 
 
 def _consolidated_list(text: str, where: str) -> Iterator[Record]:
+    """Yield the records of the US Consolidated Screening List; reject one with fewer than it announces."""
     document = json_object(text, where=where)
     if not isinstance(document.get("results"), list):
         raise AccessError(f"{where} is not a screening list", expected="an object with results")

@@ -70,6 +70,9 @@ class Screen:
     def __init__(self, watchlist: Watchlist) -> None:
         self.watchlist = watchlist
         self._forms: list[_ListedForm] = []
+
+        # These map a name's sorted words to the numbers of the entries that have it, and those to the field.
+        # A possible name is a part of a field that may be only a note, such as "(Kenya)".
         self._exact_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
         self._possible_names: defaultdict[str, dict[int, str]] = defaultdict(dict)
         self._brands = BrandIndex()
@@ -104,7 +107,8 @@ class Screen:
         aliases, possible_names = aliases_in(field)
         self._forms += [_ListedForm(number, field, form) for form in _forms_of(field)]
 
-        # A field of one name is compared whole; without its note it would only add chance hits.
+        # A field of one name is compared whole; without its note it would only add chance hits. An alias is
+        # marked as `rewritten` so that its differences from a query count more.
         for alias in aliases:
             if len(aliases) > 1 and " " in alias:
                 forms_of_alias = [replace(form, rewritten=True) for form in _forms_of(alias)]
@@ -121,7 +125,10 @@ class Screen:
             self._brands.add(number, field, text)
 
     def search(self, name: str, *, threshold: int = THRESHOLD) -> tuple[Hit, ...]:
-        """The entries that a name may mean, the likeliest first; each once."""
+        """The entries that a name may mean, the likeliest first; each once, with its best score.
+
+        The parties within the name, such as one after "c/o", are searched too. An exact match scores 100.
+        """
         parties = (name, *parties_in(name))
         spellings = dict.fromkeys(text for party in parties for text in (party, without_titles(party)))
         candidates = chain(
@@ -139,6 +146,10 @@ class Screen:
         return tuple(sorted(best.values(), key=lambda hit: (-hit.score, hit.entry.key)))
 
     def _similar_names(self, spellings: Iterable[str], threshold: int) -> Iterator[tuple[int, Hit]]:
+        """Yield an entry's number and a hit for each form of its names that scores at least `threshold`.
+
+        Only the candidates that the indexes select are scored. An entry can come more than once.
+        """
         for query in chain.from_iterable(map(_forms_of, spellings)):
             for number in sorted({*self._similar(query), *self._containing(query.folded.split())}):
                 entry, field, form = self._forms[number]

@@ -114,6 +114,7 @@ def read_meti(text: str, delimiter: str, where: str) -> Iterator[Record]:
 
 
 def _check_start(row: dict[str, str], expected: int, at: str) -> None:
+    """Reject the first row of an entry unless it has the next number of the list and a name."""
     if clean(row["number"]) != str(expected):
         raise AccessError(
             f"{at} does not continue the numbers of METI's list",

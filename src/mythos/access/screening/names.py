@@ -396,6 +396,7 @@ def romaji(kana: str) -> str:
 
 
 def _korean(text: str) -> Iterator[str]:
+    """Yield a Hangul name romanised twice: with customary surnames such as Kim, and then by the rules."""
     # A person's name has up to four syllables, of which the first is the surname.
     is_unspaced_person = " " not in text and 1 < len(text) <= 4
     words = [text[:1], text[1:]] if is_unspaced_person else text.split()
@@ -420,7 +421,10 @@ def _romanised_hangul(word: str) -> str:
 
 
 def _japanese(text: str) -> Iterator[str]:
-    """Yield the Japanese reading in Latin letters, or nothing if a kanji cannot be read."""
+    """Yield the Japanese reading in Latin letters, or nothing if a kanji cannot be read.
+
+    Without the dictionary of the extra `ja`, only a name that is all kana has a reading.
+    """
     read_aloud = _sudachi()
     if read_aloud is None:
         if all(_script(letter) == "kana" for letter in text if letter.isalpha()):

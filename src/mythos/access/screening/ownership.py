@@ -150,6 +150,8 @@ def reach(
         return OwnershipResult(True, Decimal(0), (), "it is on the list itself", ())
 
     stakes_in = _by_owned(stakes)
+
+    # Stakes of unknown size are taken once as nothing and once as everything, which bounds the result.
     certain = _restricted(stakes_in, listed, rule, unknown=Decimal(0))
     possible = _restricted(stakes_in, listed, rule, unknown=Decimal(1))
 
@@ -170,6 +172,7 @@ def reach(
 
 
 def _by_owned(stakes: Iterable[Stake]) -> dict[str, list[Stake]]:
+    """Group stakes by the entity that is owned; raises `AccessError` if a stake is given twice."""
     stakes_in: dict[str, list[Stake]] = {}
     pairs: set[tuple[str, str]] = set()
     for holding in stakes:
@@ -196,7 +199,8 @@ def _missing_stakes(
 ) -> list[str]:
     """The stakes of unknown size that could make an entity restricted, directly or indirectly.
 
-    If no stake in it is recorded at all, the only item asks for its owners.
+    `certain` are the ids that are restricted whatever those sizes are, and `possible` those that may be. If
+    no stake in the entity is recorded at all, the only item asks for its owners.
     """
     if not stakes_in.get(entity):
         return [f"owners of {entity}"]

@@ -61,9 +61,10 @@ class Form:
 
 
 def score(a: Form, b: Form, is_common: Callable[[Sequence[str]], bool], cutoff: int) -> tuple[int, Method]:
-    """The score and the comparison that gave it. Scores below `cutoff` are not exact.
+    """Score two names from 0 to 100, as wholes or as one within the other, and name the best comparison.
 
-    `is_common` says whether many entries of the list contain all of some folded words.
+    `is_common` says whether many entries of the list contain all of some folded words. Such a name scores
+    lower, as a rewritten one does. A score below `cutoff` may be too high, because it is spared penalties.
     """
     if len(a.spelled) == 1 or len(b.spelled) == 1:  # a single letter is close to everything
         return (100 if a.spelled == b.spelled else 0), "spelled"
@@ -109,7 +110,10 @@ def _whole(a: Form, b: Form, without_spaces: float) -> tuple[float, Method]:
 
 
 def _mismatch(short: list[str], long: list[str], method: Method) -> float:
-    """The cost of the least similar word: a shared "Petrochemical" or "Aleksandr" must not make up for it."""
+    """The points that a whole-name score loses for the word of `short` that has the worst match in `long`.
+
+    A shared "Petrochemical" or "Aleksandr" must not make up for a word that differs.
+    """
     worst = min(_aligned(short, long))
     if method == "consonants":
         return (100 - worst) / 4  # both names have vowels, and these disagree

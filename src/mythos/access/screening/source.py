@@ -39,7 +39,8 @@ def clean(value: object) -> str:
 def names_in(cell: str, *, is_one_name: bool = False) -> list[str]:
     """Split a cell into the names that stand on its lines or behind its bullets.
 
-    A line without a bullet may also be the rest of a long name, so it is read in both ways.
+    A line without a bullet may also be the rest of a long name, so it is read in both ways. A line in
+    brackets is a name of its own. These further readings come last.
 
     Args:
         cell: the text.
@@ -49,21 +50,21 @@ def names_in(cell: str, *, is_one_name: bool = False) -> list[str]:
     lines = (_INNER_BULLET.sub("\n", cell) if has_bullets else cell).splitlines()
 
     names: list[str] = []
-    wrapped: list[str] = []
+    other_readings: list[str] = []
     for line in filter(str.strip, lines):
         name = clean(_LEADING_BULLET.sub("", line))
         is_bracketed = name[:1] in "(（" and name[-1:] in ")）"
         may_continue = (has_bullets or is_one_name) and not _LEADING_BULLET.match(line)
 
         if is_bracketed:
-            wrapped.append(name[1:-1])
+            other_readings.append(name[1:-1])
         elif names and may_continue:
-            wrapped += [names[-1], name]
+            other_readings += [names[-1], name]
             names[-1] += f" {name}"
         else:
             names.append(name)
 
-    return [*names, *wrapped]
+    return [*names, *other_readings]
 
 
 def incomplete(where: str, sign: str) -> AccessError:

@@ -197,6 +197,7 @@ def _entry(record: Record) -> Entry:
 
 
 def _merged(parts: list[Entry]) -> Entry:
+    """Merge the records of one party into one entry, whose version depends on all of them."""
     if len(parts) == 1:
         return parts[0]
 
